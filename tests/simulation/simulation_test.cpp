@@ -135,7 +135,7 @@ TEST_CASE("the zones world keeps its rules, and really removes, replaces, rejoin
 TEST_CASE("the disasters world keeps its rules, and really recovers, refuses, yields and evicts", "[long]") {
   SiteReport report;
   const Scenario counted = [&](World& world, const RunOptions& options) { run_disasters(world, options, report); };
-  for (std::uint64_t seed = 1; seed <= 200; ++seed) {
+  for (std::uint64_t seed = 1; seed <= 280; ++seed) {
     CAPTURE(seed);
     REQUIRE(run_once(counted, seed, RunOptions{}).violation.value_or("") == "");
   }

@@ -8,26 +8,36 @@ import pathlib
 import subprocess
 import sys
 import tempfile
+import time
 
 import archives
 from harness import TIMEOUT
 from state import LoginCluster, Reading, compare, put, read_state
 
 REVISION_MARGIN = 1_000_000_000
+REVISION_EPOCH = 1_767_225_600  # a recovery counts microseconds from here
 
 
-def check_restored(cluster: LoginCluster, state: Reading, what: str) -> None:
-    revision = int(state["revision"]) + REVISION_MARGIN
+def clock_revision() -> int:
+    return int((time.time() - REVISION_EPOCH) * 1000) * 1000
+
+
+def check_restored(cluster: LoginCluster, state: Reading, what: str, by_clock: bool = False) -> None:
+    revision, began = int(state["revision"]) + REVISION_MARGIN, clock_revision()
     with cluster:
         cluster.log_in()
-        compare(read_state(cluster), {**state, "revision": str(revision)}, what)
+        found = read_state(cluster)
+        if by_clock:
+            assert max(revision, began) <= int(found["revision"]) <= max(revision, clock_revision()), found["revision"]
+            revision = int(found["revision"])
+        compare(found, {**state, "revision": str(revision)}, what)
         assert put(cluster, "new", "1") == revision + 1
 
 
 def restore_at_start(programs: str, folder: pathlib.Path, recorded: Reading) -> None:
     key = ["--backup-key-file", folder / recorded["key"]] if recorded["key"] else []
     cluster = LoginCluster(programs, members=1, flags=["--restore-from", folder / recorded["source"], *key], parent=folder)
-    check_restored(cluster, recorded["state"], "after --restore-from")
+    check_restored(cluster, recorded["state"], "after --restore-from", by_clock=True)
 
 
 def restore_with_tool(programs: str, folder: pathlib.Path, recorded: Reading) -> None:

@@ -21,10 +21,16 @@ def output_of(*command, **options):
     return subprocess.run([str(word) for word in command], check=True, stdout=subprocess.PIPE, text=True, **options).stdout
 
 
+def folders_of(example):
+    """The reboot groups are a part of locksmith that conclavectl shares."""
+    return (f"examples/{example}/", *(["recipes/reboot/"] if example == "locksmith" else []))
+
+
 def headers_read_by(example, build, dependencies):
     """The files of clients/ and recipes/ that the example's objects depend on."""
-    blocks = [block for block in dependencies.split("\n\n") if block.startswith(f"examples/{example}/")]
+    blocks = [block for block in dependencies.split("\n\n") if block.startswith(folders_of(example))]
     files = {(build / line.strip()).resolve() for line in {line for block in blocks for line in block.splitlines()[1:]}}
+    files = {file for file in files if not any(file.is_relative_to(TREE / folder) for folder in folders_of(example))}
     return {file for file in files if file.is_relative_to(TREE / "clients") or file.is_relative_to(TREE / "recipes")}
 
 
@@ -47,7 +53,7 @@ def check_examples(build, prefix):
         assert TREE / "clients/cpp/include/conclave/client.hpp" in headers, f"{example} has not been built"
         private = sorted(str(header.relative_to(TREE)) for header in headers if not is_installed(header, prefix))
         assert not private, f"{example} includes headers that cmake/install.cmake does not install: {private}"
-        needed = symbols("undefined", list((build / "examples" / example).glob("*.a"))) & in_tree
+        needed = symbols("undefined", [archive for folder in folders_of(example) for archive in (build / folder).glob("*.a")]) & in_tree
         assert any(name.startswith("conclave::Client::") for name in needed), f"{example} calls nothing of the client"
         assert needed <= package, f"{example} needs symbols that the installed archive lacks: {sorted(needed - package)}"
         print(f"{example}: {len(headers)} headers and {len(needed)} symbols, all installed")
