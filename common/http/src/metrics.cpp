@@ -58,7 +58,10 @@ void MetricsPage::server(std::string_view prefix, const Counters& counters) {
     counter(http + "replies_total", "Total number of HTTP responses, by status class", number(counters.replies[family]),
             {{"status", std::to_string(family) + "xx"}});
   }
-  for (const auto& [kind, count] : counters.refused) {
+  // An alert takes the rate of these, which misses the first refusals unless the series starts at zero.
+  auto refused = counters.refused;
+  for (const char* const kind : {"only_short_calls", "too_many_connections"}) refused.emplace(kind, 0);
+  for (const auto& [kind, count] : refused) {
     counter(http + "refused_total", "Total number of rejected HTTP requests and connections, by reason", number(count),
             {{"kind", kind}});
   }

@@ -78,7 +78,9 @@ void add_requests(MetricsPage& page, const Meter& meter, const engine::Counters&
     const std::string label(name_of(name));
     for (std::size_t outcome = 0; outcome < Meter::outcomes; ++outcome) {
       const std::uint64_t count = meter.answered(name, outcome);
-      if (count == 0 && outcome != 0) continue;
+      // An alert takes the rate of these, which misses the first refusals unless the series starts at zero.
+      const bool has_alert = static_cast<Errc>(outcome) == Errc::overloaded && (name == RequestKind::write || name == RequestKind::read);
+      if (count == 0 && outcome != 0 && !has_alert) continue;
       std::string what(outcome == 0 ? "ok" : name_of(static_cast<Errc>(outcome)));
       std::replace(what.begin(), what.end(), ' ', '_');
       page.counter("conclave_requests_total", "Total number of completed requests, by kind and outcome", number(count),
