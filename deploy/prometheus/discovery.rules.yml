@@ -28,12 +28,20 @@ groups:
           description: "Its instances get no traffic. Run conclave-discovery ls for the reason."
 
       - alert: ConclaveDiscoveryServiceDown
-        expr: max by (job, service) (conclave_discovery_agent_healthy) == 0
+        # Agents up to version 0.3.0 lack the first metric.
+        expr: max by (job, service) (conclave_discovery_agent_serving or conclave_discovery_agent_healthy * (1 - conclave_discovery_agent_draining)) == 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "No instance of {{ $labels.service }} is healthy"
-          description: "Run conclave-discovery show for the failing checks and their output."
+          summary: "No instance of {{ $labels.service }} takes traffic"
+          description: "Its instances are unhealthy, drained or have weight 0. Run conclave-discovery show for the causes."
+
+      - alert: ConclaveDiscoveryAgentsVanished
+        expr: conclave_discovery_render_kept_instances > 0 or conclave_discovery_dns_kept_instances > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has seen many agents vanish together"
+          description: "Their instances still get traffic, unchecked, until --outage-grace ends. Check the agents' network, user and certificates."
 
       - alert: ConclaveDiscoveryNeverPassed
         expr: conclave_discovery_agent_never_passed == 1

@@ -47,16 +47,38 @@ tests:
   - name: ConclaveDiscoveryServiceDown
     interval: 1m
     input_series:
-      - {series: 'conclave_discovery_agent_healthy{job="conclave-discovery",instance="a",service="web",id="web-1"}', values: "0x19"}
-      - {series: 'conclave_discovery_agent_healthy{job="conclave-discovery",instance="b",service="web",id="web-2"}', values: "0x9 1x9"}
+      # a is unhealthy, b drains for ten minutes, and c has weight 0. Only c has the newer metric.
+      - {series: 'conclave_discovery_agent_healthy{job="conclave-discovery",instance="a",service="web",id="web-a"}', values: "0x19"}
+      - {series: 'conclave_discovery_agent_draining{job="conclave-discovery",instance="a",service="web",id="web-a"}', values: "0x19"}
+      - {series: 'conclave_discovery_agent_healthy{job="conclave-discovery",instance="b",service="web",id="web-b"}', values: "1x19"}
+      - {series: 'conclave_discovery_agent_draining{job="conclave-discovery",instance="b",service="web",id="web-b"}', values: "1x9 0x9"}
+      - {series: 'conclave_discovery_agent_healthy{job="conclave-discovery",instance="c",service="web",id="web-c"}', values: "1x19"}
+      - {series: 'conclave_discovery_agent_draining{job="conclave-discovery",instance="c",service="web",id="web-c"}', values: "0x19"}
+      - {series: 'conclave_discovery_agent_serving{job="conclave-discovery",instance="c",service="web",id="web-c"}', values: "0x19"}
     alert_rule_test:
       - eval_time: 8m
         alertname: ConclaveDiscoveryServiceDown
         exp_alerts:
           - exp_labels: {"severity": "critical", "job": "conclave-discovery", "service": "web"}
-            exp_annotations: {"summary": "No instance of web is healthy", "description": "Run conclave-discovery show for the failing checks and their output."}
+            exp_annotations: {"summary": "No instance of web takes traffic", "description": "Its instances are unhealthy, drained or have weight 0. Run conclave-discovery show for the causes."}
       - eval_time: 12m
         alertname: ConclaveDiscoveryServiceDown
+        exp_alerts: []
+  - name: ConclaveDiscoveryAgentsVanished
+    interval: 1m
+    input_series:
+      - {series: 'conclave_discovery_render_kept_instances{job="conclave-discovery",instance="a"}', values: "0x7 3 0x9"}
+      - {series: 'conclave_discovery_dns_kept_instances{job="conclave-discovery",instance="b"}', values: "0x7 3 0x9"}
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: ConclaveDiscoveryAgentsVanished
+        exp_alerts:
+          - exp_labels: {"severity": "critical", "job": "conclave-discovery", "instance": "a"}
+            exp_annotations: {"summary": "a has seen many agents vanish together", "description": "Their instances still get traffic, unchecked, until --outage-grace ends. Check the agents' network, user and certificates."}
+          - exp_labels: {"severity": "critical", "job": "conclave-discovery", "instance": "b"}
+            exp_annotations: {"summary": "b has seen many agents vanish together", "description": "Their instances still get traffic, unchecked, until --outage-grace ends. Check the agents' network, user and certificates."}
+      - eval_time: 12m
+        alertname: ConclaveDiscoveryAgentsVanished
         exp_alerts: []
   - name: ConclaveDiscoveryNeverPassed
     interval: 1m

@@ -3,6 +3,9 @@ set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME discovery)
 # Pure logic: health check states, the DNS zone, caches and rate limits.
 conclave_layer(discovery_core PRIVATE_LIBS absl::strings)
 
+# The roster and the claim of a reboot's drain, over the Store port, so that the simulation runs them too.
+conclave_layer(discovery_fleet ONE_BATCH PRIVATE_LIBS nlohmann_json::nlohmann_json)
+
 # One program: the agent, the DNS server, the renderer and the operator commands.
 conclave_program(conclave-discovery discovery_program ONE_BATCH OPTIMISE -O2
   PUBLIC_LIBS nlohmann_json::nlohmann_json tomlplusplus::tomlplusplus ${LDNS} ${SYSTEMD} PRIVATE_LIBS CURL::libcurl absl::strings)

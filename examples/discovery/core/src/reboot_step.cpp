@@ -59,6 +59,13 @@ std::optional<std::string> awaited_for_health(const RebootState& state, const Ag
   return std::nullopt;
 }
 
+std::optional<std::string> failing_instance(const AgentStatus& status) {
+  for (const InstanceStatus& instance : status.instances)
+    if (instance.is_healthy == false && !instance.is_drained_by_operator)
+      return instance_title(instance.name) + " fails its checks: " + instance.failing;
+  return std::nullopt;
+}
+
 RebootState begin_drain(RebootState state, const AgentStatus& status, std::string reason) {
   CONCLAVE_ASSERT(!awaited_before_drain(status));
   if (!state.reason) {
@@ -67,6 +74,7 @@ RebootState begin_drain(RebootState state, const AgentStatus& status, std::strin
       if (instance.is_healthy == true) state.passing.push_back({instance.file, instance.name});
   }
   state.reason = std::move(reason);
+  state.is_claiming = false;
   return state;
 }
 

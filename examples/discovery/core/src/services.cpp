@@ -43,6 +43,12 @@ Services select_by_tags(Services services, const std::vector<std::string>& tags)
   return services;
 }
 
+std::string machine_of(const recipes::core::ServiceRecord& record) { return record.owner.substr(0, record.owner.rfind(':')); }
+
+bool has_agent(const recipes::core::ServiceRecord& record) {
+  return record.owner.find('/', record.owner.rfind(':')) != std::string::npos;
+}
+
 std::string_view name_of(ServiceState state) {
   switch (state) {
     case ServiceState::up: return "up";

@@ -23,6 +23,7 @@ CommandLine::CommandLine()
   add_listing(app, verb);
   add_draining(app, verb);
   add_maintenance(app, verb);
+  add_forget(app, verb);
   add_reload(app, verb);
   add_reboot_step(app, verb);
 }

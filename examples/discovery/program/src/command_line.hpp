@@ -42,6 +42,7 @@ void add_render(CLI::App& app, Verb& verb);
 void add_listing(CLI::App& app, Verb& verb);   ///< ls, top, show
 void add_draining(CLI::App& app, Verb& verb);  ///< drain, undrain
 void add_maintenance(CLI::App& app, Verb& verb);
+void add_forget(CLI::App& app, Verb& verb);
 void add_reload(CLI::App& app, Verb& verb);
 void add_reboot_step(CLI::App& app, Verb& verb);
 

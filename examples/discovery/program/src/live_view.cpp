@@ -4,12 +4,14 @@
 #include <utility>
 
 #include "command_line.hpp"
+#include "conclave/client/store.hpp"
 
 namespace conclave::discovery {
 namespace {
 
 constexpr std::chrono::milliseconds view_confirm_interval{1000};
 constexpr std::chrono::seconds view_stale_after{5};
+constexpr std::chrono::milliseconds outage_poll_interval{500};
 
 }  // namespace
 
@@ -18,6 +20,8 @@ LiveView::LiveView(asio::io_context& io, Client& client, const Replacements& rep
       replacements_(replacements),
       options_(std::move(options)),
       grace_timer_(io),
+      outages_(client::clamp_span(options_.grace.outage)),
+      outage_timer_(io),
       view_(client, options_.prefix,
             {.confirm_every = options_.confirms ? view_confirm_interval : std::chrono::milliseconds(0),
              .on_change =
@@ -44,7 +48,9 @@ bool LiveView::is_stale() const {
 
 void LiveView::apply(recipes::ViewStep step) {
   if (std::exchange(is_refused_, false)) log_line("can read " + options_.subject + " again");
-  if (std::exchange(replacements_seen_, replacements_.count()) != replacements_.count()) begin_grace();
+  const bool is_replaced = std::exchange(replacements_seen_, replacements_.count()) != replacements_.count();
+  if (is_replaced) begin_grace();
+  if (options_.grace.outage.count() > 0) filter_outages(step, is_replaced || is_in_grace_);
   revision_ = step.revision;
   if (is_in_grace_) {
     for (const recipes::ViewChange& change : step.changes) {
@@ -56,12 +62,48 @@ void LiveView::apply(recipes::ViewStep step) {
   options_.on_change(step);
 }
 
+/// What a restore removes is left to --restore-grace.
+void LiveView::filter_outages(recipes::ViewStep& step, bool is_restored) {
+  OutageFilter::Changes kept;
+  for (const recipes::ViewChange& change : step.changes) {
+    if (change.before && (change.after || is_restored)) outages_.remove(*change.before);
+    if (change.before && !change.after && !is_restored) outages_.lose(*change.before, time_now(), kept);
+    if (!change.after) continue;
+    outages_.add(*change.after);
+    kept.erase(change.key);
+  }
+  std::erase_if(step.changes, [&kept](const recipes::ViewChange& change) { return kept.contains(change.key); });
+  for (auto& [key, record] : kept) step.changes.push_back({key, std::nullopt, std::move(record)});
+  follow_outage();
+}
+
+void LiveView::follow_outage() {
+  const bool keeps = outages_.kept() > 0;
+  if (std::exchange(is_outage_logged_, keeps) != keeps)
+    log_line(options_.subject + (keeps ? ": many agents have vanished together; keeping their instances for at most --outage-grace"
+                                       : ": no instance of a vanished agent is kept any more"));
+  if (outages_.is_idle() || std::exchange(is_outage_timer_set_, true)) return;
+  outage_timer_.expires_after(outage_poll_interval);
+  outage_timer_.async_wait([this](std::error_code cancelled) {
+    if (cancelled) return;
+    is_outage_timer_set_ = false;
+    recipes::ViewStep step{revision_, {}};
+    for (const auto& [key, record] : outages_.expire(time_now())) step.changes.push_back({key, std::nullopt, record});
+    if (!step.changes.empty()) {
+      log_line(options_.subject + ": dropping " + std::to_string(step.changes.size()) +
+               " of the kept instances, whose agents have not returned");
+      options_.on_change(step);
+    }
+    follow_outage();
+  });
+}
+
 /// The period covers more than the first listing, because a restored lease may expire before its agent has returned.
 void LiveView::begin_grace() {
-  if (options_.restore_grace.count() == 0) return;
+  if (options_.grace.restore.count() == 0) return;
   is_in_grace_ = true;
   added_.clear();
-  grace_timer_.expires_after(options_.restore_grace);
+  grace_timer_.expires_after(options_.grace.restore);
   grace_timer_.async_wait([this, number = replacements_seen_](std::error_code cancelled) {
     if (!cancelled && number == replacements_seen_) end_grace();
   });

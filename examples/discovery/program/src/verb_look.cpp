@@ -15,6 +15,7 @@
 #include "conclave/command_line/output.hpp"
 #include "conclave/discovery_core/maintenance.hpp"
 #include "conclave/discovery_core/services.hpp"
+#include "conclave/discovery_fleet/roster.hpp"
 #include "conclave/recipes/cached_view.hpp"
 
 namespace conclave::discovery {
@@ -30,6 +31,8 @@ struct Overview {
   std::map<InstanceName, std::vector<ServiceRecord>> clashes;  ///< the records that wait for an instance's id
   std::set<InstanceName> restarting;                           ///< instances whose agent is away for a restart
   std::map<std::string, Maintenance> maintenance;              ///< by machine; all are active
+  std::map<std::string, std::set<std::string>>
+      absent{};  ///< by machine: the services whose roster has an instance without a record
 };
 
 class OverviewReader {
@@ -39,7 +42,8 @@ class OverviewReader {
                   {.on_change = [this](const recipes::ViewStep&) { is_refused_ = false; },
                    .on_error = [this](const Error&) { is_refused_ = true; }}),
         clashes_(client, std::string(clashes_prefix)),
-        requests_(client, std::string(maintenance_prefix)) {}
+        requests_(client, std::string(maintenance_prefix)),
+        roster_(client, std::string(roster_prefix)) {}
 
   [[nodiscard]] bool is_refused() const { return is_refused_; }
 
@@ -48,6 +52,7 @@ class OverviewReader {
     if (auto read = services_.ready({timeout, {}}); !read) return read;
     // Without the right to read the requests, only machines that have no instances are missing from the maintenance.
     if (auto read = requests_.ready({timeout, {}}); !read && read.error().code != Errc::permission_denied) return read;
+    if (auto read = roster_.ready({timeout, {}}); !read && read.error().code != Errc::permission_denied) return read;
     auto read = clashes_.ready({timeout, {}});
     if (read || read.error().code != Errc::permission_denied) return read;
     log_line("id clashes are not shown: this user may not read " + std::string(clashes_prefix));
@@ -59,6 +64,7 @@ class OverviewReader {
     const auto clashes = clashes_.snapshot().keys;
     Overview overview{services_in(*instances), {}, {}, {}};
     add_maintenance_to(overview);
+    add_absent_to(overview, *instances);
     for (const auto& [key, kv] : *instances)
       if (const auto name = instance_name(key); name && is_restarting(kv.value)) overview.restarting.insert(*name);
     if (!clashes) return overview;
@@ -82,10 +88,22 @@ class OverviewReader {
         overview.maintenance[*machine].by_operator = reason_in_request(kv.value);
   }
 
+  void add_absent_to(Overview& overview, const recipes::ViewSnapshot::Keys& instances) const {
+    const auto roster = roster_.snapshot().keys;
+    if (!roster) return;
+    for (const auto& [key, kv] : *roster) {
+      const auto name = instance_name(key, roster_prefix);  // its id is the machine
+      const RosterEntry entry = roster_entry_from(kv.value);
+      for (const std::string& id : entry.ids)
+        if (name && !instances.contains(key_of({name->service, id}))) overview.absent[name->id].insert(name->service);
+    }
+  }
+
   std::atomic<bool> is_refused_ = false;
   recipes::CachedView services_;
   recipes::CachedView clashes_;
   recipes::CachedView requests_;  ///< for maintenance
+  recipes::CachedView roster_;
 };
 
 Result<Overview> read_overview(const GlobalFlags& flags) {
@@ -164,6 +182,10 @@ std::string maintenance_line(const std::string& machine, const Maintenance& main
   return clean("machine " + machine + " is in maintenance: " + describe(maintenance));
 }
 
+std::string absence_line(const std::string& machine, const std::set<std::string>& services) {
+  return "machine " + clean(machine) + " is absent from: " + joined(std::vector(services.begin(), services.end()));
+}
+
 int list(const GlobalFlags& flags) {
   const auto overview = read_overview(flags);
   if (!overview) return report(overview.error());
@@ -189,7 +211,12 @@ int list(const GlobalFlags& flags) {
     machines.push_back({{"machine", machine}, {"reason", describe(maintenance)}});
     if (!flags.json) std::printf("%s%s\n", machines.size() == 1 ? "\n" : "", maintenance_line(machine, maintenance).c_str());
   }
-  if (flags.json) print_json({{"services", all}, {"maintenance", machines}});
+  json absent = json::array();
+  for (const auto& [machine, services] : overview->absent) {
+    absent.push_back({{"machine", machine}, {"services", services}});
+    if (!flags.json) std::printf("%s%s\n", absent.size() == 1 ? "\n" : "", absence_line(machine, services).c_str());
+  }
+  if (flags.json) print_json({{"services", all}, {"maintenance", machines}, {"absent", absent}});
   return exit_ok;
 }
 
@@ -219,6 +246,7 @@ void print_top(const Overview& overview, std::size_t lines) {
         if (!problem.empty()) failing.push_back(clean(name) + " " + clean(id) + ": " + problem);
   }
   for (const auto& [machine, maintenance] : overview.maintenance) failing.push_back(maintenance_line(machine, maintenance));
+  for (const auto& [machine, services] : overview.absent) failing.push_back(absence_line(machine, services));
   std::stable_sort(rows.begin(), rows.end(), [](const auto& left, const auto& right) {
     return std::tie(right.second.unhealthy, right.second.id_clashes, left.second.up) <
            std::tie(left.second.unhealthy, left.second.id_clashes, right.second.up);

@@ -61,3 +61,10 @@ TEST_CASE("the key of a clash names its instance") {
   CHECK(clashing_instance("/conclave/service-clash/eu/mail//mx:1/77") == InstanceName{"eu/mail", "mx:1"});
   CHECK_FALSE(clashing_instance("/conclave/service-clash/mail//mx"));
 }
+
+TEST_CASE("min_available is a number or a percentage") {
+  CHECK(mail_file("min_available = 2").value_or(ServiceFile()).min_available == Minimum{2, false});
+  CHECK(mail_file("min_available = '50%'").value_or(ServiceFile()).min_available == Minimum{50, true});
+  for (const std::string bad : {"-1", "0.5", "true", "'150%'", "'half'", "[1]"})
+    CHECK_THAT(mail_file_error("min_available = " + bad), Catch::Matchers::StartsWith("min_available: must be a number"));
+}

@@ -17,7 +17,9 @@ from live import WEB, Callers, World
 STEP = pathlib.Path(__file__).resolve().parents[4] / "examples/discovery/deploy/20-discovery"
 
 
-class MaintenanceTest(TestCase):
+class MachinesTest(TestCase):
+    """A cluster, and helpers to run agents and their steps."""
+
     def setUp(self):
         super().setUp()
         self.cluster = self.own(Cluster(self.programs, 1))
@@ -36,9 +38,9 @@ class MaintenanceTest(TestCase):
         (self.folder / "new").rename(self.folder / host / "services" / f"{name}.toml")
         return alive
 
-    def start_agent(self, host, drain_time="0"):
+    def start_agent(self, host, drain_time="0", ttl="10m"):
         agent = self.world.spawn(host, ["env", f"CONCLAVE_DISCOVERY_STATE_DIR={self.folder / host}", *self.world.command, "agent", "--host", host,
-                                        "--services", self.folder / host / "services", "--ttl", "10m", "--leave-after", "0", "--drain-time", drain_time])
+                                        "--services", self.folder / host / "services", "--ttl", ttl, "--leave-after", "0", "--drain-time", drain_time])
         agent.await_output("watching service files")
         return agent
 
@@ -69,6 +71,8 @@ class MaintenanceTest(TestCase):
         self.assertEqual(done.returncode, code, done)
         return done.stdout + done.stderr
 
+
+class MaintenanceTest(MachinesTest):
     def test_an_operator_and_a_reboot_end_only_their_own_maintenance_with_the_smallest_role(self):
         password = self.folder / "password"
         password.write_text("secret")
@@ -153,7 +157,9 @@ class MaintenanceTest(TestCase):
         self.await_states("web", a="up")
         self.cluster[0].pause()
         step = self.world.spawn("step", ["env", *(f"{name}={value}" for name, value in self.step_environment("a").items()), STEP, "drain"])
-        step.await_output("waiting: the cluster does not have instance a:web of web as draining yet")
+        self.assertIn("cannot tell whether the services can spare this machine", self.step("a", "gate", code=75))
+        step.await_output("waiting: cannot tell whether")
+        self.assertNotIn("draining", self.world["a"].output())
         self.assertTrue(step.runs())
         self.cluster[0].resume()
         self.assertEqual(step.process.wait(60), 0)

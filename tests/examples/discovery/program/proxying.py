@@ -159,6 +159,14 @@ class ProxyingTest(TestCase):
             self.world.kill(template)
         self.assertIn("is not true", self.world.run("render", "--template", "nginx", "--set", "behind_proxy=false").stderr)
 
+    def test_nginx_soon_gives_up_on_a_dead_machine(self):
+        # A listener whose backlog is full drops connection requests, as a dead machine does.
+        with socket.create_server(("127.0.0.1", 0), backlog=0) as dead, socket.create_connection(dead.getsockname()):
+            self.register("shop", "public", "dead", port=dead.getsockname()[1], weight=100)
+            self.register("shop", "public")
+            self.start("nginx")
+            self.assertIsInstance(self.request("shop"), dict)  # within 30 s, half of nginx's default
+
     def test_tags(self):
         warnings = self.render("haproxy")
         self.assertIn("publishes every service", warnings)

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <asio/co_spawn.hpp>
 #include <asio/detached.hpp>
+#include <asio/post.hpp>
 #include <asio/redirect_error.hpp>
 #include <asio/steady_timer.hpp>
 #include <asio/use_awaitable.hpp>
@@ -13,6 +14,7 @@
 #include "command_line.hpp"
 #include "conclave/command_line/text.hpp"
 #include "conclave/discovery_core/instance_health.hpp"
+#include "conclave/recipes/own/run.hpp"
 #include "publisher.hpp"
 #include "records.hpp"
 
@@ -20,6 +22,8 @@ namespace conclave::discovery {
 namespace {
 
 constexpr std::chrono::milliseconds hand_over_timeout{10'000};
+/// Outlasts an election.
+constexpr std::chrono::milliseconds guard_timeout{5000};
 /// Enough to share the cluster's disk syncs, and few enough that lease renewals do not wait behind them.
 constexpr std::size_t concurrent_hand_overs = 128;
 /// A service that has never been healthy is probably starting, so it is checked at least this often.
@@ -73,6 +77,7 @@ Agent::Agent(asio::io_context& io, Client& client, const Replacements& replaceme
       replacements_(replacements),
       options_(std::move(options)),
       runner_(io),
+      guard_(std::make_shared<RebootGuard>(*client.loop(), options_.host)),
       drain_view_(io, client, replacements,
                   {.prefix = std::string(drains_prefix),
                    .subject = "the drain requests",
@@ -99,6 +104,7 @@ void Agent::apply(const ServiceDirectory::Files& files) {
   }
   std::erase_if(invalid_, [&](const auto& file) { return !files.contains(file.first); });
   for (const auto& [name, text] : files) apply_file(name, text);
+  update_guard();
 }
 
 Result<ServiceFile> Agent::parse(const std::string& name, const std::optional<std::string>& text) const {
@@ -185,7 +191,7 @@ asio::awaitable<void> Agent::follow_check(ServedPtr served, ChecksPtr checks, st
 }
 
 void Agent::publish(Served& served) {
-  const bool drain = served.file.drain || drains_.contains(served.name()) || maintenance_.is_active();
+  const bool drain = is_drained_by_operator(served) || maintenance_.for_reboot;
   if (std::exchange(served.is_draining, drain) != drain)
     log_line(title_of(served.file) + (drain ? ": draining" : ": accepting traffic again"));
   const HealthReport& report = served.health.report();
@@ -203,9 +209,37 @@ void Agent::set_maintenance(Maintenance maintenance) {
   log_line(maintenance_.is_active() ? "this machine is in maintenance: " + describe(maintenance_) : "the maintenance has ended");
 }
 
-void Agent::set_reboot_reason(std::optional<std::string> reason) {
-  set_maintenance({maintenance_.by_operator, std::move(reason)});
+bool Agent::is_drained_by_operator(const Served& served) const {
+  return served.file.drain || drains_.contains(served.name()) || maintenance_.by_operator;
+}
+
+void Agent::set_reboot_state(const RebootState& state) {
+  set_maintenance({maintenance_.by_operator, state.reason ? std::optional(published_reason(*state.reason)) : std::nullopt});
   for (const auto& [file, served] : served_) publish(*served);
+  if (std::exchange(wants_claim_, state.wants_claim()) != state.wants_claim()) update_guard();
+}
+
+void Agent::update_guard() {
+  // Before the start and after leave(), `served_` is empty although the machine has instances.
+  if (!options_.keeps_roster || !drains_known_ || left_) return;
+  LocalMachine local{{}, !invalid_.empty(), wants_claim_};
+  for (const auto& [file, served] : served_) {
+    const bool can_serve =
+        served->health.report().is_healthy != false && served->file.instance.weight > 0 && !is_drained_by_operator(*served);
+    local.instances.push_back({served->name(), served->file.min_available, can_serve});
+  }
+  client_.loop()->post([guard = guard_, local = std::move(local)] { RebootGuard::update(guard, local); });
+}
+
+void Agent::ask_guard(Task<Result<Refusal>> (*question)(RebootGuard::Ptr, Call), std::function<void(const Result<Refusal>&)> done) {
+  if (!drains_known_) return done(fail(Errc::not_sent, "the discovery agent has not reached the cluster yet"));
+  if (left_) return done(fail(Errc::shutting_down, "the discovery agent is stopping"));
+  update_guard();
+  recipes::run<Refusal>(
+      client_.loop(), {guard_timeout, {}}, [guard = guard_, question](Call call) { return question(guard, std::move(call)); },
+      [&io = io_, done = std::move(done)](const Result<Refusal>& answer) mutable {
+        asio::post(io, [done = std::move(done), answer] { done(answer); });
+      });
 }
 
 void Agent::drains_changed(const recipes::ViewStep& step) {
@@ -274,8 +308,8 @@ AgentStatus Agent::status() const {
   for (const auto& [name, served] : served_) {
     const HealthReport& report = served->health.report();
     const bool has_passed = served->checks && served->health.has_passed();
-    status.instances.push_back(
-        {name, served->name(), report.is_healthy, has_passed, served->publisher->is_published(), report.failing});
+    status.instances.push_back({name, served->name(), report.is_healthy, has_passed, served->publisher->is_published(),
+                                report.failing, is_drained_by_operator(*served)});
   }
   return status;
 }
@@ -294,6 +328,8 @@ void Agent::fill(http::MetricsPage& page) const {
     flag("conclave_discovery_agent_never_passed", "1 if the instance fails its checks and has never passed them",
          !report.never_passed.empty());
     flag("conclave_discovery_agent_draining", "1 if the instance is asked to drain", served->is_draining);
+    flag("conclave_discovery_agent_serving", "1 if the instance is to take traffic: healthy, not draining, and with weight",
+         report.is_healthy == true && !served->is_draining && served->file.instance.weight > 0 && !served->publisher->has_clash());
     flag("conclave_discovery_agent_registered", "1 if the cluster has the instance's record", served->publisher->is_registered());
     flag("conclave_discovery_agent_id_clash", "1 if another process holds the instance's id", served->publisher->has_clash());
   }

@@ -13,6 +13,7 @@
 #include "conclave/discovery_core/maintenance.hpp"
 #include "conclave/discovery_core/reboot_step.hpp"
 #include "conclave/discovery_core/services.hpp"
+#include "conclave/discovery_fleet/reboot_guard.hpp"
 #include "conclave/http/metrics.hpp"
 #include "live_view.hpp"
 #include "service_directory.hpp"
@@ -29,6 +30,8 @@ struct AgentOptions {
   /// The time for which the instances drain before a reboot. The default covers render's interval and reload, the TTL of DNS
   /// records, and the 10 s for which a replaced HAProxy process keeps idle connections.
   std::chrono::milliseconds drain_time{15'000};
+  /// False for an agent that the reboot step cannot reach, as in a container, whose entries nobody would ever remove.
+  bool keeps_roster = false;
 };
 
 /// Registers the services of this machine's files with the results of their checks. Lives on the io_context's thread.
@@ -47,8 +50,10 @@ class Agent {
   /// io_context has stopped. After an error some records are still on the leases that closing the client revokes.
   [[nodiscard]] Result<void> hand_over(std::chrono::milliseconds within);
 
-  /// Drains all instances while there is a reason.
-  void set_reboot_reason(std::optional<std::string> reason);
+  /// Drains all instances while the state has a reason.
+  void set_reboot_state(const RebootState& state);
+  /// Runs RebootGuard::check or RebootGuard::claim for the current instances.
+  void ask_guard(Task<Result<Refusal>> (*question)(RebootGuard::Ptr, Call), std::function<void(const Result<Refusal>&)> done);
 
   [[nodiscard]] AgentStatus status() const;
   void fill(http::MetricsPage& page) const;
@@ -65,6 +70,8 @@ class Agent {
   void start_checks(const ServedPtr& served);
   [[nodiscard]] asio::awaitable<void> follow_check(ServedPtr served, ChecksPtr checks, std::size_t number);
   void publish(Served& served);
+  [[nodiscard]] bool is_drained_by_operator(const Served& served) const;
+  void update_guard();
   void set_maintenance(Maintenance maintenance);
   void drains_changed(const recipes::ViewStep& step);
   [[nodiscard]] asio::awaitable<void> retire(ServedPtr served);
@@ -75,6 +82,8 @@ class Agent {
   const Replacements& replacements_;
   AgentOptions options_;
   CheckRunner runner_;
+  RebootGuard::Ptr guard_;  ///< used only on the client's thread
+  bool wants_claim_ = false;
   std::map<std::string, ServedPtr> served_;     ///< by file
   std::map<std::string, std::string> invalid_;  ///< the reported error of each invalid file
   std::set<InstanceName> drains_;               ///< drain requests in the store

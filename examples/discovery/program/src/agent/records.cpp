@@ -16,12 +16,6 @@ std::optional<InstanceName> clashing_instance(std::string_view key) {
   return instance_name(key.substr(0, key.rfind('/')), clashes_prefix);
 }
 
-std::string machine_of(const recipes::core::ServiceRecord& record) { return record.owner.substr(0, record.owner.rfind(':')); }
-
-bool has_agent(const recipes::core::ServiceRecord& record) {
-  return record.owner.find('/', record.owner.rfind(':')) != std::string::npos;
-}
-
 std::string origin_of(const recipes::core::ServiceRecord& record) {
   return (record.owner.empty() ? "an unknown machine" : machine_of(record)) + " (" + endpoint_of(record) + ")";
 }

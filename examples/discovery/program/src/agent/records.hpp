@@ -17,10 +17,6 @@ inline constexpr const char* never_passed_field = "never_passed";
 
 /// Nothing if the key is not that of a clash.
 [[nodiscard]] std::optional<InstanceName> clashing_instance(std::string_view key);
-/// The machine on which the record's owner runs.
-[[nodiscard]] std::string machine_of(const recipes::core::ServiceRecord& record);
-/// Whether an agent registered the instance, and not its own program.
-[[nodiscard]] bool has_agent(const recipes::core::ServiceRecord& record);
 /// "MACHINE (ADDRESS:PORT)", which also tells machines with one name apart.
 [[nodiscard]] std::string origin_of(const recipes::core::ServiceRecord& record);
 /// "ADDRESS:PORT", with an IPv6 address in brackets.

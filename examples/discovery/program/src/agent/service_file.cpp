@@ -32,6 +32,7 @@ class TomlFields {
   std::uint64_t whole(const std::string& key, std::uint64_t otherwise, std::uint64_t least, std::uint64_t most);
   milliseconds duration(const std::string& key, milliseconds otherwise);
   bool boolean(const std::string& key, bool otherwise);
+  std::optional<Minimum> minimum(const std::string& key);
   std::vector<std::string> texts(const std::string& key);
   const toml::table* table(const std::string& key);
   const toml::array* array(const std::string& key);
@@ -105,6 +106,15 @@ bool TomlFields::boolean(const std::string& key, bool otherwise) {
   if (const auto value = node->value_exact<bool>()) return *value;
   reject(key, "must be true or false");
   return otherwise;
+}
+
+std::optional<Minimum> TomlFields::minimum(const std::string& key) {
+  const toml::node* const node = read(key);
+  if (node == nullptr) return std::nullopt;
+  const auto number = node->value_exact<std::int64_t>();
+  const auto parsed = parse_minimum(number ? std::to_string(*number) : node->value_or(std::string()));
+  if (!parsed) reject(key, R"(must be a number of instances, such as 2, or a whole percentage up to 100, such as "50%")");
+  return parsed;
 }
 
 std::vector<std::string> TomlFields::texts(const std::string& key) {
@@ -281,6 +291,7 @@ Result<ServiceFile> read(const toml::table& table, const FileDefaults& defaults)
   instance.version = fields.text("version");
   instance.tags = fields.texts("tags");
   file.drain = fields.boolean("drain", false);
+  file.min_available = fields.minimum("min_available");
   instance.meta = fields.text_table("meta");
   drop_reserved_fields(file);
   warn_of_dns_names(file);

@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -9,6 +10,7 @@
 
 #include "conclave/base/result.hpp"
 #include "conclave/discovery_core/check_state.hpp"
+#include "conclave/discovery_core/minimum.hpp"
 #include "conclave/recipes/service.hpp"
 
 /// The TOML file that describes a service on this machine.
@@ -58,6 +60,7 @@ struct ServiceFile {
   std::string service;
   recipes::ServiceInstance instance;
   bool drain = false;
+  std::optional<Minimum> min_available;
   std::vector<Check> checks;
   std::vector<std::string> warnings;  ///< what is registered but will not work everywhere
   bool operator==(const ServiceFile&) const = default;

@@ -10,7 +10,6 @@
 #include "control/reboot_state.hpp"
 #include "control/startup_files.hpp"
 #include "metrics_server.hpp"
-#include "records.hpp"
 #include "sandbox.hpp"
 
 namespace conclave::discovery {
@@ -28,6 +27,7 @@ struct AgentFlags {
 Result<AgentOptions> agent_options(const AgentFlags& flags) {
   AgentOptions options = flags.options;
   if (options.host.empty()) options.host = program::host_name();
+  options.keeps_roster = !state_directory().empty();
   if (options.ttl < lease_ttl_min) return fail(Errc::invalid_argument, "--ttl: must be at least 2s");
   if (flags.restart_within && flags.restart_within->count() != 0 && *flags.restart_within < lease_ttl_min)
     return fail(Errc::invalid_argument, "--restart-within: must be 0 or at least 2s");
@@ -50,7 +50,7 @@ void apply_reboot_state(Agent& agent) {
   if (state_directory().empty()) return;
   const auto state = read_reboot_state(state_directory());
   if (!state) return log_line(state.error().context);
-  agent.set_reboot_reason(state->reason ? std::optional(published_reason(*state->reason)) : std::nullopt);
+  agent.set_reboot_state(*state);
 }
 
 Result<std::string> reload_agent(const Agent& agent, ServiceDirectory& directory, const StartupFiles& startup_files) {
@@ -60,6 +60,16 @@ Result<std::string> reload_agent(const Agent& agent, ServiceDirectory& directory
   if (!errors.empty()) return fail(Errc::invalid_argument, errors);
   if (const auto unchanged = startup_files.check_unchanged(); !unchanged) return fail(unchanged.error());
   return std::string();
+}
+
+void serve_reboot_step(Agent& agent, const std::string& request, const ControlServer::Respond& respond) {
+  apply_reboot_state(agent);
+  if (request == status_request) return respond(agent_status_json(agent.status()));
+  if (request != gate_request && request != claim_request)
+    return respond(fail(Errc::invalid_argument, "the agent does not know the request '" + request + "'"));
+  agent.ask_guard(request == gate_request ? RebootGuard::check : RebootGuard::claim, [respond](const Result<Refusal>& answer) {
+    respond(answer ? Result<std::string>(answer->value_or("")) : fail(answer.error().code, answer.error().message()));
+  });
 }
 
 void exit_for_restart(Agent& agent, std::chrono::milliseconds within) {
@@ -87,11 +97,9 @@ int run_agent(const GlobalFlags& global, const AgentFlags& flags) {
   const auto directory =
       ServiceDirectory::open(io, flags.directory, [&](const ServiceDirectory::Files& files) { agent.apply(files); });
   if (!directory) return report(directory.error());
-  const auto control = ControlServer::open(io, "agent", [&](const std::string& request) -> Result<std::string> {
-    if (request == reload_request) return reload_agent(agent, **directory, startup_files);
-    if (request != status_request) return fail(Errc::invalid_argument, "the agent does not know the request '" + request + "'");
-    apply_reboot_state(agent);
-    return agent_status_json(agent.status());
+  const auto control = ControlServer::open(io, "agent", [&](const std::string& request, const ControlServer::Respond& respond) {
+    if (request == reload_request) return respond(reload_agent(agent, **directory, startup_files));
+    serve_reboot_step(agent, request, respond);
   });
   if (!control) return report(control.error());
   // After the socket is open, so that no change by the step is missed, and before io.run() publishes anything.

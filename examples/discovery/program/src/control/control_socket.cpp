@@ -46,10 +46,11 @@ struct ControlConnection {
 void serve_control_request(const std::shared_ptr<ControlConnection>& connection, const ControlServer::Handler& handler) {
   const auto respond = [connection, &handler](std::error_code error, std::size_t size) {
     if (error) return;
-    const Result<std::string> result = handler(connection->buffer.substr(0, size - 1));
-    connection->buffer = result ? "+" + *result : "-" + result.error().context;
-    connection->buffer += '\0';
-    asio::async_write(*connection->socket, asio::buffer(connection->buffer), [connection](std::error_code, std::size_t) {});
+    handler(connection->buffer.substr(0, size - 1), [connection](const Result<std::string>& result) {
+      connection->buffer = result ? "+" + *result : "-" + result.error().context;
+      connection->buffer += '\0';
+      asio::async_write(*connection->socket, asio::buffer(connection->buffer), [connection](std::error_code, std::size_t) {});
+    });
   };
   asio::async_read_until(*connection->socket, asio::dynamic_buffer(connection->buffer, control_request_bytes_max), '\n', respond);
 }

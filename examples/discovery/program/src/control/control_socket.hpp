@@ -18,6 +18,9 @@ namespace conclave::discovery {
 
 inline constexpr const char* reload_request = "reload";
 inline constexpr const char* status_request = "status";
+/// The result of these two is why a service cannot spare the machine; it is empty if all can.
+inline constexpr const char* gate_request = "gate";
+inline constexpr const char* claim_request = "claim";
 
 /// The value of CONCLAVE_DISCOVERY_STATE_DIR; empty if it is not set. A daemon without this directory has no socket.
 [[nodiscard]] std::filesystem::path state_directory();
@@ -27,7 +30,9 @@ inline constexpr const char* status_request = "status";
 /// Lives on the io_context's thread, and must not be destroyed while that runs. Only the daemon's user and root can connect.
 class ControlServer {
  public:
-  using Handler = std::function<Result<std::string>(const std::string& request)>;
+  using Respond = std::function<void(const Result<std::string>&)>;
+  /// Calls `respond` once, now or later.
+  using Handler = std::function<void(const std::string& request, const Respond& respond)>;
 
   /// Listens in state_directory(); null if there is none. Fails if another process listens there.
   [[nodiscard]] static Result<std::unique_ptr<ControlServer>> open(asio::io_context& io, const std::string& role, Handler handler);

@@ -37,6 +37,7 @@ Result<RebootState> read_reboot_state(const std::filesystem::path& directory) {
     const auto object = nlohmann::json::parse(*text);
     RebootState state;
     if (object.contains("reason")) state.reason = object.at("reason").get<std::string>();
+    state.is_claiming = object.value("claiming", false);
     for (const auto& one : object.at("passing")) state.passing.push_back({one.at("file").get<std::string>(), name_in_object(one)});
     return state;
   } catch (const nlohmann::json::exception&) {
@@ -54,6 +55,7 @@ Result<void> write_reboot_state(const std::filesystem::path& directory, const Re
   }
   nlohmann::json object{{"passing", nlohmann::json::array()}};
   if (state.reason) object["reason"] = *state.reason;
+  if (state.is_claiming) object["claiming"] = true;
   for (const PassingInstance& instance : state.passing) object["passing"].push_back(instance_object(instance.file, instance.name));
   // Root writes into a directory of the agent's user, so the temporary name must be one that no link can have taken.
   auto file = program::AtomicFile::create(path, {.suffix = {}});
@@ -71,6 +73,7 @@ std::string agent_status_json(const AgentStatus& status) {
     one["passed"] = instance.has_passed;
     one["published"] = instance.is_published;
     one["failing"] = instance.failing;
+    one["drained_by_operator"] = instance.is_drained_by_operator;
     instances.push_back(std::move(one));
   }
   return lenient_dump({{"started", status.has_started},
@@ -94,6 +97,7 @@ Result<AgentStatus> agent_status_from(std::string_view text) {
       one.at("passed").get_to(instance.has_passed);
       one.at("published").get_to(instance.is_published);
       one.at("failing").get_to(instance.failing);
+      instance.is_drained_by_operator = one.value("drained_by_operator", false);
       status.instances.push_back(std::move(instance));
     }
     return status;

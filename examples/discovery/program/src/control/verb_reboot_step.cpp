@@ -1,9 +1,12 @@
 #include <absl/strings/str_split.h>
 
+#include <cstdio>
 #include <set>
 #include <thread>
 
 #include "command_line.hpp"
+#include "conclave/command_line/text.hpp"
+#include "conclave/discovery_fleet/reboot_guard.hpp"
 #include "conclave/program/process.hpp"
 #include "control_socket.hpp"
 #include "reboot_state.hpp"
@@ -18,6 +21,26 @@ constexpr std::chrono::milliseconds step_call_timeout{20'000};
 constexpr std::chrono::milliseconds step_poll_interval{100};
 /// Outlasts a restart of the agent and an election, and is well within locksmithd's timeout for hooks.
 constexpr std::chrono::minutes step_wait_timeout{2};
+/// For the actions that locksmithd polls. Outlasts a restart of the agent.
+constexpr std::chrono::seconds step_poll_timeout{4};
+/// Tells locksmithd to wait for a service, and not to count a failure.
+constexpr int exit_service_refuses = 75;
+
+/// Without the program's name, because locksmithd shows the line after the step's.
+void print_step_line(const std::string& line) { std::fprintf(stderr, "%s\n", terminal::clean(line).c_str()); }
+
+/// Repeats `attempt` until it succeeds. Prints each cause of the wait, because locksmithd shows the last line.
+template <class Attempt>
+auto retry_within(std::chrono::seconds timeout, const Attempt& attempt) {
+  const auto deadline = std::chrono::steady_clock::now() + timeout;
+  std::string cause;
+  while (true) {
+    auto result = attempt();
+    if (result || std::chrono::steady_clock::now() >= deadline) return result;
+    if (std::exchange(cause, result.error().context) != result.error().context) print_step_line("waiting: " + cause);
+    std::this_thread::sleep_for(step_poll_interval);
+  }
+}
 
 enum class AgentUnit : std::uint8_t { stopped, failed, in_use };
 
@@ -42,27 +65,43 @@ class RebootStep {
  public:
   RebootStep() : is_unit_(state_directory().empty()), directory_(is_unit_ ? agent_unit_directory : state_directory()) {}
 
-  [[nodiscard]] Result<void> drain(const std::string& reason) const {
+  /// The gate is closed unless the cluster confirms that the services can spare the machine.
+  [[nodiscard]] Result<Refusal> gate() const {
+    const auto is_needed = is_in_use();
+    if (!is_needed) return fail(is_needed.error());
+    if (!*is_needed) return Refusal();
+    const auto answer = retry_within(step_poll_timeout, [this] { return ask_services(gate_request); });
+    return answer ? *answer : Refusal(answer.error().context);
+  }
+
+  [[nodiscard]] Result<Refusal> drain(const std::string& reason) const {
     const RebootState state = read_reboot_state(directory_).value_or(RebootState());
     const auto is_needed = is_in_use();
     if (!is_needed) return fail(is_needed.error());
-    // `health` must not wait for the instances of an earlier reboot.
-    if (!*is_needed) return state.reason ? Result<void>() : write_reboot_state(directory_, {});
+    if (!*is_needed) {
+      // `health` must not wait for the instances of an earlier reboot.
+      if (const auto written = state.reason ? Result<void>() : write_reboot_state(directory_, {}); !written)
+        return fail(written.error());
+      return Refusal();
+    }
     const auto before = await(awaited_before_drain);
     if (!before) return fail(before.error());
-    if (auto written = write_reboot_state(directory_, begin_drain(state, *before, reason)); !written) return written;
+    if (auto claimed = claim(state); !claimed || *claimed) return claimed;
+    if (const auto written = write_reboot_state(directory_, begin_drain(state, *before, reason)); !written)
+      return fail(written.error());
     const auto drained = await(awaited_for_drain);
     if (!drained) return fail(drained.error());
-    if (drained->instances.empty()) return {};
-    log_line("this machine's instances are draining; waiting for --drain-time");
+    if (drained->instances.empty()) return Refusal();
+    print_step_line("this machine's instances are draining; waiting for --drain-time");
     std::this_thread::sleep_for(drained->drain_time);
-    return {};
+    // The claim may have relied on a machine that was already dead, and whose lease has expired only since.
+    return gate();
   }
 
   /// The file changes first, so an agent that is down finds the maintenance ended when it starts.
   [[nodiscard]] Result<void> undrain() const {
     const auto stored = read_reboot_state(directory_);
-    if (!stored || stored->reason)
+    if (!stored || stored->wants_claim())
       if (auto written = write_reboot_state(directory_, {.passing = stored.value_or(RebootState()).passing}); !written)
         return written;
     const auto current = status();
@@ -81,13 +120,53 @@ class RebootStep {
       const auto awaited = awaited_for_health(*state, **current);
       return awaited ? fail(Errc::io_error, *awaited) : Result<void>();
     }
-    // Only systemd can tell an agent that was stopped on purpose from one that did not come back.
+    return accept_stopped_agent();
+  }
+
+  [[nodiscard]] Result<void> check() const {
+    const auto found = retry_within(step_poll_timeout, [this]() -> Result<AgentStatus> {
+      const auto current = status();
+      if (!current) return fail(current.error());
+      if (*current && !(*current)->has_started) return fail(Errc::io_error, awaited_before_drain(**current).value_or(""));
+      if (*current) return **current;
+      if (const auto accepted = accept_stopped_agent(); !accepted) return fail(accepted.error());
+      return AgentStatus();
+    });
+    if (!found) return fail(found.error());
+    const auto failing = failing_instance(*found);
+    return failing ? fail(Errc::io_error, *failing) : Result<void>();
+  }
+
+ private:
+  /// Only systemd can tell an agent that was stopped on purpose from one that did not come back. Any other agent is expected if it
+  /// had instances at the last drain.
+  [[nodiscard]] Result<void> accept_stopped_agent() const {
+    if (!is_unit_ && read_reboot_state(directory_).value_or(RebootState()).passing.empty()) return {};
     const auto unit = is_unit_ ? agent_unit_state() : Result<AgentUnit>(AgentUnit::failed);
     if (!unit) return fail(unit.error());
     return *unit == AgentUnit::stopped ? Result<void>() : fail(Errc::io_error, agent_is_down);
   }
 
- private:
+  /// The file changes first, so an agent that restarts keeps the claim, and `undrain` finds it if this process is killed.
+  [[nodiscard]] Result<Refusal> claim(RebootState state) const {
+    state.is_claiming = true;
+    if (const auto written = write_reboot_state(directory_, state); !written) return fail(written.error());
+    auto answer = retry_within(step_wait_timeout, [this] { return ask_services(claim_request); });
+    if (answer && !*answer) return answer;
+    state.is_claiming = false;
+    if (const auto written = write_reboot_state(directory_, state); !written) return fail(written.error());
+    (void)status();  // makes the agent read the file
+    return answer;
+  }
+
+  [[nodiscard]] Result<Refusal> ask_services(const char* request) const {
+    const auto response = control_call(control_socket_path(directory_, "agent"), request, step_call_timeout);
+    if (response && *response) return (*response)->empty() ? Refusal() : *response;
+    std::string cause = response ? agent_is_down : response.error().context;
+    if (cause.starts_with("the agent does not know")) cause = "the discovery agent is older than this step; restart it";
+    return fail(Errc::io_error, "cannot tell whether the services can spare this machine: " + cause);
+  }
+
   /// Nothing if the agent does not run.
   [[nodiscard]] Result<std::optional<AgentStatus>> status() const {
     const auto response = control_call(control_socket_path(directory_, "agent"), status_request, step_call_timeout);
@@ -108,33 +187,41 @@ class RebootStep {
     return *unit == AgentUnit::in_use;
   }
 
-  /// Logs each cause of the wait, because locksmithd shows the last line if it kills the step.
   [[nodiscard]] Result<AgentStatus> await(std::optional<std::string> (*awaited_in)(const AgentStatus&)) const {
-    const auto deadline = std::chrono::steady_clock::now() + step_wait_timeout;
-    std::string cause;
-    while (std::chrono::steady_clock::now() < deadline) {
+    auto reached = retry_within(step_wait_timeout, [&]() -> Result<AgentStatus> {
       const auto current = status();
-      std::optional<std::string> awaited = current ? std::string(agent_is_down) : current.error().context;
-      if (current && *current) awaited = awaited_in(**current);
-      if (!awaited) return **current;
-      if (std::exchange(cause, *awaited) != *awaited) log_line("waiting: " + cause);
-      std::this_thread::sleep_for(step_poll_interval);
-    }
-    return fail(Errc::deadline_exceeded, "cannot drain this machine's instances: " + cause);
+      if (!current) return fail(current.error());
+      if (!*current) return fail(Errc::io_error, agent_is_down);
+      if (const auto awaited = awaited_in(**current)) return fail(Errc::io_error, *awaited);
+      return **current;
+    });
+    if (!reached) return fail(Errc::deadline_exceeded, "cannot drain this machine's instances: " + reached.error().context);
+    return reached;
   }
 
   bool is_unit_;
   std::filesystem::path directory_;
 };
 
+int finish_step(const Result<void>& done) {
+  if (!done) print_step_line(done.error().context);
+  return done ? exit_ok : exit_error;
+}
+
+int finish_step(const Result<Refusal>& answer) {
+  if (!answer) return finish_step(Result<void>(fail(answer.error())));
+  if (*answer) print_step_line(**answer);
+  return *answer ? exit_service_refuses : exit_ok;
+}
+
 int run_reboot_step(const std::string& action) {
   const RebootStep step;
-  Result<void> done;  // `gate`, and the actions of later versions, succeed
-  if (action == "drain") done = step.drain(command_line::process_environment("LOCKSMITH_REASON").value_or(""));
-  if (action == "undrain") done = step.undrain();
-  if (action == "health") done = step.health();
-  if (!done) log_line(done.error().context);
-  return done ? exit_ok : exit_error;
+  if (action == "gate") return finish_step(step.gate());
+  if (action == "drain") return finish_step(step.drain(command_line::process_environment("LOCKSMITH_REASON").value_or("")));
+  if (action == "undrain") return finish_step(step.undrain());
+  if (action == "health") return finish_step(step.health());
+  if (action == "check") return finish_step(step.check());
+  return exit_ok;  // the actions of later versions
 }
 
 }  // namespace
@@ -143,7 +230,7 @@ void add_reboot_step(CLI::App& app, Verb& verb) {
   auto* const command = app.add_subcommand("reboot-step", "Drain, undrain or check the local agent's instances for locksmithd");
   command->group("For systemd and locksmithd");
   const auto action = std::make_shared<std::string>();
-  command->add_option("action", *action, "drain, undrain or health; any other action does nothing")->required();
+  command->add_option("action", *action, "gate, drain, undrain, health or check; any other action does nothing")->required();
   command->callback([action, &verb] { verb = [action](const GlobalFlags&) { return run_reboot_step(*action); }; });
 }
 

@@ -16,16 +16,15 @@ constexpr auto maintain_every = std::chrono::seconds(1);
 
 }  // namespace
 
-DnsService::DnsService(asio::io_context& io, Client& client, const Replacements& replacements, milliseconds restore_grace,
-                       DnsZone zone, Upstream* upstream, std::function<void()> changed)
+DnsService::DnsService(asio::io_context& io, Client& client, const Replacements& replacements, GracePeriods grace, DnsZone zone,
+                       Upstream* upstream, std::function<void()> changed)
     : zone_(std::move(zone)),
       random_(std::random_device()()),
       changed_(std::move(changed)),
       hosts_(io, zone_, upstream, changed_),
       maintenance_(io),
       view_(io, client, replacements,
-            {std::string(services_prefix), "the services", restore_grace, true,
-             [this](const recipes::ViewStep& step) { apply(step); }}) {
+            {std::string(services_prefix), "the services", grace, true, [this](const recipes::ViewStep& step) { apply(step); }}) {
   maintain();
 }
 
@@ -71,6 +70,8 @@ void DnsService::fill(http::MetricsPage& page) const {
              "Instances with an address, name, tag or data centre that DNS cannot serve", static_cast<double>(problems_.size()));
   page.gauge("conclave_discovery_dns_unresolved_hosts", "Host names of instances whose latest lookup gave no address",
              static_cast<double>(hosts_.unresolved()));
+  page.gauge("conclave_discovery_dns_kept_instances", "Instances that are kept although their agents have vanished",
+             static_cast<double>(view_.kept_instances()));
   const auto age = view_.age();
   if (age)
     page.gauge("conclave_discovery_dns_view_age_seconds", "Time since the cluster last confirmed that the answers are current",

@@ -18,8 +18,8 @@ namespace conclave::discovery {
 class DnsService {
  public:
   /// `upstream` may be null. `changed` is called whenever the answers may have changed.
-  DnsService(asio::io_context& io, Client& client, const Replacements& replacements, std::chrono::milliseconds restore_grace,
-             DnsZone zone, Upstream* upstream, std::function<void()> changed);
+  DnsService(asio::io_context& io, Client& client, const Replacements& replacements, GracePeriods grace, DnsZone zone,
+             Upstream* upstream, std::function<void()> changed);
 
   /// Until the cluster has answered once, names in the zone fail. Other names never depend on the cluster.
   [[nodiscard]] DnsAnswer resolve(const Labels& name, std::uint16_t type);

@@ -26,7 +26,7 @@ struct DnsFlags {
   bool refuse_others = false;
   milliseconds ttl{2000};
   milliseconds negative_ttl{1000};
-  milliseconds restore_grace = default_restore_grace;
+  GracePeriods grace = default_grace;
   std::uint64_t rate = 1000;
   std::string metrics;
   std::string skydns_prefix;
@@ -123,7 +123,7 @@ int run_dns(const GlobalFlags& global, const DnsFlags& flags) {
   Upstream upstream(io, std::move(*resolvers));
   Result<std::unique_ptr<DnsServer>> server;
   Upstream* const forwarder = flags.upstream.empty() ? nullptr : &upstream;
-  DnsService service(io, *client, replacements, flags.restore_grace, DnsZone(labels_from(flags.zone), *own), forwarder,
+  DnsService service(io, *client, replacements, flags.grace, DnsZone(labels_from(flags.zone), *own), forwarder,
                      [&server] { (*server)->forget_answers(); });
   DnsServerOptions options{parsed->host, parsed->port, *ttls, flags.rate, forwarder};
   server = DnsServer::open(io, std::move(options),
@@ -132,7 +132,8 @@ int run_dns(const GlobalFlags& global, const DnsFlags& flags) {
   std::vector<std::unique_ptr<SkydnsMirror>> mirrors;
   if (!mirrored->empty())
     for (const auto layout : {skydns_for_v2, skydns_for_v3})
-      mirrors.push_back(std::make_unique<SkydnsMirror>(io, *client, layout(*mirrored), ttls->records));
+      mirrors.push_back(std::make_unique<SkydnsMirror>(io, *client, replacements,
+                                                       SkydnsOptions{layout(*mirrored), ttls->records, flags.grace.outage}));
   const auto metrics = MetricsServer::open(io, flags.metrics, [&](http::MetricsPage& page) {
     fill(page, (*server)->counts(), upstream.counts());
     service.fill(page);
@@ -167,8 +168,10 @@ void add_dns(CLI::App& app, Verb& verb) {
       ->allow_extra_args(false);
   command_line::add_duration(*command, "--ttl", flags->ttl, "TTL of DNS records, in whole seconds");
   command_line::add_duration(*command, "--negative-ttl", flags->negative_ttl, "TTL of negative answers, in whole seconds");
-  command_line::add_duration(*command, "--restore-grace", flags->restore_grace,
+  command_line::add_duration(*command, "--restore-grace", flags->grace.restore,
                              "After the cluster was replaced, keep what the new one lacks for this long");
+  command_line::add_duration(*command, "--outage-grace", flags->grace.outage,
+                             "Keep the instances of agents that vanish together for at most this long");
   command->add_option("--rate", flags->rate, "Maximum UDP answers per second for each client; 0 means no limit")
       ->capture_default_str();
   command->add_option("--metrics", flags->metrics, "Serve Prometheus metrics at /metrics on this address (default: off)")

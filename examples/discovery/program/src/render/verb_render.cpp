@@ -30,7 +30,7 @@ struct RenderFlags {
   std::vector<std::string> tags;
   milliseconds interval{1000};
   milliseconds settle{100};
-  milliseconds restore_grace = default_restore_grace;
+  GracePeriods grace = default_grace;
   std::string metrics;
   bool once = false;
   bool dry_run = false;
@@ -108,6 +108,7 @@ class Sources {
     });
   }
   [[nodiscard]] bool is_stale() const { return services_view_.is_stale() || (keys_view_ && keys_view_->is_stale()); }
+  [[nodiscard]] std::size_t kept_instances() const { return services_view_.kept_instances(); }
   [[nodiscard]] Result<std::string> render_with(templates::Renderer& renderer) const {
     return text_from(renderer, services_, keys_, prefix_);
   }
@@ -123,7 +124,7 @@ class Sources {
       }
       changed_();
     };
-    return {std::move(prefix), std::move(subject), flags.restore_grace, !flags.metrics.empty(), apply};
+    return {std::move(prefix), std::move(subject), flags.grace, !flags.metrics.empty(), apply};
   }
 
   std::string prefix_;
@@ -283,17 +284,21 @@ int run_render(const GlobalFlags& global, const RenderFlags& flags) {
   const auto metrics = MetricsServer::open(io, flags.metrics, [&](http::MetricsPage& page) {
     page.gauge("conclave_discovery_render_stale", "1 if the cluster has not confirmed the services and keys for 5 seconds",
                sources.is_stale() ? 1 : 0);
+    page.gauge("conclave_discovery_render_kept_instances", "Instances that are kept although their agents have vanished",
+               static_cast<double>(sources.kept_instances()));
     page.gauge("conclave_discovery_render_failing", "1 if the template is invalid, or the latest check, write or reload failed",
                loop.is_failing() ? 1 : 0);
   });
   if (!metrics) return report(metrics.error());
   const auto startup_files = StartupFiles::of_process("render", global.environment_file);
-  const auto control = ControlServer::open(io, "render", [&](const std::string& request) -> Result<std::string> {
+  const auto serve = [&](const std::string& request) -> Result<std::string> {
     if (request != reload_request) return fail(Errc::invalid_argument, "render does not know the request '" + request + "'");
     if (const auto reloaded = loop.reload_now(); !reloaded) return fail(reloaded.error());
     if (const auto unchanged = startup_files.check_unchanged(); !unchanged) return fail(unchanged.error());
     return std::string();
-  });
+  };
+  const auto control =
+      ControlServer::open(io, "render", [&](const auto& request, const auto& respond) { respond(serve(request)); });
   if (!control) return report(control.error());
   sources.when_ready([&](const Result<void>& ready) {
     if (ready) return loop.start(sources);
@@ -337,8 +342,10 @@ void add_render(CLI::App& app, Verb& verb) {
   command_line::add_duration(*command, "--interval", flags->interval, "Minimum time between two writes of the file");
   command_line::add_duration(*command, "--settle", flags->settle,
                              "Wait until there has been no change for this long before writing");
-  command_line::add_duration(*command, "--restore-grace", flags->restore_grace,
+  command_line::add_duration(*command, "--restore-grace", flags->grace.restore,
                              "After the cluster was replaced, keep what the new one lacks for this long");
+  command_line::add_duration(*command, "--outage-grace", flags->grace.outage,
+                             "Keep the instances of agents that vanish together for at most this long");
   command->add_option("--metrics", flags->metrics, "Serve Prometheus metrics at /metrics on this address (default: off)")
       ->type_name("HOST:PORT");
   command->add_flag("--strict", flags->strict, "Fail instead of warning if a name is not defined or a setting is not used");

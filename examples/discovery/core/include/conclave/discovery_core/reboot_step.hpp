@@ -18,6 +18,7 @@ struct InstanceStatus {
   bool has_passed = false;           ///< this agent has itself seen all checks pass, and they still do
   bool is_published = false;         ///< the cluster has the current state, or another machine holds the id
   std::string failing{};
+  bool is_drained_by_operator = false;  ///< by its file, `drain` or `maintenance`
   bool operator==(const InstanceStatus&) const = default;
 };
 
@@ -41,6 +42,9 @@ struct PassingInstance {
 struct RebootState {
   std::optional<std::string> reason{};     ///< set from `drain` until `undrain`, while the agent is to drain all instances
   std::vector<PassingInstance> passing{};  ///< before the drain; outlasts `undrain`, for `health`
+  bool is_claiming = false;                ///< set while `drain` asks whether the services can spare the machine
+
+  [[nodiscard]] bool wants_claim() const { return is_claiming || reason; }
   bool operator==(const RebootState&) const = default;
 };
 
@@ -52,6 +56,9 @@ struct RebootState {
 /// Each instance that passed before the drain passes again and is published, unless it was removed. An instance whose file has
 /// become invalid does not count as removed.
 [[nodiscard]] std::optional<std::string> awaited_for_health(const RebootState& state, const AgentStatus& status);
+
+/// The answer to `check`: names an instance that fails its checks now, unless an operator has drained it.
+[[nodiscard]] std::optional<std::string> failing_instance(const AgentStatus& status);
 
 /// A repeated drain keeps the instances of the first: a hook may have stopped the services since.
 [[nodiscard]] RebootState begin_drain(RebootState state, const AgentStatus& status, std::string reason);

@@ -40,6 +40,11 @@ using Services = std::map<std::string, Instances>;                      ///< by 
 /// the tag "*", select all.
 [[nodiscard]] Services select_by_tags(Services services, const std::vector<std::string>& tags);
 
+/// The machine on which the record's owner runs.
+[[nodiscard]] std::string machine_of(const recipes::core::ServiceRecord& record);
+/// Whether an agent registered the instance, and not its own program.
+[[nodiscard]] bool has_agent(const recipes::core::ServiceRecord& record);
+
 [[nodiscard]] std::string_view name_of(recipes::core::ServiceState state);
 /// Whether the instance should receive new traffic.
 [[nodiscard]] bool accepts_traffic(const recipes::core::ServiceRecord& record);

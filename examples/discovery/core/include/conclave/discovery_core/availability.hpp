@@ -1,0 +1,53 @@
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "conclave/discovery_core/minimum.hpp"
+#include "conclave/discovery_core/services.hpp"
+
+/// Decides whether the services of a machine can spare it for a reboot (decision 0308).
+namespace conclave::discovery {
+
+/// An instance in the service files of the machine that asks.
+struct LocalInstance {
+  InstanceName name;
+  std::optional<Minimum> minimum{};
+  bool can_serve = false;  ///< it takes traffic, or would without the reboot: healthy, with weight, and not drained by an operator
+  bool operator==(const LocalInstance&) const = default;
+};
+
+/// What the files of one machine say about one service. Unlike the instances' records, it stays while the machine is down.
+struct RosterEntry {
+  std::set<std::string> ids{};
+  std::set<Minimum> minimums{};
+  bool operator==(const RosterEntry&) const = default;
+};
+using RosterEntries = std::map<std::string, RosterEntry>;
+/// By service.
+[[nodiscard]] RosterEntries roster_of(const std::vector<LocalInstance>& instances);
+
+struct ServiceCensus {
+  Instances records{};
+  RosterEntries roster{};  ///< by machine
+};
+/// The services of one machine, at one revision of the store.
+struct Census {
+  std::map<std::string, ServiceCensus> services{};
+  std::set<std::string> claims{};  ///< the machines that may drain for a reboot; their records may still say `up`
+};
+
+struct Assessment {
+  std::optional<std::string> refusal{};  ///< one line that names the service; nothing if the machine may drain
+  /// A consent holds as long as these records do not change, and none of these machines claims a drain.
+  std::vector<InstanceName> relied_records{};
+  std::set<std::string> relied_machines{};
+};
+/// `census` must have each service of `instances`. The answer is the same before and after the machine has drained.
+[[nodiscard]] Assessment assess_reboot(const std::string& machine, const std::vector<LocalInstance>& instances,
+                                       const Census& census);
+
+}  // namespace conclave::discovery

@@ -1,0 +1,61 @@
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "conclave/discovery_fleet/roster.hpp"
+
+namespace conclave::discovery {
+
+/// What the agent knows about its machine.
+struct LocalMachine {
+  std::vector<LocalInstance> instances{};
+  bool has_invalid_files = false;  ///< `instances` may then be incomplete, so nothing leaves the roster
+  /// True from before claim() until the drain is refused or undone. It must survive restarts of the agent and the reboot.
+  bool wants_claim = false;
+  bool operator==(const LocalMachine&) const = default;
+};
+
+/// Why a service cannot spare the machine; nothing if all can.
+using Refusal = std::optional<std::string>;
+
+/// Keeps the reboots of one machine from taking a service below its minimum (decision 0308). In the background it keeps the
+/// machine's roster entries up to date, and removes a claim that is not wanted. Lives on the store's thread.
+class RebootGuard {
+ public:
+  using Ptr = std::shared_ptr<RebootGuard>;
+  /// `machine` is the part of the records' `owner` before the last colon. Any thread.
+  RebootGuard(Store& store, std::string machine) : store_(store), machine_(std::move(machine)) {}
+
+  /// Call it before check() and claim(), and after each change. The first call starts the background work, which ends when the
+  /// store is closed.
+  static void update(const Ptr& self, LocalMachine local);
+  /// Whether the services can spare the machine, or still can. An error is no consent. For large services the answer may be an
+  /// earlier one, but never while a claim is wanted.
+  static Task<Result<Refusal>> check(Ptr self, Call call);
+  /// Checks, and in the same transaction makes all machines count this one as drained. Only after its consent may the instances be
+  /// published as draining. An error is no consent, though the claim may be stored: call it again, or clear `wants_claim`.
+  static Task<Result<Refusal>> claim(Ptr self, Call call);
+
+ private:
+  struct Finding;
+  static Task<Result<Finding>> assess(Ptr self, Revision at, Call call);
+  static recipes::core::Detached maintain(Ptr self);
+  /// Returns the revision at which it read the claim.
+  static Task<Result<Revision>> reconcile(Ptr self);
+  [[nodiscard]] RosterUpdate roster_update() const;
+  void wake();
+
+  Store& store_;
+  std::string machine_;
+  LocalMachine local_;
+  bool has_started_ = false;
+  bool is_dirty_ = false;  ///< something changed since reconcile() began
+  recipes::core::Listeners<> changed_;
+  Refusal last_answer_;
+  Instant reuse_until_ = Instant::min();
+};
+
+}  // namespace conclave::discovery

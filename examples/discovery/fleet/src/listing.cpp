@@ -1,0 +1,28 @@
+#include "listing.hpp"
+
+#include "conclave/base/assert.hpp"
+
+namespace conclave::discovery {
+
+recipes::core::Task<Result<PrefixListing>> list_prefix(client::Store& store, std::string prefix, Revision at,
+                                                       recipes::core::Call call) {
+  CONCLAVE_ASSERT(prefix.ends_with('/'));
+  std::string end = prefix;
+  ++end.back();
+  PrefixListing listing{at};
+  Keys rest = Keys::prefix(prefix);
+  while (true) {
+    auto reading = recipes::core::execute<RangeResult>(store, Read{RangeOp{rest, listing.revision}}, call);
+    auto page = co_await std::move(reading);
+    if (!page) co_return fail(page.error());
+    if (listing.revision.is_zero()) listing.revision = page->header.revision;
+    for (KeyValue& row : page->kvs) {
+      row.key.erase(0, prefix.size());
+      listing.rows.push_back(std::move(row));
+    }
+    if (!page->more) co_return listing;
+    rest = Keys::range(page->next_key, end);
+  }
+}
+
+}  // namespace conclave::discovery

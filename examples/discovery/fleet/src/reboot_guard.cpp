@@ -1,0 +1,235 @@
+#include "conclave/discovery_fleet/reboot_guard.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "conclave/base/assert.hpp"
+#include "conclave/discovery_core/maintenance.hpp"
+#include "conclave/recipes_core/wakener.hpp"
+#include "listing.hpp"
+#include "mutants.hpp"
+
+namespace conclave::discovery {
+namespace {
+
+namespace core = recipes::core;
+
+/// Half of what a transaction may have by default.
+constexpr std::size_t claim_compares_max = 64;
+constexpr std::uint64_t claim_backoff_millis_min = 20;
+constexpr std::uint64_t claim_backoff_millis_max = 2000;
+constexpr Duration reconcile_timeout = seconds(10);
+constexpr Duration reconcile_retry = seconds(1);
+/// Repairs entries that an operator removed while the agent was cut off, or that a delayed write replaced.
+constexpr Duration reconcile_interval = seconds(600);
+/// Every waiting machine polls check(). Reusing an answer for a time that grows with the records behind it keeps the load on the
+/// cluster proportional to the number of machines. An outdated consent is harmless, because claim() checks again.
+constexpr std::size_t records_always_read_max = 100;
+constexpr Duration refusal_reuse_per_record = milliseconds(60);
+constexpr Duration consent_reuse_per_record = milliseconds(600);
+
+struct StoredCensus {
+  Revision revision;
+  Census census{};
+  std::map<InstanceName, Revision> modified{};  ///< of each record
+};
+
+Task<Result<StoredCensus>> read_census(Store& store, RosterEntries services, Revision at, Call call) {
+  auto listing_claims = list_prefix(store, std::string(claims_prefix), at, call);
+  const auto claims = co_await std::move(listing_claims);
+  if (!claims) co_return fail(claims.error());
+  StoredCensus stored{claims->revision};
+  for (const KeyValue& row : claims->rows) stored.census.claims.insert(row.key);
+  for (const auto& own : services) {
+    const InstanceName directory{own.first, ""};
+    auto listing_records = list_prefix(store, key_of(directory), stored.revision, call);
+    const auto records = co_await std::move(listing_records);
+    if (!records) co_return fail(records.error());
+    auto listing_roster = list_prefix(store, key_of(directory, roster_prefix), stored.revision, call);
+    const auto roster = co_await std::move(listing_roster);
+    if (!roster) co_return fail(roster.error());
+    ServiceCensus& service = stored.census.services[own.first];
+    for (const KeyValue& row : roster->rows) service.roster.emplace(row.key, roster_entry_from(row.value));
+    for (const KeyValue& row : records->rows) {
+      stored.modified[{own.first, row.key}] = row.mod_revision;
+      if (auto record = core::service_from_json(row.value)) service.records.emplace(row.key, std::move(*record));
+    }
+  }
+  co_return stored;
+}
+
+/// Agents of version 0.3.0 keep no roster. Without an entry, a machine that waits for one of them to reboot would stop waiting
+/// just when that one goes down.
+std::map<std::string, RosterEntries> unlisted_rebooting_machines(const Census& census) {
+  std::map<std::string, RosterEntries> machines;
+  for (const auto& [name, service] : census.services)
+    for (const auto& [id, record] : service.records)
+      if (maintenance_in(record).for_reboot && !service.roster.contains(machine_of(record)))
+        machines[machine_of(record)][name].ids.insert(id);
+  return machines;
+}
+
+std::vector<Compare> conditions_of(const Assessment& assessment, const StoredCensus& stored) {
+  std::vector<Compare> conditions;
+  conditions.reserve(assessment.relied_records.size() + assessment.relied_machines.size());
+  for (const InstanceName& name : assessment.relied_records) {
+    const auto found = stored.modified.find(name);
+    conditions.push_back(found == stored.modified.end() ? Compare::missing(key_of(name))
+                                                        : Compare::mod_revision_is(key_of(name), found->second));
+  }
+  for (const std::string& machine : assessment.relied_machines)
+    conditions.push_back(
+        {Keys::one(claim_key(machine)), Compare::Target::mod, Compare::Relation::less, stored.revision.next().value(), {}});
+  return conditions;
+}
+
+Compare no_claim_since(Revision revision) {
+  return {Keys::prefix(std::string(claims_prefix)), Compare::Target::mod, Compare::Relation::less, revision.next().value(), {}};
+}
+
+}  // namespace
+
+struct RebootGuard::Finding {
+  Refusal refusal;
+  Revision revision;
+  std::vector<Compare> conditions;  ///< under which a consent still holds
+};
+
+void RebootGuard::update(const Ptr& self, LocalMachine local) {
+  const LocalMachine before = std::exchange(self->local_, std::move(local));
+  const LocalMachine& now = self->local_;
+  if (before.instances != now.instances) self->reuse_until_ = Instant::min();
+  if (!std::exchange(self->has_started_, true))
+    maintain(self);
+  else if (before.wants_claim != now.wants_claim || before.has_invalid_files != now.has_invalid_files ||
+           roster_of(before.instances) != roster_of(now.instances))
+    self->wake();
+}
+
+Task<Result<RebootGuard::Finding>> RebootGuard::assess(Ptr self, Revision at, Call call) {
+  const std::vector<LocalInstance> instances = self->local_.instances;
+  auto reading = read_census(self->store_, roster_of(instances), at, call);
+  const auto stored = co_await std::move(reading);
+  if (!stored) co_return fail(stored.error());
+  const auto unlisted = unlisted_rebooting_machines(stored->census);
+  for (const auto& machine : unlisted) {
+    auto adding = update_roster(self->store_, {machine.first, machine.second, true}, call);
+    const auto added = co_await std::move(adding);
+    if (!added) co_return fail(added.error());
+  }
+  const Assessment assessment = assess_reboot(self->machine_, instances, stored->census);
+  const std::size_t records = stored->modified.size();
+  const Duration reuse = static_cast<int>(records) * (assessment.refusal ? refusal_reuse_per_record : consent_reuse_per_record);
+  const bool is_reusable = records > records_always_read_max && instances == self->local_.instances;
+  self->last_answer_ = assessment.refusal;
+  self->reuse_until_ = is_reusable ? self->store_.now() + reuse : Instant::min();
+  co_return Finding{assessment.refusal, stored->revision, conditions_of(assessment, *stored)};
+}
+
+Task<Result<Refusal>> RebootGuard::check(Ptr self, Call call) {
+  CONCLAVE_ASSERT(self->has_started_);
+  if (self->local_.instances.empty()) co_return Refusal();
+  if (!self->local_.wants_claim && self->store_.now() < self->reuse_until_) co_return self->last_answer_;
+  auto assessing = assess(self, {}, call);
+  const auto finding = co_await std::move(assessing);
+  if (!finding) co_return fail(finding.error());
+  co_return finding->refusal;
+}
+
+Task<Result<Refusal>> RebootGuard::claim(Ptr self, Call call) {
+  CONCLAVE_ASSERT(self->has_started_);
+  Store& store = self->store_;
+  // The roster must have the instances before their records go.
+  auto enrolling = update_roster(store, self->roster_update(), call);
+  const auto enrolled = co_await std::move(enrolling);
+  if (!enrolled) co_return fail(enrolled.error());
+  for (std::uint64_t backoff = claim_backoff_millis_min;; backoff = std::min(2 * backoff, claim_backoff_millis_max)) {
+    auto assessing = assess(self, {}, call);
+    auto finding = co_await std::move(assessing);
+    if (!finding) co_return fail(finding.error());
+    if (finding->refusal) co_return finding->refusal;
+    if (!self->local_.wants_claim) co_return fail(Errc::cancelled, "the drain was undone meanwhile");
+    const bool fits = finding->conditions.size() <= claim_compares_max;
+    Txn txn;
+    txn.compares = std::move(finding->conditions);
+    if (!fits) txn.compares.assign(1, no_claim_since(finding->revision));
+    if (mutants::claim_without_compare) txn.compares.clear();
+    // Also if the key exists: the new revision defeats a delayed removal of an earlier claim.
+    txn.then(PutOp{claim_key(self->machine_), "{}"});
+    auto writing = core::execute(store, Write{std::move(txn)}, call);
+    const auto written = co_await std::move(writing);
+    if (!written) co_return fail(written.error());
+    if (core::txn_succeeded(*written) == true) {
+      if (fits) co_return Refusal();
+      // The records were too many to compare, so the answer comes from the store as it was at the transaction's revision.
+      auto confirming = assess(self, written->header.revision, call);
+      const auto confirmed = co_await std::move(confirming);
+      if (!confirmed) co_return fail(confirmed.error());
+      co_return confirmed->refusal;
+    }
+    auto pausing = core::pause(store, milliseconds(store.random() % backoff), call);
+    const auto paused = co_await std::move(pausing);
+    if (!paused) co_return fail(paused.error().code, "the services kept changing during the check");
+  }
+}
+
+RosterUpdate RebootGuard::roster_update() const { return {machine_, roster_of(local_.instances), local_.has_invalid_files}; }
+
+void RebootGuard::wake() {
+  is_dirty_ = true;
+  changed_.tell();
+}
+
+Task<Result<Revision>> RebootGuard::reconcile(Ptr self) {
+  Store& store = self->store_;
+  const Call call{store.now() + reconcile_timeout};
+  const std::string key = claim_key(self->machine_);
+  auto reading = core::execute<RangeResult>(store, Read{RangeOp{Keys::one(key)}}, call);
+  const auto stored = co_await std::move(reading);
+  if (!stored) co_return fail(stored.error());
+  // `wants_claim` is tested after the read, so a claim that is wanted later has a later revision than the one compared here.
+  if (!stored->kvs.empty() && !self->local_.wants_claim) {
+    Txn txn;
+    txn.when(Compare::mod_revision_is(key, stored->kvs.front().mod_revision)).then(DeleteOp{Keys::one(key)});
+    auto releasing = core::execute(store, Write{std::move(txn)}, call);
+    const auto released = co_await std::move(releasing);
+    if (!released) co_return fail(released.error());
+  }
+  auto updating = update_roster(store, self->roster_update(), call);
+  const auto updated = co_await std::move(updating);
+  if (!updated) co_return fail(updated.error());
+  co_return stored->header.revision;
+}
+
+core::Detached RebootGuard::maintain(Ptr self) {
+  Store& store = self->store_;
+  bool was_refused = false;
+  while (!store.is_closed()) {
+    self->is_dirty_ = false;
+    auto reconciling = reconcile(self);
+    const auto revision = co_await std::move(reconciling);
+    if (store.is_closed()) break;
+    // The client reports outages itself.
+    const bool is_refused = !revision && !core::may_pass(revision.error().code) && revision.error().code != core::deadline_passed;
+    if (!std::exchange(was_refused, is_refused) && is_refused)
+      store.warn("cannot update the roster of this machine's instances; retrying: " + revision.error().message());
+    if (self->is_dirty_) continue;
+    if (revision) {
+      // A claim whose outcome was unknown may still arrive. The watch also ends when the cluster is restored.
+      core::Wakener wakener(store, store.now() + reconcile_interval);
+      const auto on_change = self->changed_.add(wakener.wake());
+      const WatchOptions options{.keys = Keys::one(claim_key(self->machine_)), .from = revision->next(), .no_delete = true};
+      const core::WatchHold watch(store, store.watch(options, [wake = wakener.wake()](const WatchNotice& notice) {
+        if (!std::holds_alternative<WatchProgress>(notice)) wake();
+      }));
+      co_await wakener.woken();
+    }
+    if (self->is_dirty_ || store.is_closed()) continue;
+    // Neither a failing request nor a watch that keeps ending may cause a busy loop.
+    core::Wakener wakener(store, store.now() + reconcile_retry);
+    const auto on_change = self->changed_.add(wakener.wake());
+    co_await wakener.woken();
+  }
+}
+
+}  // namespace conclave::discovery

@@ -1,0 +1,104 @@
+#include "conclave/discovery_fleet/roster.hpp"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "listing.hpp"
+
+namespace conclave::discovery {
+namespace {
+
+/// Two operations each: half of what a transaction may have by default.
+constexpr std::size_t roster_entries_per_txn = 32;
+
+std::string roster_json(const RosterEntry& entry) {
+  nlohmann::json object{{"ids", entry.ids}};
+  for (const Minimum& minimum : entry.minimums) object["min_available"].push_back(describe(minimum));
+  return object.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+}
+
+std::set<std::string> strings_at(const nlohmann::json& object, const char* field) {
+  std::set<std::string> strings;
+  if (const auto list = object.find(field); list != object.end())
+    for (const auto& one : *list)
+      if (one.is_string()) strings.insert(one.get<std::string>());
+  return strings;
+}
+
+/// The entries to write. One without ids is to be deleted.
+RosterEntries roster_changes(const RosterUpdate& update, const PrefixListing& stored) {
+  RosterEntries changes = update.entries;
+  for (const KeyValue& row : stored.rows) {
+    const RosterEntry old = roster_entry_from(row.value);
+    RosterEntry& wanted = changes[row.key];
+    if (update.only_adds && !std::ranges::includes(wanted.ids, old.ids)) {
+      wanted.ids.insert(old.ids.begin(), old.ids.end());
+      wanted.minimums.insert(old.minimums.begin(), old.minimums.end());
+    }
+    if (wanted == old && !wanted.ids.empty()) changes.erase(row.key);
+  }
+  return changes;
+}
+
+std::vector<Txn> roster_writes(const std::string& machine, const RosterEntries& changes) {
+  std::vector<Txn> writes;
+  for (const auto& [service, entry] : changes) {
+    if (writes.empty() || writes.back().success.size() == 2 * roster_entries_per_txn) writes.emplace_back();
+    for (const std::string& key : {key_of({service, machine}, roster_prefix), key_of({machine, service}, roster_index_prefix)})
+      writes.back().then(entry.ids.empty() ? Op(DeleteOp{Keys::one(key)}) : Op(PutOp{key, roster_json(entry)}));
+  }
+  return writes;
+}
+
+}  // namespace
+
+std::string claim_key(std::string_view machine) { return std::string(claims_prefix).append(machine); }
+
+RosterEntry roster_entry_from(std::string_view json) {
+  const auto object = nlohmann::json::parse(json, nullptr, false);
+  RosterEntry entry{strings_at(object, "ids")};
+  for (const std::string& text : strings_at(object, "min_available"))
+    if (const auto minimum = parse_minimum(text)) entry.minimums.insert(*minimum);
+  return entry;
+}
+
+Task<Result<std::size_t>> update_roster(Store& store, RosterUpdate update, Call call) {
+  auto listing = list_prefix(store, key_of({update.machine, ""}, roster_index_prefix), {}, call);
+  const auto stored = co_await std::move(listing);
+  if (!stored) co_return fail(stored.error());
+  const RosterEntries changes = roster_changes(update, *stored);
+  std::vector<Txn> writes = roster_writes(update.machine, changes);
+  for (Txn& txn : writes) {
+    auto writing = recipes::core::execute(store, Write{std::move(txn)}, call);
+    const auto written = co_await std::move(writing);
+    if (!written) co_return fail(written.error());
+  }
+  co_return changes.size();
+}
+
+Task<Result<std::size_t>> forget_machine(Store& store, std::string machine, Call call) {
+  auto listing = list_prefix(store, std::string(services_prefix), {}, call);
+  const auto registered = co_await std::move(listing);
+  if (!registered) co_return fail(registered.error());
+  for (const KeyValue& row : registered->rows)
+    if (const auto record = recipes::core::service_from_json(row.value);
+        record && has_agent(*record) && machine_of(*record) == machine)
+      co_return fail(Errc::invalid_argument,
+                     "machine '" + machine + "' still has registered instances; remove their service files, or stop its agent");
+  auto removing = update_roster(store, {machine}, call);
+  const auto removed = co_await std::move(removing);
+  if (!removed) co_return fail(removed.error());
+  // The agent may have returned meanwhile, and a claim that it has made since must stay.
+  const Keys claim = Keys::one(claim_key(machine));
+  Txn txn;
+  txn.when(Compare::exists(claim.begin));
+  txn.when({claim, Compare::Target::mod, Compare::Relation::less, registered->revision.next().value(), {}}).then(DeleteOp{claim});
+  auto releasing = recipes::core::execute(store, Write{std::move(txn)}, call);
+  const auto released = co_await std::move(releasing);
+  if (!released) co_return fail(released.error());
+  if (*removed == 0 && recipes::core::txn_succeeded(*released) != true)
+    co_return fail(Errc::key_not_found, "no service has an instance on machine '" + machine + "'; see `conclave-discovery ls`");
+  co_return *removed;
+}
+
+}  // namespace conclave::discovery

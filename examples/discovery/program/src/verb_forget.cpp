@@ -1,0 +1,29 @@
+#include "command_line.hpp"
+#include "conclave/discovery_fleet/roster.hpp"
+#include "conclave/recipes/own/run.hpp"
+
+namespace conclave::discovery {
+namespace {
+
+int run_forget(const GlobalFlags& flags, const std::string& machine) {
+  auto client = connect(flags, "conclave-discovery");
+  if (!client) return report(client.error());
+  const auto loop = client->loop();
+  const auto forget = [&](Call call) { return forget_machine(*loop, machine, std::move(call)); };
+  const auto forgotten = recipes::blocking<std::size_t>(*loop, [&](auto done) {
+    recipes::run<std::size_t>(loop, {flags.connection.timeout, {}}, forget, std::move(done));
+  });
+  return forgotten ? exit_ok : report(forgotten.error());
+}
+
+}  // namespace
+
+void add_forget(CLI::App& app, Verb& verb) {
+  auto* const command = app.add_subcommand("forget", "Stop counting the absent instances of a machine that is gone for good");
+  command->group("Operators")->footer("Examples:\n  conclave-discovery forget web-2");
+  const auto machine = std::make_shared<std::string>();
+  command->add_option("machine", *machine, "The --host of the machine's agent, as listed by `ls`")->required();
+  command->callback([machine, &verb] { verb = [machine](const GlobalFlags& flags) { return run_forget(flags, *machine); }; });
+}
+
+}  // namespace conclave::discovery

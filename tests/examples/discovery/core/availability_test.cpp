@@ -1,0 +1,115 @@
+#include "conclave/discovery_core/availability.hpp"
+
+#include "conclave/discovery_core/maintenance.hpp"
+#include "conclave/test/catch.hpp"
+
+namespace conclave::discovery {
+namespace {
+
+using recipes::core::ServiceState;
+
+/// The service web, with a healthy instance on each of some machines. Machine "a" asks.
+struct WebFleet {
+  explicit WebFleet(const std::string& machines) {
+    for (const char machine : machines) add(std::string(1, machine), std::string(1, machine));
+  }
+  void add(const std::string& machine, const std::string& id) {
+    web().records[id].owner = machine + ":1/1";
+    web().records[id].address = "192.0.2.1";
+    web().roster[machine].ids.insert(id);
+    if (machine == "a") own.push_back({{"web", id}, std::nullopt, true});
+  }
+  ServiceCensus& web() { return census.services["web"]; }
+  [[nodiscard]] Assessment assess() const { return assess_reboot("a", own, census); }
+  [[nodiscard]] std::string answer() const { return assess().refusal.value_or("yes"); }
+
+  Census census;
+  std::vector<LocalInstance> own;
+};
+
+}  // namespace
+
+TEST_CASE("a minimum is a number, or a share that is rounded up") {
+  CHECK(parse_minimum("2") == Minimum{2, false});
+  CHECK(parse_minimum("50%") == Minimum{50, true});
+  CHECK(Minimum{50, true}.of(3) == 2);
+  CHECK(Minimum{50, true}.of(4) == 2);
+  for (const char* const bad : {"", "%", "-1", "101%", "0.5", "2 ", "half", "99999999999999999999"})
+    CHECK_FALSE(parse_minimum(bad));
+}
+
+TEST_CASE("the last instance that takes traffic may not reboot, whatever keeps the other from it") {
+  WebFleet fleet("ab");
+  REQUIRE(fleet.answer() == "yes");
+  const std::string refusal = "service web needs 1 instance taking traffic, and would have 0: b ";
+  auto& other = fleet.web().records.at("b");
+  other.weight = 0;
+  CHECK(fleet.answer() == refusal + "has weight 0");
+  other.state = ServiceState::unhealthy;
+  CHECK(fleet.answer() == refusal + "is unhealthy");
+  other.state = ServiceState::draining;
+  CHECK(fleet.answer() == refusal + "is draining");
+  store_maintenance({.by_operator = "disk"}, other.meta);
+  CHECK(fleet.answer() == refusal + "is in maintenance");
+  fleet.web().records.erase("b");
+  CHECK(fleet.answer() == refusal + "is absent; if b is gone for good, run `conclave-discovery forget b`");
+  fleet.census.claims.insert("b");
+  CHECK(fleet.answer() == refusal + "is rebooting");
+  fleet.add("b", "b");
+  CHECK(fleet.answer() == refusal + "is rebooting");
+}
+
+TEST_CASE("a service on one machine reboots, unless its file sets a minimum") {
+  WebFleet fleet("a");
+  CHECK(fleet.answer() == "yes");
+  fleet.add("a", "second");
+  CHECK(fleet.answer() == "yes");
+  fleet.own[0].minimum = Minimum{1};
+  CHECK(fleet.answer().ends_with("(min_available = 1 on a), but other machines have only 0; add instances or lower min_available"));
+}
+
+TEST_CASE("a machine whose instance is sick may reboot once its record says so") {
+  WebFleet fleet("ab");
+  fleet.web().records.at("b").state = ServiceState::unhealthy;
+  fleet.own[0].can_serve = false;
+  CHECK(fleet.answer() != "yes");
+  fleet.web().records.at("a").state = ServiceState::unhealthy;
+  CHECK(fleet.answer() == "yes");
+  CHECK(fleet.assess().relied_records == std::vector<InstanceName>{{"web", "a"}});
+}
+
+TEST_CASE("a drained machine is called back only if it could serve") {
+  WebFleet fleet("ab");
+  fleet.census.claims.insert("a");
+  fleet.web().records.at("a").state = ServiceState::draining;
+  CHECK(fleet.answer() == "yes");
+  fleet.web().records.erase("b");
+  CHECK(fleet.answer() != "yes");
+  fleet.own[0].can_serve = false;
+  CHECK(fleet.answer() == "yes");
+}
+
+TEST_CASE("a share counts absent instances, and the strictest file wins") {
+  WebFleet fleet("abcde");
+  fleet.own[0].minimum = Minimum{0};
+  fleet.web().roster.at("e").minimums.insert({50, true});
+  fleet.web().records.erase("e");
+  CHECK(fleet.assess().relied_machines == std::set<std::string>{"b", "c", "d"});
+  fleet.web().records.erase("d");
+  CHECK(fleet.answer().starts_with("service web needs 3 instances taking traffic (min_available = 50% on e), and would have 2"));
+}
+
+TEST_CASE("any one service holds the machine back") {
+  WebFleet fleet("ab");
+  fleet.own.push_back({{"wiki", "a"}, std::nullopt, true});
+  fleet.census.services["wiki"].roster["c"].ids.insert("c");
+  CHECK(fleet.answer().starts_with("service wiki "));
+}
+
+TEST_CASE("an id that has moved to this machine is not absent from its former one") {
+  WebFleet fleet("a");
+  fleet.web().roster["old"].ids.insert("a");
+  CHECK(fleet.answer() == "yes");
+}
+
+}  // namespace conclave::discovery

@@ -1,0 +1,122 @@
+#!/usr/bin/env python3
+"""A reboot never takes a service below its minimum: the packaged step with real agents.
+
+    availability.py BIN_DIRECTORY [TEST...]
+"""
+import concurrent.futures
+import json
+import signal
+import subprocess
+
+from harness import decode, encode, main, wait_for
+from maintenance import STEP, MachinesTest
+
+CLAIMS, ROSTER = "/conclave/service-reboot/", "/conclave/service-roster/"
+
+
+class AvailabilityTest(MachinesTest):
+    def start_web(self, hosts, more=""):
+        alive = [self.write(host, "web", more) for host in hosts]
+        for host in hosts:
+            self.start_agent(host)
+        self.await_states("web", **dict.fromkeys(hosts, "up"))
+        self.await_keys(ROSTER, *(f"web//{host}" for host in hosts))
+        return alive
+
+    def keys(self, prefix):
+        found = self.cluster.call(0, "/v3/kv/range", {"key": encode(prefix), "range_end": encode(prefix[:-1] + "0")}, timeout=60)
+        return [decode(kv["key"]).removeprefix(prefix) for kv in found.get("kvs", [])]
+
+    def await_keys(self, prefix, *names):
+        wait_for(f"{prefix} has {names}", lambda: self.keys(prefix) == list(names), details=lambda: self.keys(prefix))
+
+    def register(self, host, **more):
+        record = json.dumps({"address": "127.0.0.9", "port": 81, "owner": f"{host}:7/1", **more})
+        self.cluster.call(0, "/v3/kv/put", {"key": encode(f"/conclave/service/web//{host}:web"), "value": encode(record)}, timeout=60)
+
+    def race(self, hosts, winners):
+        def drain(host):
+            return subprocess.run([STEP, "drain"], env=self.step_environment(host), capture_output=True, timeout=150, check=False).returncode
+        # The paused member makes the agents' requests arrive together.
+        with concurrent.futures.ThreadPoolExecutor(len(hosts)) as pool:
+            self.cluster[0].pause()
+            codes = pool.map(drain, hosts)
+            wait_for("all ask", lambda: all((self.folder / host / "reboot.json").exists() for host in hosts))
+            self.cluster[0].resume()
+            self.assertEqual(sorted(codes), [0] * winners + [75] * (len(hosts) - winners))
+        self.assertEqual(list(self.states("web").values()).count("reboot: kernel"), winners)
+
+    def test_machines_that_ask_together_leave_the_minimum(self):
+        self.start_web("abcd", 'min_available = "50%"')
+        self.race("abcd", winners=2)
+
+    def test_the_same_with_more_instances_than_a_transaction_can_compare(self):
+        self.start_web("abc", "min_available = 132")
+        for number in range(130):
+            self.register(f"m{number}")
+        self.race("abc", winners=1)
+
+    def test_the_last_healthy_instance_waits_and_the_sick_one_may_reboot(self):
+        _, alive = self.start_web("ab")
+        self.step("a", "drain")
+        self.step("a", "gate")
+        self.step("b", "check")
+        alive.unlink()
+        self.await_states("web", a="reboot: kernel", b="unhealthy")
+        refusal = "service web needs 1 instance taking traffic, and would have 0: b:web is unhealthy\n"
+        self.assertIn(refusal, self.step("a", "gate", code=75))
+        self.step("a", "undrain")
+        self.assertIn(refusal, self.step("a", "drain", code=75))
+        self.await_states("web", a="up", b="unhealthy")
+        self.await_keys(CLAIMS)
+        self.assertIn("instance b:web of web fails its checks: heartbeat", self.step("b", "check", code=1))
+        self.step("b", "drain")
+        self.step("b", "undrain")
+        self.operate("maintenance", "start", "b")
+        self.step("b", "check")
+
+    def test_a_machine_counts_while_it_is_down_until_it_is_forgotten(self):
+        self.start_web("ab")
+        self.step("b", "drain")
+        self.world["b"].stop(signal.SIGINT)
+        self.assertIn("b:web is rebooting", self.step("a", "drain", code=75))
+        self.world["b"].start()
+        self.await_states("web", a="up", b="reboot: kernel")
+        self.assertEqual(self.keys(CLAIMS), ["b"])
+        self.step("b", "undrain")
+        self.await_keys(CLAIMS)
+        self.cluster.ctl("put", CLAIMS + "b", "{}")  # as a delayed write would
+        self.await_keys(CLAIMS)
+
+        self.assertIn("still has registered instances", self.operate("forget", "b", code=2))
+        self.world["b"].stop(signal.SIGINT)
+        self.assertIn("conclave-discovery forget b", self.step("a", "gate", code=75))
+        self.assertIn("machine b is absent from: web", self.operate("ls"))
+        self.operate("forget", "b")
+        self.operate("forget", "b", code=3)
+        self.step("a", "drain")
+
+    def test_a_removed_file_shrinks_the_service_and_an_invalid_one_does_not(self):
+        self.start_web("ab")
+        self.world["b"].stop(signal.SIGINT)
+        self.write("b", "web", "wieght = 2")
+        self.write("b", "db")
+        self.world["b"].start()
+        self.await_keys(ROSTER, "db//b", "web//a", "web//b")
+        self.step("a", "gate", code=75)
+        (self.folder / "b/services/web.toml").unlink()
+        self.await_keys(ROSTER, "db//b", "web//a")
+        self.step("a", "gate")
+
+    def test_an_agent_without_a_roster_is_awaited_through_its_reboot(self):
+        self.start_web("a")
+        self.register("old", state="draining", meta={"reboot_reason": "kernel"})
+        self.step("a", "gate", code=75)
+        self.cluster.ctl("del", "/conclave/service/web//old:web")
+        self.step("a", "gate", code=75)
+        self.register("old")
+        self.step("a", "gate")
+
+
+if __name__ == "__main__":
+    main()
