@@ -99,6 +99,7 @@ void SimHost::check_cluster_can_spare_member() const {
 
 void SimHost::show(const fleet::Shown& shown) {
   if (shown.blocked_by == Cause::cluster) ++(shown.stage == Stage::verifying ? fleet_.held_for_member : fleet_.held_for_cluster);
+  if (shown.blocked_by == Cause::queue && shown.stage == Stage::waiting) ++fleet_.held_for_cluster;
 }
 
 void SimHost::run_hooks(bool before, std::function<void(Done)> done) {

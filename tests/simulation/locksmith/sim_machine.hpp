@@ -79,6 +79,13 @@ class SimHost final : public locksmith::fleet::Host {
   void check_members(std::vector<std::string> claimed, std::function<void(locksmith::MemberChecks)> done) override;
   void notify(const locksmith::todo::Notify&) override {}
   void run_hooks(bool before, std::function<void(locksmith::fleet::Done)> done) override;
+  // These machines have no services, and their drains are short. The world `rollout` has both.
+  Result<void> save_safeguards(const locksmith::Safeguards&) override { return {}; }
+  void stop_drain() override {}
+  [[nodiscard]] std::string drain_progress() const override { return {}; }
+  void check_services(locksmith::fleet::ServiceCheck, std::function<void(locksmith::fleet::Done)> done) override {
+    later(milliseconds(50), [done = std::move(done)] { done({}); });
+  }
   void warn_users(std::function<void(bool)> done) override;
   void reboot(std::function<void(locksmith::fleet::NoReboot)> failed) override;
   void check_health(bool undrained, std::function<void(locksmith::fleet::Done)> done) override;

@@ -67,10 +67,11 @@ Ran run_command(const std::string& command, const std::map<std::string, std::str
 }
 
 Ran run_explained(std::vector<std::string> command, const std::map<std::string, std::string>& variables, milliseconds timeout,
-                  const std::stop_token& stop, bool quiet) {
+                  const std::stop_token& stop, bool quiet, const std::function<void(const std::string&)>& on_line) {
   OutputTail output(quiet);
   const auto poll = [&] {
     output.read_some();
+    if (on_line) on_line(output.last_line());
     return stop.stop_requested();
   };
   Ran ran = outcome_of(program::run({.command = std::move(command),
@@ -80,7 +81,8 @@ Ran run_explained(std::vector<std::string> command, const std::map<std::string, 
                                      .die_with_parent = true},
                                     {.timeout = timeout, .cancelled = poll}));
   output.read_some();
-  if (const std::string line = output.last_line(); !ran.ok() && !line.empty()) ran.detail += ": " + line;
+  ran.last_line = output.last_line();
+  if (!ran.ok() && !ran.last_line.empty()) ran.detail += ": " + ran.last_line;
   return ran;
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <map>
 #include <stop_token>
 #include <string>
@@ -13,6 +14,7 @@ struct Ran {
   int code = -1;       ///< of its exit; 128 and the signal that ended it; -1: it did not start, or was stopped
   std::string detail;  ///< why it failed, for people; empty if it did not
   bool ended = true;   ///< by itself, or did not start; else it was stopped in the middle
+  std::string last_line{};  ///< of its output; only from run_explained()
   [[nodiscard]] bool ok() const { return code == 0; }
   /// The shell did not find the command, or could not execute it.
   [[nodiscard]] bool is_missing() const { return code == 126 || code == 127; }
@@ -22,8 +24,9 @@ struct Ran {
 [[nodiscard]] Ran run_command(const std::string& command, const std::map<std::string, std::string>& variables, milliseconds timeout,
                               const std::stop_token& stop);
 /// The same for a program and its arguments, whose last line of output becomes part of `detail` if it fails. `quiet`: the output is
-/// not passed on, as suits a check that runs every minute.
+/// not passed on, as suits a check that runs every minute. `on_line` is told the last line while the program runs.
 [[nodiscard]] Ran run_explained(std::vector<std::string> command, const std::map<std::string, std::string>& variables,
-                                milliseconds timeout, const std::stop_token& stop, bool quiet);
+                                milliseconds timeout, const std::stop_token& stop, bool quiet,
+                                const std::function<void(const std::string&)>& on_line = {});
 
 }  // namespace conclave::locksmith::daemon

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "conclave/program/atomic_file.hpp"
+#include "conclave/program/input.hpp"
 
 namespace conclave::locksmith::daemon {
 namespace {
@@ -74,6 +75,20 @@ Result<std::optional<Journal>> StateDirectory::load() const {
                 journal_path() + ": " + journal.error().context +
                     "; remove the file to recover from the cluster's state (pre-reboot hooks will not be undone)");
   return std::optional<Journal>(std::move(*journal));
+}
+
+Result<void> StateDirectory::save_safeguards(const Safeguards& safeguards) const {
+  return program::write_atomically(path_ + "/safeguards", encode(safeguards), {.mode = 0600});
+}
+
+Result<Safeguards> StateDirectory::load_safeguards() const {
+  const std::string path = path_ + "/safeguards";
+  if (std::error_code error; !std::filesystem::exists(path, error) && !error) return Safeguards{};
+  const auto text = program::read_input(path, journal_bytes_max);
+  if (!text) return fail(text.error());
+  auto safeguards = decode_safeguards(*text);
+  if (safeguards) return safeguards;
+  return fail(Errc::corruption, path + ": " + safeguards.error().context + "; check that this machine may reboot, then remove the file");
 }
 
 }  // namespace conclave::locksmith::daemon

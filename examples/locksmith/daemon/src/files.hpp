@@ -5,6 +5,7 @@
 
 #include "conclave/base/result.hpp"
 #include "conclave/locksmith_core/journal.hpp"
+#include "conclave/locksmith_core/safeguards.hpp"
 
 namespace conclave::locksmith::daemon {
 
@@ -20,6 +21,9 @@ class StateDirectory {
   [[nodiscard]] Result<void> save(const std::string& journal) const;
   /// Nothing if nothing was saved. Errors: corruption with the file and what is wrong with it.
   [[nodiscard]] Result<std::optional<Journal>> load() const;
+  [[nodiscard]] Result<void> save_safeguards(const Safeguards& safeguards) const;
+  /// The defaults if nothing was saved. Errors: io_error, corruption.
+  [[nodiscard]] Result<Safeguards> load_safeguards() const;
 
  private:
   StateDirectory(std::string path, int lock) : path_(std::move(path)), lock_(lock) {}

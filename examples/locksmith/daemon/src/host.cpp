@@ -87,10 +87,17 @@ void SystemHost::check_members(std::vector<std::string> claimed, std::function<v
 
 void SystemHost::run_hooks(bool before, std::function<void(fleet::Done)> done) {
   const std::string cancelled = std::exchange(has_warned_users_, false) && !before ? wall_message("will not reboot now") : "";
-  start(std::move(done), [this, before, cancelled, known = variables()](const std::stop_token& stop) {
+  drain_stop_ = std::stop_source();
+  start(std::move(done), [this, before, cancelled, drain_stop = drain_stop_, known = variables()](const std::stop_token& stop) {
     if (!cancelled.empty()) (void)tell_users(cancelled, logind_patience, stop);
-    return before ? tasks_.drain(known, stop) : tasks_.undrain(known, stop);
+    if (!before) return tasks_.undrain(known, stop);
+    const std::stop_callback on_exit(stop, [&drain_stop] { std::stop_source(drain_stop).request_stop(); });
+    return tasks_.drain(known, drain_stop.get_token());
   });
+}
+
+void SystemHost::check_services(fleet::ServiceCheck what, std::function<void(fleet::Done)> done) {
+  start(std::move(done), [this, what, known = variables()](const std::stop_token& stop) { return tasks_.services(what, known, stop); });
 }
 
 void SystemHost::check_health(bool undrained, std::function<void(fleet::Done)> done) {
@@ -153,6 +160,8 @@ void SystemHost::show(const fleet::Shown& shown) {
                       {"needs_reboot", shown.need.needed},
                       {"reason", shown.need.reason},
                       {"healthy", shown.healthy},
+                      {"failing", shown.failing},
+                      {"regressed", shown.regressed},
                       {"slot", shown.slot.value()},
                       {"window_open", shown.window_open},
                       {"trouble", trouble},

@@ -27,11 +27,15 @@ class SystemHost final : public fleet::Host {
 
   [[nodiscard]] WallMillis wall() const override;
   Result<void> save(const std::string& journal) override { return state_.save(journal); }
+  Result<void> save_safeguards(const Safeguards& safeguards) override { return state_.save_safeguards(safeguards); }
   void check_need(std::function<void(Need)> done) override;
   void check_shutdown(bool or_scheduled, std::function<void(bool goes_down)> done) override;
   void check_machine(std::function<void(MachineChecks)> done) override;
   void check_members(std::vector<std::string> claimed, std::function<void(MemberChecks)> done) override;
   void run_hooks(bool before, std::function<void(fleet::Done)> done) override;
+  void stop_drain() override { drain_stop_.request_stop(); }
+  [[nodiscard]] std::string drain_progress() const override { return tasks_.drain_progress(); }
+  void check_services(fleet::ServiceCheck what, std::function<void(fleet::Done)> done) override;
   void warn_users(std::function<void(bool)> done) override;
   void reboot(std::function<void(fleet::NoReboot)> failed) override;
   void check_health(bool undrained, std::function<void(fleet::Done)> done) override;
@@ -65,6 +69,7 @@ class SystemHost final : public fleet::Host {
   std::function<void(Error)> gave_up_;
   MachineTasks tasks_;
   Notifier notifier_;
+  std::stop_source drain_stop_;
   bool has_warned_users_ = false;
   struct Job {
     std::atomic<bool> done = false;

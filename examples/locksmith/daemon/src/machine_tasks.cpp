@@ -27,14 +27,13 @@ fleet::Done run_all(const std::vector<std::string>& commands, const std::map<std
                     milliseconds timeout, const std::stop_token& stop) {
   const auto until = std::chrono::steady_clock::now() + timeout;
   for (const std::string& command : commands) {
+    if (stop.stop_requested()) return {false, "'" + command + "' was cancelled"};
     const auto left = std::chrono::ceil<milliseconds>(until - std::chrono::steady_clock::now());
     const Ran ran = run_command(command, variables, left, stop);
     if (!ran.ok()) return {false, "'" + command + "' " + ran.detail};
   }
   return {};
 }
-
-fleet::Done done_unless(std::string failure) { return {failure.empty(), std::move(failure)}; }
 
 /// When the file was last modified; nothing if there is no such file.
 Result<std::optional<WallMillis>> modified_at(const std::string& path) {
@@ -83,7 +82,8 @@ Need MachineTasks::need(WallMillis now, const std::stop_token& stop) {
 }
 
 MachineChecks MachineTasks::check_machine(const Variables& variables, const std::stop_token& stop) const {
-  std::string gate = run_steps(options_.step_directories, StepAction::gate, variables, options_.health_timeout, stop);
+  const fleet::Done steps = run_steps(options_.step_directories, {StepAction::gate, options_.health_timeout}, variables, stop);
+  std::string gate = steps.detail;
   bool is_broken = !find_steps(options_.step_directories);
   for (const std::string& command : options_.gate_commands) {
     if (!gate.empty()) break;
@@ -92,7 +92,7 @@ MachineChecks MachineTasks::check_machine(const Variables& variables, const std:
     is_broken = ran.is_missing() || !ran.ended;
   }
   MachineChecks checks = check_logind(options_.reboot_command.empty(), options_.reboot_timeout, stop);
-  checks.gate = std::move(gate);
+  (steps.service_objects ? checks.service : checks.gate) = std::move(gate);
   checks.gate_is_broken = is_broken;
   return checks;
 }
@@ -133,13 +133,19 @@ fleet::Done MachineTasks::drain(const Variables& variables, const std::stop_toke
   // After a crash the machine may be half drained, so the earlier result stands.
   const auto earlier = notes_.get().passed_before_drain;
   const std::vector<std::string> before = earlier ? *earlier : passing(options_.health_commands, variables, stop);
-  if (stop.stop_requested()) return {false, "the daemon is stopping"};
+  if (stop.stop_requested()) return {false, "the drain was cancelled"};
   notes_.update([&](Notes& notes) { notes.passed_before_drain = before; });
-  fleet::Done done = done_unless(run_steps(options_.step_directories, StepAction::drain, variables, options_.hook_timeout, stop));
+  const auto set_progress = [this](std::string line) {
+    const std::scoped_lock lock(mutex_);
+    drain_progress_ = std::move(line);
+  };
+  const StepCall call{.action = StepAction::drain, .timeout = options_.hook_timeout, .on_progress = set_progress};
+  fleet::Done done = run_steps(options_.step_directories, call, variables, stop);
+  set_progress({});
   if (done.ok) done = run_all(options_.pre_hooks, variables, options_.hook_timeout, stop);
   if (!done.ok) return done;
   const std::vector<std::string> after = passing(before, variables, stop);
-  if (stop.stop_requested()) return {false, "the daemon is stopping"};
+  if (stop.stop_requested()) return {false, "the drain was cancelled"};
   notes_.update([&](Notes& notes) {
     notes.broken_by_drain = before;
     std::erase_if(notes.broken_by_drain, [&](const std::string& command) { return contains(after, command); });
@@ -166,8 +172,7 @@ void MachineTasks::transfer_leadership(const std::stop_token& stop) {
 
 fleet::Done MachineTasks::undrain(const Variables& variables, const std::stop_token& stop) {
   fleet::Done done = run_all(options_.post_hooks, variables, options_.hook_timeout, stop);
-  if (done.ok)
-    done = done_unless(run_steps(options_.step_directories, StepAction::undrain, variables, options_.hook_timeout, stop));
+  if (done.ok) done = run_steps(options_.step_directories, {StepAction::undrain, options_.hook_timeout}, variables, stop);
   if (!done.ok) return done;
   notes_.update([](Notes& notes) {
     notes.passed_before_drain.reset();
@@ -182,7 +187,19 @@ fleet::Done MachineTasks::health(bool undrained, const Variables& variables, con
   if (!undrained) std::erase_if(commands, [&](const std::string& command) { return contains(broken, command); });
   const fleet::Done done = run_all(commands, variables, options_.health_timeout, stop);
   if (!done.ok || !undrained) return done;
-  return done_unless(run_steps(options_.step_directories, StepAction::health, variables, options_.health_timeout, stop));
+  return run_steps(options_.step_directories, {StepAction::health, options_.health_timeout}, variables, stop);
+}
+
+fleet::Done MachineTasks::services(fleet::ServiceCheck what, const Variables& variables, const std::stop_token& stop) const {
+  StepCall call{.action = StepAction::gate, .timeout = options_.health_timeout, .only_monitors = true};
+  if (what == fleet::ServiceCheck::check) call.action = StepAction::check;
+  if (what == fleet::ServiceCheck::health) call.action = StepAction::health;
+  return run_steps(options_.step_directories, call, variables, stop);
+}
+
+std::string MachineTasks::drain_progress() const {
+  const std::scoped_lock lock(mutex_);
+  return drain_progress_;
 }
 
 }  // namespace conclave::locksmith::daemon

@@ -26,6 +26,9 @@ class MachineTasks {
   /// The post-reboot hooks, then the steps in reverse.
   [[nodiscard]] fleet::Done undrain(const Variables& variables, const std::stop_token& stop);
   [[nodiscard]] fleet::Done health(bool undrained, const Variables& variables, const std::stop_token& stop) const;
+  [[nodiscard]] fleet::Done services(fleet::ServiceCheck what, const Variables& variables, const std::stop_token& stop) const;
+  /// Does not block. Empty unless a step of the drain runs.
+  [[nodiscard]] std::string drain_progress() const;
 
  private:
   [[nodiscard]] std::vector<std::string> passing(const std::vector<std::string>& commands, const Variables& variables,
@@ -37,6 +40,7 @@ class MachineTasks {
   Client& client_;
   NotesFile notes_;
   mutable std::mutex mutex_;
+  std::string drain_progress_;
   MemberChecks last_members_;  ///< of the last check that any member responded to
 };
 

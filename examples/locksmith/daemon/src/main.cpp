@@ -92,10 +92,9 @@ class ConnectionStatus {
  public:
   void on_event(const ConnectionEvent& event) {
     const std::string text = program::connection_event_text(event);
-    if (is_replaced_) return;
-    if (event.kind == ConnectionEvent::Kind::replaced) return on_replaced(text);
     if (event.kind != ConnectionEvent::Kind::unreachable) program::print_error("locksmithd", text);
-    if (event.kind != ConnectionEvent::Kind::unreachable && event.kind != ConnectionEvent::Kind::reachable) return;
+    const bool is_connected = event.kind == ConnectionEvent::Kind::reachable || event.kind == ConnectionEvent::Kind::replaced;
+    if (event.kind != ConnectionEvent::Kind::unreachable && !is_connected) return;
     trouble_ = event.kind == ConnectionEvent::Kind::unreachable ? text : "";
     show_on(host_);
   }
@@ -105,16 +104,6 @@ class ConnectionStatus {
   }
 
  private:
-  /// The new cluster may lack a pause or a slot, so no machine reboots until an operator has looked.
-  void on_replaced(const std::string& text) {
-    is_replaced_ = true;
-    trouble_ = text + "; check the pauses and slots with `locksmithctl groups`, then restart locksmithd";
-    program::print_error("locksmithd", trouble_);
-    show_on(host_);
-    if (host_ != nullptr) host_->notify({"failure", trouble_});
-  }
-
-  bool is_replaced_ = false;
   SystemHost* host_ = nullptr;
   std::string trouble_;
 };
@@ -131,6 +120,10 @@ int run(Options options) {
   if (!state) return complain(state.error());
   auto journal = state->load();
   if (!journal) return complain(journal.error());
+  auto safeguards = state->load_safeguards();
+  if (!safeguards) return complain(safeguards.error());
+  options.agent.safeguards = std::move(*safeguards);
+  options.client.follow_restore = true;  // the agent then undoes its drain, and tells the new cluster why it waits
   options.client.name = "locksmithd of " + options.agent.machine.host;
   const auto connection = std::make_shared<ConnectionStatus>();
   options.client.on_news = [connection](const ConnectionEvent& event) { connection->on_event(event); };

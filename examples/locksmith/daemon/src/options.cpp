@@ -157,7 +157,7 @@ const std::vector<Spec>& table() {
        into_list([](Options& o) -> Values& { return o.health_commands; })},
       {"health-hold",
        "DURATION",
-       "How long the machine must stay healthy after a reboot before its slot is released (default: 30s)",
+       "How long the machine must stay healthy after a reboot, and again once the drain is undone (default: 30s)",
        {},
        into_span([](Options& o) -> Duration& { return o.agent.life.health_hold; })},
       {"health-interval",

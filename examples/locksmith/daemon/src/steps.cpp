@@ -1,9 +1,12 @@
 #include "steps.hpp"
 
+#include <sysexits.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <chrono>
+#include <fstream>
+#include <set>
 
 #include "commands.hpp"
 
@@ -16,6 +19,7 @@ const char* argument_for(StepAction action) {
     case StepAction::drain: return "drain";
     case StepAction::undrain: return "undrain";
     case StepAction::health: return "health";
+    case StepAction::check: return "check";
   }
   return "";
 }
@@ -26,14 +30,25 @@ bool is_leftover(const std::string& name) {
   return name.starts_with('.') || name.ends_with('~') || name.ends_with(".bak") || contains(".dpkg-") || contains(".rpm");
 }
 
+/// Masks and overrides may have the name that the scheduler's step has in version 0.3.0.
+std::string current_name(const std::string& name) { return name == "40-scheduler" ? "10-scheduler" : name; }
+
+bool is_monitor(const std::filesystem::path& step) {
+  std::string head(1024, '\0');
+  std::ifstream(step).read(head.data(), static_cast<std::streamsize>(head.size()));
+  return head.find("\n# locksmithd: monitor\n") != std::string::npos;
+}
+
 }  // namespace
 
 Result<std::vector<std::filesystem::path>> find_steps(const std::vector<std::string>& directories) {
   std::map<std::string, std::filesystem::path> by_name;
   for (const std::string& directory : directories) {
     std::error_code error;
+    std::set<std::filesystem::path> entries;
     for (std::filesystem::directory_iterator entry(directory, error), end; !error && entry != end; entry.increment(error))
-      by_name[entry->path().filename().string()] = entry->path();
+      entries.insert(entry->path());
+    for (const std::filesystem::path& path : entries) by_name[current_name(path.filename().string())] = path;
     if (error && error != std::errc::no_such_file_or_directory)
       return fail(Errc::io_error, "cannot read " + directory + ": " + error.message());
   }
@@ -48,17 +63,26 @@ Result<std::vector<std::filesystem::path>> find_steps(const std::vector<std::str
   return steps;
 }
 
-std::string run_steps(const std::vector<std::string>& directories, StepAction action,
-                      const std::map<std::string, std::string>& variables, milliseconds timeout, const std::stop_token& stop) {
+fleet::Done run_steps(const std::vector<std::string>& directories, const StepCall& call,
+                      const std::map<std::string, std::string>& variables, const std::stop_token& stop) {
   auto steps = find_steps(directories);
-  if (!steps) return steps.error().context;
-  if (action == StepAction::undrain) std::ranges::reverse(*steps);
-  const bool is_check = action == StepAction::gate || action == StepAction::health;
-  const auto deadline = std::chrono::steady_clock::now() + timeout;
+  if (!steps) return {false, steps.error().context};
+  if (call.only_monitors) std::erase_if(*steps, std::not_fn(is_monitor));
+  if (call.action == StepAction::undrain) std::ranges::reverse(*steps);
+  const bool is_check = call.action != StepAction::drain && call.action != StepAction::undrain;
+  const auto deadline = std::chrono::steady_clock::now() + call.timeout;
   for (const std::filesystem::path& step : *steps) {
+    const std::string title = "step " + step.filename().string();
+    if (stop.stop_requested()) return {false, title + " was cancelled"};
     const auto left = std::chrono::ceil<milliseconds>(deadline - std::chrono::steady_clock::now());
-    const Ran ran = run_explained({step.string(), argument_for(action)}, variables, left, stop, is_check);
-    if (!ran.ok()) return "step " + step.filename().string() + " " + ran.detail;
+    const auto on_line = [&](const std::string& line) {
+      if (call.on_progress) call.on_progress(line.empty() ? title : title + ": " + line);
+    };
+    const Ran ran = run_explained({step.string(), argument_for(call.action)}, variables, left, stop, is_check, on_line);
+    if (ran.ok()) continue;
+    const bool service_objects = ran.code == EX_TEMPFAIL && is_monitor(step);
+    const bool is_answer = service_objects || (call.action == StepAction::check && ran.code == 1);
+    return {false, is_answer && !ran.last_line.empty() ? ran.last_line : title + " " + ran.detail, service_objects};
   }
   return {};
 }

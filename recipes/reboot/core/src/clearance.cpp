@@ -11,16 +11,16 @@
 namespace conclave::locksmith {
 namespace {
 
-constexpr std::array<std::string_view, 16> cause_names{"",       "identity", "connection", "policy", "window", "inhibitor",
+constexpr std::array<std::string_view, 18> cause_names{"",       "identity", "connection", "policy", "window", "inhibitor",
                                                        "gate",   "cluster",  "paused",     "frozen", "queue",  "drain",
-                                                       "reboot", "health",   "undrain",    "need"};
-static_assert(cause_names.size() == static_cast<std::size_t>(Cause::need) + 1);
+                                                       "reboot", "health",   "undrain",    "need",   "service", "restore"};
+static_assert(cause_names.size() == static_cast<std::size_t>(Cause::restore) + 1);
 
 /// Windows repeat every week, and a change of clocks can shift one of these weeks.
 constexpr milliseconds window_horizon = std::chrono::hours(24 * 15);
 
-/// Why conclave cannot spare the machine's voters now, or empty.
-std::string cluster_objection(const Conditions& conditions, const OwnSlot& own) {
+/// Why conclave cannot spare the machine's voters now. Another machine's reboot is an ordinary wait.
+std::optional<Obstacle> cluster_obstacle(const Conditions& conditions, const OwnSlot& own) {
   const MemberChecks& cluster = conditions.cluster;
   if (!runs_protected_voter(cluster)) return {};
   const std::string subject = cluster.anywhere ? "this machine may run a member of conclave"
@@ -28,14 +28,14 @@ std::string cluster_objection(const Conditions& conditions, const OwnSlot& own) 
   for (const SlotView& slot : conditions.other_slots) {
     const bool is_ahead = own.token.is_zero() || slot.token < own.token;
     if (is_ahead && voters_among(cluster.members, slot.claim.members) > 0 && !mutants::ignore_other_voters)
-      return subject + ", and " + (slot.claim.host.empty() ? slot.claim.machine : slot.claim.host) + " (member " +
-             absl::StrJoin(slot.claim.members, ", ") + ") holds a reboot slot";
+      return Obstacle{Cause::queue, subject + ", and " + (slot.claim.host.empty() ? slot.claim.machine : slot.claim.host) +
+                                        " (member " + absl::StrJoin(slot.claim.members, ", ") + ") holds a reboot slot"};
   }
   if (const DowntimeVerdict verdict = may_stop(cluster.members, cluster.local); !verdict)
-    return subject + ", and member " + verdict.objection;
+    return Obstacle{Cause::cluster, subject + ", and member " + verdict.objection};
   const auto is_claimed = [&](const std::string& name) { return std::ranges::count(own.members, name) > 0; };
   if (!own.token.is_zero() && !std::ranges::all_of(cluster.local, is_claimed))
-    return subject + ", which its slot does not name; it needs a new slot";
+    return Obstacle{Cause::cluster, subject + ", which its slot does not name; it needs a new slot"};
   return {};
 }
 
@@ -82,13 +82,14 @@ std::string member_not_back(const MemberChecks& cluster, const std::vector<std::
   return {};
 }
 
-void set_group(Conditions& conditions, const GroupView& view, WallMillis now) {
-  conditions.group = state_of(view, now);
-  conditions.group_detail = explain(view, now);
+void set_group(Conditions& conditions, const GroupView& view, WallMillis now, std::string_view machine) {
+  conditions.group = state_of(view, now, machine);
+  conditions.group_detail = explain(view, now, machine);
   conditions.policy_error = view.broken ? conditions.group_detail : "";
 }
 
 std::optional<Obstacle> may_go_down(const Conditions& conditions, const OwnSlot& slot) {
+  if (!conditions.restore.empty()) return interrupts_drain(conditions);
   if (auto obstacle = store_obstacle(conditions); obstacle && slot.required) return obstacle;
   if (!conditions.windows_meet)
     return Obstacle{Cause::window, "this machine's reboot window and the group's are never open together; change one of them",
@@ -101,8 +102,13 @@ std::optional<Obstacle> may_go_down(const Conditions& conditions, const OwnSlot&
   if (!conditions.machine.gate.empty()) return Obstacle{Cause::gate, conditions.machine.gate, conditions.machine.gate_is_broken};
   if (conditions.cluster.has_unknown_member) return Obstacle{Cause::cluster, conditions.cluster.error, true};
   if (slot.required && !conditions.cluster.error.empty()) return Obstacle{Cause::connection, conditions.cluster.error};
-  if (std::string objection = cluster_objection(conditions, slot); slot.required && !objection.empty())
-    return Obstacle{Cause::cluster, std::move(objection)};
+  if (auto obstacle = cluster_obstacle(conditions, slot); obstacle && slot.required) return obstacle;
+  return interrupts_drain(conditions);
+}
+
+std::optional<Obstacle> interrupts_drain(const Conditions& conditions) {
+  if (!conditions.restore.empty()) return Obstacle{Cause::restore, conditions.restore, true};
+  if (!conditions.machine.service.empty()) return Obstacle{Cause::service, conditions.machine.service};
   if (conditions.group == GroupState::paused) return Obstacle{Cause::paused, conditions.group_detail};
   if (conditions.group == GroupState::frozen) return Obstacle{Cause::frozen, "the group is frozen: " + conditions.group_detail};
   return std::nullopt;

@@ -42,13 +42,16 @@ bool reports_failure(const Effect& effect) {
 std::vector<Effect> Life::step(const Event& event, const Now& now) {
   Effects out;
   const bool needed_operator = needs_person();
+  is_stopped_ = !now.restore.empty();
   std::visit([&](const auto& what) { on(what, now, out); }, event);
+  review_drain(now, out);
   if (needs_person() && !needed_operator && std::ranges::none_of(out, reports_failure))
     out.emplace_back(todo::Notify{"failure", status(now).detail});
   return out;
 }
 
 Obstacle Life::status(const Now& now) const {
+  if (!now.restore.empty()) return {Cause::restore, now.restore, true};
   if (keeps_failing() && !needs_operator_)
     return {failure_.cause, std::to_string(failed_attempts_) + " attempts have failed; " + failure_.detail, true};
   if (stage_ != Stage::queueing) return {cause_, detail_, needs_operator_};
@@ -83,6 +86,7 @@ void Life::enter(Stage stage, Obstacle obstacle) {
   cause_ = obstacle.cause;
   needs_operator_ = obstacle.needs_operator;
   holding_ = false;
+  is_stopping_drain_ = false;
   stalled_since_.reset();
   wake_at_.reset();
 }
@@ -189,10 +193,8 @@ void Life::on(const happened::SlotGone&, const Now& now, Effects& out) {
     case Stage::confirming:
       if (!needs_slot(options_.strategy, now.cluster)) return;
       return undo(out, "the slot was revoked");
-    case Stage::draining:  // hooks that run come to their end before others undo them
-      detail_ = "the slot was revoked";
-      return;
     case Stage::returning: return be_idle(now, out);
+    case Stage::draining:  // review_drain() stops it
     case Stage::idle:
     case Stage::waiting:
     case Stage::queueing:
@@ -207,10 +209,14 @@ void Life::on(const happened::SlotGone&, const Now& now, Effects& out) {
 
 void Life::on(const happened::QueueFailed& failed, const Now& now, Effects&) {
   if (stage_ != Stage::queueing) return;
-  queue_failure_ = {Cause::connection, failed.detail};
+  defer({Cause::connection, failed.detail}, now);
   enter(Stage::waiting, queue_failure_);
-  not_before_ = now.time + options_.retry_pause;
   wake_at_ = not_before_;
+}
+
+void Life::defer(Obstacle why, const Now& now) {
+  queue_failure_ = std::move(why);
+  not_before_ = now.time + options_.retry_pause;
 }
 
 /// The slot stays, and nothing is asked for or undone: an inhibitor may hold a shutdown up for long.
@@ -279,7 +285,7 @@ void Life::call_off(Obstacle why, const Now& now, Effects& out) {
   }
   // The drain itself may have caused these, as when it makes an alert fire. Without a pause the machine would drain in a loop.
   const bool may_recur = why.cause == Cause::inhibitor || why.cause == Cause::gate || why.cause == Cause::cluster ||
-                         why.cause == Cause::connection || why.cause == Cause::reboot;
+                         why.cause == Cause::connection || why.cause == Cause::reboot || why.cause == Cause::queue;
   if (stage_ == Stage::confirming && may_recur) return retry_or_fail(std::move(why), now, out);
   if (drained_ && !now.window_open) window_fit_.call_off(now.wall, journal_.wish);
   if (drained_) return undo(out, std::move(why.detail));
@@ -322,8 +328,12 @@ void Life::release(Stage stage, std::string detail, Effects& out) {
   out.emplace_back(todo::Release{stage == Stage::releasing ? Deed::released : Deed::returned, slot_, release_detail_});
 }
 
-void Life::on(const happened::LookFailed& failed, const Now& now, Effects&) {
+void Life::on(const happened::LookFailed& failed, const Now& now, Effects& out) {
   if (!is_looking()) return;
+  if (is_preparing() && ++refusals_ >= options_.refusals_max) {
+    defer({Cause::connection, failed.detail}, now);
+    return undo(out, failed.detail);
+  }
   cause_ = Cause::connection;
   detail_ = failed.detail;
   wake_in(options_.retry_pause, now);
@@ -347,14 +357,7 @@ void Life::fail_try(Effects& out, Obstacle why) {
 
 void Life::on(const happened::HooksDone& done, const Now& now, Effects& out) {
   switch (stage_) {
-    case Stage::draining:
-      if (!done.ok) {
-        return fail_try(out, {Cause::drain, "pre-reboot hooks failed: " + done.detail});
-      }
-      if (slot_.is_zero() && needs_slot(options_.strategy, now.cluster)) return undo(out, "the slot was revoked");
-      enter(Stage::warning, need_.reason);
-      out.emplace_back(todo::WarnUsers{});
-      return;
+    case Stage::draining: return end_drain(done, now, out);
     case Stage::restoring:
     case Stage::undoing:
       if (!done.ok) {
@@ -530,9 +533,8 @@ void Life::on(const happened::Health& health, const Now& now, Effects& out) {
     stall(health.cause, "unhealthy: " + health.detail, now);
     return wake_in(options_.health_pause, now);
   }
-  // A machine that has already held its health need not hold it twice, unless the post-reboot hooks have broken something.
-  const bool has_held = stage_ == Stage::verifying && !stalled_since_;
-  const Duration hold = has_held ? std::min(options_.health_pause, options_.health_hold) : options_.health_hold;
+  // The hold runs twice, because many faults show only under traffic.
+  const Duration hold = mutants::short_hold_under_traffic && stage_ == Stage::verifying ? options_.health_pause : options_.health_hold;
   if (!healthy_since_) healthy_since_ = now.time;
   const Duration held = now.time - *healthy_since_;
   if (held < hold) {

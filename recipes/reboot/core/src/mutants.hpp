@@ -22,4 +22,13 @@ CONCLAVE_PLANTED_BUG(ignore_other_voters);
 /// The slot is released although the machine's member has not caught up.
 CONCLAVE_PLANTED_BUG(release_before_catch_up);
 
+/// Under traffic, two good health checks suffice.
+CONCLAVE_PLANTED_BUG(short_hold_under_traffic);
+
+/// An instance that fails after the slot was released does not count against its machine.
+CONCLAVE_PLANTED_BUG(ignore_late_failure);
+
+/// A drain runs to its end although it cannot lead to a reboot.
+CONCLAVE_PLANTED_BUG(finish_hopeless_drain);
+
 }  // namespace conclave::locksmith::mutants

@@ -29,6 +29,7 @@ void Agent::start(std::optional<Journal> journal) {
   handle(happened::Began{options_.machine.boot, std::move(journal)});
   follow(shared_from_this());
   poll(shared_from_this());
+  monitor(shared_from_this());
 }
 
 void Agent::stop() {
@@ -82,10 +83,14 @@ void Agent::act(const todo::LeaveQueue&) {
 }
 
 void Agent::act(const todo::PreHooks&) {
+  progress_.clear();
   host_.run_hooks(true, if_running<Done>([](Agent& self, const Done& done) {
-                    self.handle(happened::HooksDone{done.ok, done.detail});
+                    if (done.service_objects) self.conditions_.machine.service = done.detail;
+                    self.handle(happened::HooksDone{done.ok, done.detail, done.service_objects});
                   }));
 }
+
+void Agent::act(const todo::StopDrain&) { host_.stop_drain(); }
 
 void Agent::act(const todo::PostHooks&) {
   host_.run_hooks(false, if_running<Done>([](Agent& self, const Done& done) {
@@ -103,7 +108,11 @@ void Agent::act(const todo::Reboot&) {
   }));
 }
 
-void Agent::act(const todo::Release& what) { release(shared_from_this(), what); }
+void Agent::act(const todo::Release& what) {
+  if (what.deed == Deed::released) set_safeguards(probation_.begin(safeguards_));
+  if (!stop_->raised()) release(shared_from_this(), what);
+}
+
 void Agent::act(const todo::Fulfil& what) { fulfil(shared_from_this(), what.wish); }
 void Agent::act(const todo::Notify& what) { host_.notify(what); }
 
@@ -111,15 +120,17 @@ void Agent::act(const todo::Notify& what) { host_.notify(what); }
 // -----------------------------------------------------------------------------------------------------------------
 
 Detached Agent::queue(Self self, Claim claim, Call call) {
-  const auto on_wait = [weak = self->weak_from_this(), stop = call.stop](const std::string& why) {
+  const auto on_wait = [weak = self->weak_from_this(), stop = call.stop](const std::string& why, bool frozen) {
     const auto agent = weak.lock();
     if (!agent || stop->raised()) return;
     agent->waits_for_ = why;
+    agent->queue_is_frozen_ = frozen;
     agent->tell();
   };
   auto taking = self->group_.take(std::move(claim), true, on_wait, call);
   Result<Taken> taken = co_await std::move(taking);
   self->waits_for_.clear();
+  self->queue_is_frozen_ = false;
   if (taken && taken->slot && !self->is_own(*taken->slot)) {
     if (!call.stop->raised()) self->handle(happened::QueueFailed{"another machine has a slot under this machine's id"});
     co_return;
@@ -167,7 +178,10 @@ Detached Agent::poll(Self self) {
       agent.local_need_ = local;
       agent.check_while_waiting();
     }));
-    if (self->is_at_rest()) self->act(todo::CheckHealth{});
+    if (self->is_at_rest()) {
+      self->act(todo::CheckHealth{});
+      self->poll_instances();
+    }
     Waiting waiting(store, Call{store.now() + self->options_.check_pause, self->stop_});
     const Subscription on_asked = self->poll_now_.add([promise = waiting.promise()] { promise->set(true); });
     (void)co_await waiting.wait();
@@ -183,8 +197,15 @@ Detached Agent::follow(Self self) {
     Result<bool> looked_behind = co_await std::move(looking_behind);
     if (self->stop_->raised()) co_return;
     const Call call{store.now() + self->options_.check_pause, self->stop_};
-    auto looking = self->group_.look(call);
+    auto looking = self->group_.look_own(machine, call);
     Result<GroupView> view = co_await std::move(looking);
+    // Only a machine that is about to reboot needs the whole group, whose health may interrupt its drain.
+    const SlotView* const slot = view ? slot_of(*view, machine) : nullptr;
+    const bool with_health = slot != nullptr && slot->claim.boot == self->options_.machine.boot;
+    if (with_health) {
+      auto reading = self->group_.look(call);
+      view = co_await std::move(reading);
+    }
     if (self->stop_->raised()) co_return;
     if (!looked_behind) view = fail(std::move(looked_behind.error()));
     if (!view) {
@@ -196,17 +217,27 @@ Detached Agent::follow(Self self) {
     }
     self->seen(*view);
     if (self->stop_->raised()) co_return;
-    Waiting waiting(store, Call{store.now() + self->options_.check_pause, self->stop_});
-    for (const std::string& key :
-         {self->group_.policy_key(), self->group_.key("machine", machine), self->group_.key("wish", machine)}) {
-      WatchOptions options;
-      options.keys = Keys::one(key);
-      options.from = view->revision.next();
-      options.keys_only = true;
-      waiting.on_events(std::move(options));
-    }
-    (void)co_await waiting.wait();
+    auto waiting = await_change(self, std::move(*view), with_health);
+    (void)co_await std::move(waiting);
   }
+}
+
+Task<Result<bool>> Agent::await_change(Self self, GroupView view, bool with_health) {
+  if (self->stop_->raised()) co_return false;
+  Store& store = self->group_.store();
+  const std::string& machine = self->options_.machine.machine;
+  Waiting waiting(store, Call{store.now() + self->options_.check_pause, self->stop_});
+  for (const std::string& key : {self->group_.policy_key(), self->group_.key("machine", machine), self->group_.key("wish", machine)}) {
+    WatchOptions options;
+    options.keys = Keys::one(key);
+    options.from = view.revision.next();
+    options.keys_only = true;
+    waiting.on_events(std::move(options));
+  }
+  Watches health;
+  if (with_health) health = self->group_.watch_health(waiting, std::move(view), machine);
+  Result<bool> changed = co_await waiting.wait();
+  co_return changed;
 }
 
 // --- What it knows
@@ -258,7 +289,8 @@ void Agent::seen(const GroupView& view) {
 
 void Agent::use_policy(const GroupView& view) {
   policy_is_known_ = true;
-  set_group(conditions_, view, host_.wall());
+  check_cluster_id(view);
+  set_group(conditions_, view, host_.wall(), options_.machine.machine);
   has_old_spacing_ = view.policy.spacing.count() > 0 && !view.rests_after_release;
   group_windows_ = view.policy.windows;
   if (auto zone = host_.zone(view.policy.zone)) {
@@ -283,20 +315,27 @@ void Agent::tell() {
   presence.state =
       std::string(life_.stage() == Stage::idle && options_.life.strategy == Strategy::off ? "off" : name_of(life_.stage()));
   // What is wrong, but not how long it has been right: that would be a write for each look.
-  const Obstacle status = life_.status(at);
+  Obstacle status = life_.status(at);
+  if (life_.stage() == Stage::queueing && status.cause == Cause::queue && queue_is_frozen_)
+    status = {Cause::frozen, "the group is frozen: " + waits_for_};
+  if (life_.stage() == Stage::draining && !progress_.empty()) status.detail = progress_;
   if (!status.detail.starts_with("healthy for ")) presence.detail = status.detail;
   presence.blocked_by = name_of(status.cause);
   presence.needed_since = life_.need().needed ? life_.need().since : 0;
   presence.healthy = life_.is_healthy();
   presence.needs_person = life_.needs_person();
+  presence.failing = failing_.empty() ? safeguards_.regression : failing_;
+  presence.regressed = !safeguards_.regression.empty();
   presence.since = at.wall;
-  registrar_->tell(std::move(presence));
+  registrar_->tell(presence);
   std::string trouble;
-  for (const std::string& one : {trouble_, at.connection, at.identity, waits_for_, doubtful_slot_})
+  for (const std::string& one : {trouble_, at.connection, at.identity, waits_for_, doubtful_slot_, failing_})
     if (trouble.empty()) trouble = one;
-  if (trouble == status.detail) trouble.clear();
+  if (status.detail.ends_with(trouble)) trouble.clear();
   Shown shown{life_.stage(),     status.detail,      life_.need(),         life_.is_healthy(), life_.slot(), at.window_open,
               at.window_changes, std::move(trouble), life_.needs_person(), status.cause,       warnings()};
+  shown.failing = std::move(presence.failing);
+  shown.regressed = presence.regressed;
   if (shown == shown_) return;
   shown_ = shown;
   host_.show(shown);

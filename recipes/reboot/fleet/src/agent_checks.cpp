@@ -105,6 +105,7 @@ Detached Agent::look(Self self, bool goes_down, MachineChecks machine, MemberChe
   if (!view) co_return self->handle(happened::LookFailed{view.error().message()});
   self->conditions_ = fresh;
   self->use_policy(*view);
+  self->wish_ = self->need_of(*view, {});
   happened::Looked looked{self->need_of(*view, *self->local_need_), {}, goes_down};
   if (const SlotView* const slot = self->own_slot(*view)) {
     looked.token = slot->token;

@@ -93,7 +93,7 @@ TEST_CASE("of the machines with voters that hold slots, exactly the one with the
       Conditions conditions = with_voters(5, own.claim.members);
       std::ranges::copy_if(slots, std::back_inserter(conditions.other_slots),
                            [&](const SlotView& s) { return s.token != own.token; });
-      REQUIRE(verdict_on(conditions, {true, own.token, own.claim.members}) == (own.token == oldest ? "yes" : "cluster"));
+      REQUIRE(verdict_on(conditions, {true, own.token, own.claim.members}) == (own.token == oldest ? "yes" : "queue"));
     }
   }
 }

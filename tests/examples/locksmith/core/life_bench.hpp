@@ -16,6 +16,7 @@ inline std::string name_of_effect(const Effect& effect) {
     std::string operator()(const todo::LeaveQueue&) const { return "leave"; }
     std::string operator()(const todo::Look&) const { return "look"; }
     std::string operator()(const todo::PreHooks&) const { return "drain"; }
+    std::string operator()(const todo::StopDrain&) const { return "stop"; }
     std::string operator()(const todo::PostHooks&) const { return "restore"; }
     std::string operator()(const todo::WarnUsers&) const { return "warn"; }
     std::string operator()(const todo::Reboot&) const { return "reboot"; }
@@ -90,6 +91,8 @@ struct Bench {
     REQUIRE(happens(happened::HooksDone{}) == "verify");
     REQUIRE(happens(happened::Health{}).empty());
     REQUIRE(wakes() == "verify");
+    REQUIRE(happens(happened::Health{}).empty());
+    now.time += 25s;
     return happens(happened::Health{});
   }
   /// The daemon is killed and started again, perhaps after a boot.

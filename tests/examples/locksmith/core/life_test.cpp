@@ -201,7 +201,7 @@ TEST_CASE("hooks that fail before the reboot are undone, the slot goes back, and
 TEST_CASE("a machine whose slot was taken away does not reboot") {
   Bench bench;
   bench.to_drain();
-  CHECK(bench.happens(happened::SlotGone{}).empty());  // the drain comes to its end first
+  CHECK(bench.happens(happened::SlotGone{}) == "stop");
   CHECK(bench.happens(happened::HooksDone{}) == "save undoing, restore");
   CHECK(bench.happens(happened::HooksDone{}) == "save idle, queue");
 }

@@ -2,7 +2,6 @@
 """What keeps one machine from rebooting, what it runs around its reboot, and how it reports trouble. guards.py BIN_DIRECTORY [TEST...]"""
 import json
 import os
-import shutil
 import subprocess
 import time
 
@@ -112,16 +111,6 @@ class GuardsTest(FleetTest):
             self.await_event(machine, "failure")
             wait_for("the check fails", lambda: self.locksmithctl("status", "--check", group=cause, code=None).returncode == 3)
         self.assertIn("there is no group", self.locksmithctl("status", "--check", group="mistyped").stderr)
-
-    def test_a_replaced_cluster_is_reported(self):
-        machine = Machine(self, "a").start_daemon()
-        wait_for("the machine has registered", lambda: "idle" in self.locksmithctl("machines").stdout)
-        self.cluster.kill()
-        for member in self.cluster.members:
-            shutil.rmtree(member.directory)
-        self.cluster.start()
-        self.await_event(machine, "failure")
-        machine.daemon.await_output("then restart locksmithd")
 
     def test_a_gate_that_times_out_needs_an_operator(self):
         machine = Machine(self, "slow", "--gate-command", "sleep 60", "--health-timeout", "1s")

@@ -31,6 +31,8 @@ enum class Cause : std::uint8_t {
   health,
   undrain,
   need,  ///< the need cannot be determined, or a reboot did not remove it
+  service,  ///< a service would fall below its minimum without this machine
+  restore,  ///< the cluster was replaced, and no operator has resumed the group since
 };
 /// Empty for Cause::none.
 [[nodiscard]] std::string_view name_of(Cause cause);
@@ -48,6 +50,7 @@ struct MachineChecks {
   std::string inhibitor{};      ///< a program blocks shutdowns
   std::string gate{};           ///< a gate command failed
   bool gate_is_broken = false;  ///< it failed because it cannot be run
+  std::string service{};        ///< a service cannot spare this machine
 };
 
 /// conclave's own cluster, seen from one machine.
@@ -80,9 +83,10 @@ struct Conditions {
   MemberChecks cluster{};
   /// The slots of other machines, in all groups. Needed only if runs_protected_voter(), and read after the own slot was granted.
   std::vector<SlotView> other_slots{};
+  std::string restore{};  ///< set while Cause::restore applies; says how to end it
 };
-/// Fills in `group`, `group_detail` and `policy_error`.
-void set_group(Conditions& conditions, const GroupView& view, WallMillis now);
+/// Fills in `group`, `group_detail` and `policy_error`, as they apply to `machine`.
+void set_group(Conditions& conditions, const GroupView& view, WallMillis now, std::string_view machine = {});
 
 struct OwnSlot {
   bool required = true;                ///< false: the machine reboots without a slot, so the state of its group does not matter
@@ -95,6 +99,8 @@ struct OwnSlot {
 /// Two machines with voters never both get a yes while they hold their slots, even in different groups: each claim names its
 /// members, and the machine with the newer slot sees the older one.
 [[nodiscard]] std::optional<Obstacle> may_go_down(const Conditions& conditions, const OwnSlot& slot = {});
+/// The obstacles that interrupt a drain. The others wait for its end, because the drain itself may cause them for a while.
+[[nodiscard]] std::optional<Obstacle> interrupts_drain(const Conditions& conditions);
 /// The group grants no slot during a pause or a freeze, so a machine can wait for their end in the queue and keep its place.
 [[nodiscard]] constexpr bool is_enforced_by_queue(Cause cause) { return cause == Cause::paused || cause == Cause::frozen; }
 

@@ -30,7 +30,7 @@ enum class Strategy : std::uint8_t {
 struct LifeOptions {
   Strategy strategy = Strategy::lock;
   Duration warn_time = std::chrono::minutes(5);        ///< for users who are logged in
-  Duration health_hold = std::chrono::seconds(30);     ///< for so long health must hold after the boot
+  Duration health_hold = std::chrono::seconds(30);     ///< health must hold this long after the boot, and again under traffic
   Duration health_pause = std::chrono::seconds(5);     ///< between two looks at it
   Duration reboot_patience = std::chrono::minutes(5);  ///< a reboot that was asked for and has not come is asked for again
   Duration retry_pause = std::chrono::seconds(5);      ///< after what the network or the disk made fail
@@ -93,6 +93,7 @@ struct LookFailed {
 struct HooksDone {
   bool ok = true;
   std::string detail;
+  bool service_objects = false;  ///< the drain was refused for the sake of a service, which is no failure
 };
 struct UsersWarned {
   bool anybody = false;
@@ -130,6 +131,8 @@ struct LeaveQueue {};
 /// At need, slot and all conditions: linearizable, and answered by Looked or LookFailed.
 struct Look {};
 struct PreHooks {};
+/// Ends PreHooks early. They are still answered, once nothing of them runs any more.
+struct StopDrain {};
 struct PostHooks {};
 struct WarnUsers {};
 /// Answered only if it is refused, or if nobody knows.
@@ -152,7 +155,7 @@ struct Notify {
 };
 }  // namespace todo
 using Effect = std::variant<todo::Save, todo::Queue, todo::LeaveQueue, todo::Look, todo::PreHooks, todo::PostHooks, todo::WarnUsers,
-                            todo::Reboot, todo::CheckHealth, todo::Release, todo::Fulfil, todo::Notify>;
+                            todo::Reboot, todo::CheckHealth, todo::Release, todo::Fulfil, todo::Notify, todo::StopDrain>;
 
 class Life {
  public:
@@ -166,13 +169,16 @@ class Life {
   [[nodiscard]] const Need& need() const { return need_; }
   [[nodiscard]] bool is_healthy() const;
   /// Whether the machine will not get through its reboot unless an operator acts.
-  [[nodiscard]] bool needs_person() const { return needs_operator_ || keeps_failing(); }
+  [[nodiscard]] bool needs_person() const { return needs_operator_ || is_stopped_ || keeps_failing(); }
   /// What holds the machine up, for its group. The cause is none while it is idle or makes progress.
   [[nodiscard]] Obstacle status(const Now& now) const;
   /// When it wants to be woken.
   [[nodiscard]] std::optional<Instant> wake_at() const { return wake_at_; }
   [[nodiscard]] const Journal& journal() const { return journal_; }
   [[nodiscard]] Revision slot() const { return slot_; }
+  /// The machine is drained, at least in part, and no reboot is under way. Its driver must then keep the need and the conditions
+  /// of interrupts_drain() fresh.
+  [[nodiscard]] bool is_preparing() const;
 
  private:
   using Effects = std::vector<Effect>;
@@ -201,6 +207,11 @@ class Life {
   void check_health(const Now& now, Effects& out);
   void await_shutdown(const Now& now, Effects& out);
   void undo(Effects& out, std::string why);
+  /// Stops and undoes a drain that can no longer lead to a reboot.
+  void review_drain(const Now& now, Effects& out);
+  /// The next attempt waits a little, but this one does not count as failed.
+  void defer(Obstacle why, const Now& now);
+  void end_drain(const happened::HooksDone& done, const Now& now, Effects& out);
   /// The same, and the next try waits.
   void fail_try(Effects& out, Obstacle why);
   /// An obstacle at the last check is often brief, so the drain is undone only after a few more checks.
@@ -246,6 +257,8 @@ class Life {
   bool saw_shutdown_ = false;  ///< at the last Look
   bool restarted_ = false;     ///< the daemon has restarted since the last reboot request, under the same boot id
   bool holding_ = false;       ///< see hold()
+  bool is_stopping_drain_ = false;  ///< `detail_` says why
+  bool is_stopped_ = false;         ///< by a restore of the cluster
   std::string release_detail_;
   std::optional<Instant> stalled_since_;  ///< the first failure in this stage
   WindowFit window_fit_;
@@ -254,7 +267,7 @@ class Life {
   std::optional<Instant> healthy_since_;
   std::optional<Instant> not_before_;  ///< no new try
   Obstacle failure_;                   ///< of the last attempt that failed
-  Obstacle queue_failure_;             ///< if `not_before_` is due to the queue and not to `failure_`
+  Obstacle queue_failure_;             ///< if `not_before_` is due to the queue or a service, and not to `failure_`
   std::optional<Instant> wake_at_;
 };
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "conclave/locksmith_core/life.hpp"
+#include "conclave/locksmith_core/safeguards.hpp"
 #include "conclave/locksmith_fleet/group.hpp"
 #include "conclave/locksmith_fleet/registrar.hpp"
 
@@ -15,6 +16,14 @@ namespace conclave::locksmith::fleet {
 struct Done {
   bool ok = true;
   std::string detail;
+  bool service_objects = false;  ///< it is not ok because a service cannot spare the machine
+};
+
+/// The questions for the steps that monitor services. They are cheap, and may be asked during a drain.
+enum class ServiceCheck : std::uint8_t {
+  gate,    ///< can the services spare this machine?
+  check,   ///< do all of its instances pass their checks?
+  health,  ///< do those pass that passed before its last reboot?
 };
 
 /// Why a reboot that was asked for does not come.
@@ -31,6 +40,7 @@ class Host {
   [[nodiscard]] virtual WallMillis wall() const = 0;
   /// On the disk when it returns.
   virtual Result<void> save(const std::string& journal) = 0;
+  virtual Result<void> save_safeguards(const Safeguards& safeguards) = 0;
   /// Whether the machine itself needs a reboot.
   virtual void check_need(std::function<void(Need)> done) = 0;
   /// Whether the machine is going down already, whoever asked for it. With `or_scheduled`, a shutdown at a later time counts too.
@@ -40,6 +50,11 @@ class Host {
   virtual void check_members(std::vector<std::string> claimed, std::function<void(MemberChecks)> done) = 0;
   /// Before the reboot (drain) or after it. Commands that take too long are stopped and have failed.
   virtual void run_hooks(bool before, std::function<void(Done)> done) = 0;
+  /// Ends the drain that runs, if any. Its `done` is still called.
+  virtual void stop_drain() = 0;
+  /// What the running step of the drain has said last; may be empty.
+  [[nodiscard]] virtual std::string drain_progress() const = 0;
+  virtual void check_services(ServiceCheck what, std::function<void(Done)> done) = 0;
   virtual void warn_users(std::function<void(bool anybody)> done) = 0;
   /// Called back unless the machine reboots, presently.
   virtual void reboot(std::function<void(NoReboot)> failed) = 0;
@@ -66,6 +81,8 @@ struct Shown {
   bool needs_person = false;  ///< it does nothing before somebody has looked
   Cause blocked_by = Cause::none;
   std::vector<std::string> warnings{};  ///< about settings that work, but perhaps not as the operator expects
+  std::string failing{};                ///< these two as in Presence
+  bool regressed = false;
   bool operator==(const Shown&) const = default;
 };
 
@@ -77,6 +94,7 @@ struct AgentOptions {
   std::string zone = "UTC";            ///< of the machine's windows
   Duration check_pause = seconds(60);  ///< between two looks at the machine's need and health
   milliseconds presence_ttl{30'000};
+  Safeguards safeguards{};  ///< what save_safeguards() wrote last
 };
 
 /// A machine's daemon without its machine: drives its Life, between the group in the store and a Host. All on the store's thread.
@@ -102,6 +120,7 @@ class Agent : public std::enable_shared_from_this<Agent> {
   void act(const todo::LeaveQueue& what);
   void act(const todo::Look& what);
   void act(const todo::PreHooks& what);
+  void act(const todo::StopDrain& what);
   void act(const todo::PostHooks& what);
   void act(const todo::WarnUsers& what);
   void act(const todo::Reboot& what);
@@ -127,7 +146,18 @@ class Agent : public std::enable_shared_from_this<Agent> {
   [[nodiscard]] bool uses_slot() const { return needs_slot(options_.life.strategy, conditions_.cluster); }
   [[nodiscard]] std::vector<std::string> warnings() const;
 
+  /// Polls what may interrupt a drain, and the machine's service instances.
+  static Detached monitor(Self self);
+  void poll_need();
+  void poll_service_gate();
+  void poll_instances();
+  void record_instances(const std::string& failing, bool passed_before);
+  /// Stops the agent if they cannot be saved.
+  void set_safeguards(Safeguards safeguards);
+  void check_cluster_id(const GroupView& view);
+
   static Detached follow(Self self);
+  static Task<Result<bool>> await_change(Self self, GroupView view, bool with_health);
   static Detached poll(Self self);
   static Detached queue(Self self, Claim claim, Call call);
   static Task<Result<bool>> await_registration(Self self, Call call);
@@ -155,6 +185,14 @@ class Agent : public std::enable_shared_from_this<Agent> {
   Host& host_;
   AgentOptions options_;
   Life life_;
+  Probation probation_{options_.life.health_hold};
+  Safeguards safeguards_ = options_.safeguards;
+  std::string failing_;   ///< the instance that failed the last check
+  std::string progress_;  ///< of the drain
+  ClusterId cluster_seen_;
+  bool is_polling_need_ = false;
+  bool is_polling_gate_ = false;
+  bool is_polling_instances_ = false;
   std::shared_ptr<Registrar> registrar_;
   std::shared_ptr<recipes::core::Signal> stop_ = std::make_shared<recipes::core::Signal>();
   std::shared_ptr<recipes::core::Signal> leave_queue_;
@@ -178,6 +216,7 @@ class Agent : public std::enable_shared_from_this<Agent> {
   std::optional<Shown> shown_;  ///< nothing: what stands there is from before
   std::string trouble_;         ///< with the store or the policy
   std::string waits_for_;       ///< in the queue
+  bool queue_is_frozen_ = false;  ///< that is a freeze
   std::string other_slot_;      ///< who has a slot under this machine's id
   std::optional<GroupSlot> left_behind_;  ///< a slot that the machine acquired before its group or id changed
   bool looked_behind_ = false;

@@ -1,0 +1,104 @@
+#include <algorithm>
+#include <utility>
+
+#include "conclave/locksmith_fleet/agent.hpp"
+
+/// How an agent notices that a drain has become pointless, that a reboot did harm, or that its cluster was replaced.
+namespace conclave::locksmith::fleet {
+
+namespace {
+constexpr Duration drain_poll_interval = seconds(2);
+}  // namespace
+
+Detached Agent::monitor(Self self) {
+  auto& store = self->group_.store();
+  const Duration slow_interval = self->options_.life.health_pause;
+  const Duration interval = std::min({drain_poll_interval, slow_interval, self->options_.check_pause});
+  Instant slow_due = store.now();
+  while (!self->stop_->raised() && !store.is_closed()) {
+    const bool is_slow_due = store.now() + interval > slow_due;
+    if (is_slow_due) slow_due = store.now() + slow_interval;
+    if (self->life_.is_preparing()) {
+      self->poll_service_gate();
+      if (is_slow_due) self->poll_need();
+      self->progress_ = self->host_.drain_progress();
+      self->tell();
+    } else if (is_slow_due && self->is_at_rest()) {
+      if (!self->conditions_.machine.service.empty()) self->poll_service_gate();
+      if (self->safeguards_.on_probation || !self->failing_.empty()) self->poll_instances();
+    }
+    auto resting = recipes::core::pause(store, interval, Call{Instant::max(), self->stop_});
+    (void)co_await std::move(resting);
+  }
+}
+
+void Agent::poll_need() {
+  if (std::exchange(is_polling_need_, true)) return;
+  host_.check_need(if_running<Need>([](Agent& self, const Need& local) {
+    self.is_polling_need_ = false;
+    self.local_need_ = local;
+    self.check_while_waiting();
+  }));
+}
+
+void Agent::poll_service_gate() {
+  if (std::exchange(is_polling_gate_, true)) return;
+  host_.check_services(ServiceCheck::gate, if_running<Done>([](Agent& self, const Done& done) {
+                         self.is_polling_gate_ = false;
+                         // The other gates have not been asked since this one closed.
+                         if (!done.service_objects && self.is_at_rest()) return self.check_while_waiting();
+                         if (!done.service_objects) return;
+                         self.conditions_.machine.service = done.detail;
+                         self.handle(happened::Woken{});
+                       }));
+}
+
+void Agent::poll_instances() {
+  if (std::exchange(is_polling_instances_, true)) return;
+  host_.check_services(ServiceCheck::check, if_running<Done>([](Agent& self, const Done& check) {
+                         if (check.ok) return self.record_instances({}, false);
+                         if (!self.safeguards_.on_probation) return self.record_instances(check.detail, false);
+                         self.host_.check_services(ServiceCheck::health, self.if_running<Done>([check](Agent& agent, const Done& health) {
+                           agent.record_instances(check.detail, !health.ok);
+                         }));
+                       }));
+}
+
+void Agent::record_instances(const std::string& failing, bool passed_before) {
+  is_polling_instances_ = false;
+  if (!is_at_rest()) return;  // the drain may have stopped the services
+  failing_ = failing;
+  const bool had_regressed = !safeguards_.regression.empty();
+  set_safeguards(probation_.record(safeguards_, failing, passed_before, group_.store().now()));
+  if (stop_->raised()) return;
+  if (!had_regressed && !safeguards_.regression.empty()) host_.notify({"failure", "since the reboot: " + failing});
+  tell();
+}
+
+void Agent::set_safeguards(Safeguards safeguards) {
+  if (safeguards == safeguards_ || stop_->raised()) return;
+  safeguards_ = std::move(safeguards);
+  if (const auto saved = host_.save_safeguards(safeguards_); !saved) {
+    stop();
+    host_.give_up(saved.error());
+  }
+}
+
+/// A cluster that has replaced the known one may lack a pause or a slot, so no machine reboots until an operator has looked.
+void Agent::check_cluster_id(const GroupView& view) {
+  // A restored cluster may have slots that were released since, and an empty one counts its revisions from the start.
+  const ClusterId before = std::exchange(cluster_seen_, view.cluster);
+  if ((!before.is_zero() && before != view.cluster) || released_ > view.revision) released_ = {};
+  if (fulfilled_ > view.revision) fulfilled_ = {};
+  if (safeguards_.cluster.is_zero() || view.resumed_in == view.cluster) {
+    Safeguards trusting = safeguards_;
+    trusting.cluster = view.cluster;
+    set_safeguards(std::move(trusting));
+  }
+  conditions_.restore.clear();
+  if (safeguards_.cluster != view.cluster && options_.life.strategy != Strategy::off)
+    conditions_.restore = "the cluster was restored or replaced, and may have lost pauses and slots; check them with `locksmithctl "
+                          "groups`, then run `locksmithctl --group " + group_.name() + " resume`";
+}
+
+}  // namespace conclave::locksmith::fleet
