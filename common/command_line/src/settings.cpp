@@ -11,6 +11,7 @@
 #include <sstream>
 #include <utility>
 
+#include "assignments.hpp"
 #include "conclave/base/text.hpp"
 
 namespace conclave::command_line {
@@ -23,7 +24,6 @@ struct SettingsLine {
   std::string name;
   std::vector<std::string> values;
   std::size_t line = 1;
-  bool is_quoted = false;  ///< only for a variable
   bool is_string_list = false;
 };
 
@@ -39,36 +39,6 @@ std::optional<std::string> text_of_value(const toml::node& node) {
   std::ostringstream number;
   number << node.value_or(0.0);
   return number.str();
-}
-
-bool is_blank(char c) { return c == ' ' || c == '\t'; }
-
-std::string_view trimmed(std::string_view text) {
-  while (!text.empty() && is_blank(text.front())) text.remove_prefix(1);
-  while (!text.empty() && is_blank(text.back())) text.remove_suffix(1);
-  return text;
-}
-
-bool is_name(std::string_view text) {
-  return !text.empty() && std::all_of(text.begin(), text.end(), [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' || c == '-' || c == '.';
-  });
-}
-
-/// Removes the quotes and a comment after them.
-Result<std::string> unquoted(std::string_view value) {
-  if (value.starts_with("[\"") || value.starts_with("['"))
-    return fail(Errc::invalid_argument, "lists are only supported in TOML files, whose names end in .toml");
-  if (value.starts_with("\u201C") || value.starts_with("\u201E"))
-    return fail(Errc::invalid_argument, "the value has typographic quotes; use plain quotes (\")");
-  if (value.empty() || (value.front() != '"' && value.front() != '\'')) return std::string(value);
-  if (value.size() > 1 && value.back() == value.front()) return std::string(value.substr(1, value.size() - 2));
-  const std::size_t end = value.find(value.front(), 1);
-  if (end == std::string_view::npos) return fail(Errc::invalid_argument, "the closing quote is missing");
-  const std::string_view rest = trimmed(value.substr(end + 1));
-  if (!rest.starts_with('#'))
-    return fail(Errc::invalid_argument, "unexpected text '" + std::string(rest) + "' after the closing quote");
-  return std::string(value.substr(1, end - 1));
 }
 
 Result<std::vector<SettingsLine>> lines_of_toml(std::string_view text, const std::string& path) {
@@ -94,27 +64,6 @@ Result<std::vector<SettingsLine>> lines_of_toml(std::string_view text, const std
     lines.push_back(std::move(line));
   }
   std::sort(lines.begin(), lines.end(), [](const SettingsLine& a, const SettingsLine& b) { return a.line < b.line; });
-  return lines;
-}
-
-Result<std::vector<SettingsLine>> lines_of_variables(std::string_view text, const std::string& path) {
-  std::vector<SettingsLine> lines;
-  for (std::size_t number = 1; !text.empty(); ++number) {
-    const std::size_t end = std::min(text.find('\n'), text.size());
-    std::string_view line = trimmed(text.substr(0, end));
-    text.remove_prefix(std::min(end + 1, text.size()));
-    if (line.empty() || line.front() == '#' || line.front() == ';') continue;
-    if (line.starts_with("export ") || line.starts_with("export\t")) line = trimmed(line.substr(7));
-    const std::size_t equals = line.find('=');
-    if (equals == std::string_view::npos || equals == 0) return wrong_line(path, number, "expected NAME=VALUE");
-    const std::string name(trimmed(line.substr(0, equals)));
-    if (!is_name(name)) return wrong_line(path, number, "invalid setting name '" + name + "'");
-    const std::string_view written = trimmed(line.substr(equals + 1));
-    auto value = unquoted(written);
-    if (!value) return wrong_line(path, number, name + ": " + value.error().context);
-    const bool is_quoted = written.starts_with('"') || written.starts_with('\'');
-    lines.push_back({name, {std::move(*value)}, number, is_quoted});
-  }
   return lines;
 }
 
@@ -158,6 +107,14 @@ class Names {
     return std::nullopt;
   }
 
+  [[nodiscard]] ValueKind value_kind(const std::string& name) const {
+    const auto meaning = meaning_of(name);
+    if (!meaning || !*meaning) return ValueKind::foreign;
+    const std::string& flag = (*meaning)->flag;
+    if (std::find(known_.commands.begin(), known_.commands.end(), flag) != known_.commands.end()) return ValueKind::command;
+    return flag.ends_with("-flags") ? ValueKind::flags : ValueKind::plain;
+  }
+
  private:
   [[nodiscard]] std::string names_of_keys() const {
     if (known_.flags.size() > names_listed_max) return "settings are named like the flags in --help, without the leading dashes";
@@ -183,10 +140,24 @@ class Names {
   FileKind kind_;
 };
 
-/// sh reads " #" as the start of a comment, but systemd reads it as part of the value.
-bool has_doubtful_comment(const SettingsLine& line) {
-  return !line.is_quoted &&
-         (line.values.front().find(" #") != std::string::npos || line.values.front().find("\t#") != std::string::npos);
+/// `has_carriage_returns`: of the file before it was decoded, which is how systemd sees it.
+Result<std::vector<SettingsLine>> lines_of_variables(const Result<std::vector<Assignment>>& assignments, const std::string& path,
+                                                     const Names& names, bool has_carriage_returns) {
+  if (!assignments) return fail(assignments.error());
+  const auto is_setting = [&](const std::string& name) {
+    return !has_small_letter(name) && names.value_kind(name) != ValueKind::foreign;
+  };
+  std::vector<SettingsLine> lines;
+  for (const Assignment& one : *assignments) {
+    const ValueKind kind = names.value_kind(one.name);
+    if (const std::string why = ambiguity_of(one, kind, std::span(*assignments).first(lines.size()), is_setting); !why.empty())
+      return wrong_line(path, one.line, one.name + ": " + why);
+    if (has_carriage_returns && one.is_continued && one.is_read_by_systemd && kind != ValueKind::foreign)
+      return wrong_line(path, one.line,
+                        one.name + ": systemd cannot continue a line that ends in CR; save the file with LF line ends");
+    lines.push_back({one.name, {one.value}, one.line});
+  }
+  return lines;
 }
 
 bool ends_in_toml(const std::string& path) { return flag_form(path).ends_with(".toml"); }
@@ -202,10 +173,13 @@ std::string variable_name(const std::string& prefix, std::string flag) {
 Result<Settings> parse_settings(std::string_view bytes, const std::string& path, FileKind kind, const KnownSettings& known) {
   const auto text = decode_text(bytes, path);
   if (!text) return fail(text.error());
+  const bool is_environment_file = kind == FileKind::variables;
   if (kind == FileKind::by_name) kind = ends_in_toml(path) ? FileKind::toml : FileKind::variables;
-  auto lines = kind == FileKind::toml ? lines_of_toml(*text, path) : lines_of_variables(*text, path);
-  if (!lines) return fail(lines.error());
   const Names names(known, kind);
+  auto lines = kind == FileKind::toml ? lines_of_toml(*text, path)
+                                      : lines_of_variables(parse_assignments(*text, path, is_environment_file), path, names,
+                                                           bytes.find('\r') != std::string_view::npos);
+  if (!lines) return fail(lines.error());
   Settings settings;
   std::map<std::string, Meaning::Rank> ranks;
   for (SettingsLine& line : *lines) {
@@ -213,10 +187,6 @@ Result<Settings> parse_settings(std::string_view bytes, const std::string& path,
     if (!meaning) return wrong_line(path, line.line, meaning.error().context);
     if (!*meaning) continue;
     const auto& [flag, rank] = **meaning;
-    const bool is_command = std::find(known.commands.begin(), known.commands.end(), flag) != known.commands.end();
-    if (kind == FileKind::variables && !is_command && has_doubtful_comment(line))
-      return wrong_line(path, line.line,
-                        line.name + ": the value contains '#'; put the comment on its own line, or quote the value");
     if (const auto before = ranks.find(flag); before != ranks.end() && before->second < rank) continue;
     ranks[flag] = rank;
     settings[flag] = {std::move(line.values), path + ":" + std::to_string(line.line) + ": " + line.name, line.is_string_list};

@@ -59,7 +59,7 @@ Words split_flags(const std::string& text) {
   bool is_open = false;
   char quote = 0;
   for (const char c : text) {
-    if (quote == 0 && (c == ' ' || c == '\t')) {
+    if (quote == 0 && (c == ' ' || c == '\t' || c == '\n')) {
       is_open = false;
       continue;
     }

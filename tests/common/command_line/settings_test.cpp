@@ -1,6 +1,8 @@
 #include "conclave/command_line/settings.hpp"
 
 #include <algorithm>
+#include <cstdio>
+#include <cstdlib>
 
 #include "conclave/test/catch.hpp"
 
@@ -27,6 +29,28 @@ std::string refusal(const std::string& bytes, FileKind kind = FileKind::variable
   INFO(bytes);
   REQUIRE_FALSE(settings.has_value());
   return settings.error().context;
+}
+
+std::string hook_of(const std::string& bytes, FileKind kind = FileKind::variables) {
+  return read(bytes, kind).at("pre-hook").values.front();
+}
+
+/// The value of LOCKSMITHD_GROUP after each of `lines` in the real shell.
+std::vector<std::string> groups_in_sh(const std::vector<std::string>& lines) {
+  std::string script = "show() { printf '%s\\0' \"$LOCKSMITHD_GROUP\"; }\n";
+  for (const std::string& line : lines) script += line + "show\n";
+  std::FILE* const shell = ::popen(script.c_str(), "r");  // NOLINT(cert-env33-c): the shell is the reference
+  REQUIRE(shell != nullptr);
+  std::vector<std::string> values;
+  std::string value;
+  for (int c = std::fgetc(shell); c != EOF; c = std::fgetc(shell)) {
+    if (c == 0)
+      values.push_back(std::exchange(value, {}));
+    else
+      value += static_cast<char>(c);
+  }
+  REQUIRE(::pclose(shell) == 0);
+  return values;
 }
 
 }  // namespace
@@ -88,4 +112,101 @@ TEST_CASE("a file that cannot be read is told with the cause") {
   CHECK(read_settings("/nowhere/a.toml", FileKind::by_name, known).error().context ==
         "cannot read /nowhere/a.toml: No such file or directory");
   CHECK(read_settings("/", FileKind::by_name, known).error().context == "cannot read /: Is a directory");
+}
+
+TEST_CASE("a word of quotes and escapes has the value that sh gives it, or is refused") {
+  const std::vector<std::string> pieces{"",
+                                        "a",
+                                        "#",
+                                        "\\ ",
+                                        "\\\\",
+                                        "\\'",
+                                        "\\$x",
+                                        "\\\n",
+                                        "$x",
+                                        "~",
+                                        "'$x \\\"'",
+                                        "'a\\\nb'",
+                                        R"("\"\\\$\`\n ;#'")",
+                                        "\"a\\\nb\nc\"",
+                                        "\"$x\""};
+  const std::string start = GENERATE("LOCKSMITHD_GROUP=", "export LOCKSMITHD_GROUP=");
+  std::size_t accepted = 0;
+  for (const std::string& first : pieces) {
+    std::vector<std::string> lines;
+    std::vector<std::string> values;
+    for (const std::string& second : pieces)
+      for (const std::string& third : pieces) {
+        const std::string line = std::string(start).append(first).append(second).append(third).append("\n");
+        const auto settings = parse_settings(line, "a.conf", FileKind::variables, known);
+        if (!settings) continue;
+        lines.push_back(line);
+        values.push_back(settings->at("group").values.front());
+      }
+    const std::vector<std::string> expected = groups_in_sh(lines);
+    REQUIRE(expected.size() == lines.size());
+    for (std::size_t i = 0; i < lines.size(); ++i) {
+      INFO(lines[i]);
+      REQUIRE(values[i] == expected[i]);
+    }
+    accepted += lines.size();
+  }
+  CHECK(accepted > 1000);
+}
+
+TEST_CASE("escapes and continued lines are read, and later lines keep their numbers") {
+  CHECK(hook_of(R"(export LOCKSMITHD_PRE_HOOK="! grep -q \"primary\" role")") == R"(! grep -q "primary" role)");
+  CHECK(hook_of("LOCKSMITHD_PRE_HOOK=a 60 \\\n  b") == "a 60   b");
+  CHECK(read("# a \\\nOTHER='a\nb'\nMORE=a\\\nb\ngroup=a").at("group").place == "a.conf:6: group");
+}
+
+TEST_CASE("a line that only a shell can read is refused") {
+  const auto [line, cause] = GENERATE(table<std::string, std::string>({
+      {"export LOCKSMITHD_GROUP=db LOCKSMITHD_STRATEGY=off", "several variables"},
+      {"LOCKSMITHD_GROUP=\"db\" LOCKSMITHD_STRATEGY=\"off\"", "several variables"},
+      {"export LOCKSMITHD_GROUP=db web", "several variables"},
+      {"export PATH=/bin LOCKSMITHD_STRATEGY=off", "several variables"},
+      {"LOCKSMITHD_PRE_HOOK=a; export LOCKSMITHD_STRATEGY=off", "several variables"},
+      {"export LOCKSMITHD_GROUP=$ROLE", "expand '$'"},
+      {"LOCKSMITHD_GROUP=\"${ROLE}\"", "expand '$'"},
+      {"LOCKSMITHD_GROUP=`hostname`", "expand '`'"},
+      {"export LOCKSMITHD_GROUP=web;", "character ;"},
+      {"LOCKSMITHD_PRE_HOOK='grep 'a|b' file'", "quotes differently"},
+      {"LOCKSMITHD_PRE_HOOK=grep 'a\\|b' file", "removes the backslash"},
+      {"LOCKSMITHD_PRE_HOOK=\"! grep primary $ROLE_FILE\"", "does not get $ROLE_FILE"},
+      {"LOCKSMITHD_PRE_HOOK= # none", "comment"},
+      {"LOCKSMITHD_PRE_HOOK=a \\\r\n b\r\n", "LF line ends"},
+  }));
+  const std::string message = refusal("export ROLE_FILE=/role\n" + line);
+  INFO(message);
+  CHECK(message.starts_with("a.conf:2: "));
+  CHECK(message.find(cause) != std::string::npos);
+}
+
+TEST_CASE("commands and flags keep the text that is meant for a later shell") {
+  for (const std::string start : {"LOCKSMITHD_PRE_HOOK=", "export LOCKSMITHD_PRE_HOOK="}) {
+    for (const char* const command : {"systemctl stop nginx", "env LOCKSMITHD_GROUP=a b", "a \"$(b)\" | c; [ $? = 1 ]"})
+      CHECK(hook_of(start + command) == command);
+    CHECK(hook_of(start + "\"echo $EVENT\"") == "echo $EVENT");
+  }
+  CHECK(hook_of("LOCKSMITHD_PRE_HOOK=grep 'a\\|b' file", FileKind::by_name) == "grep 'a\\|b' file");
+  CHECK(read("export LOCKSMITHD_GROUP=Mon, Thu 02:00").at("group").values.front() == "Mon, Thu 02:00");
+  CHECK(read("export PATH=$PATH:~/bin\nOTHER=$(a b); c\n").empty());
+  const auto flags_of = [](const std::string& value) {
+    const auto settings = parse_settings("A_RUN_FLAGS=" + value, "a.conf", FileKind::variables, {{"run-flags"}, "A_"});
+    return settings ? settings->at("run-flags").values.front() : settings.error().context;
+  };
+  for (const char* const flags : {"--label disk=ssd", "--check \"haproxy -c -f $FILE; true\""}) CHECK(flags_of(flags) == flags);
+  CHECK(flags_of("\"--label host=$HOSTNAME\"").starts_with("a.conf:1: A_RUN_FLAGS: only a shell can expand"));
+}
+
+TEST_CASE("a line is refused if the environment shows that systemd has misread it") {
+  const auto [text, passed] = GENERATE(table<std::string, std::string>(
+      {{"\nLOCKSMITHD_GROUP=\"db\" # ours", "db# ours"}, {"LOCKSMITHD_GROUP=web\nexport LOCKSMITHD_GROUP=db", "web"}}));
+  CHECK(read(text).at("group").values.front() == "db");
+  ::setenv("LOCKSMITHD_GROUP", passed.c_str(), 1);
+  const auto settings = parse_settings(text, "a.conf", FileKind::variables, known);
+  ::unsetenv("LOCKSMITHD_GROUP");
+  REQUIRE_FALSE(settings.has_value());
+  CHECK(settings.error().context.starts_with("a.conf:2: LOCKSMITHD_GROUP: systemd "));
 }

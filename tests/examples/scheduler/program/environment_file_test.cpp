@@ -34,7 +34,7 @@ TEST_CASE("settings of a service count however they were saved, and a line that 
       ran("\xEF\xBB\xBF# settings\r\nexport CONCLAVE_ENDPOINTS=127.0.0.1:1\r\nexport GLOBAL_FLAGS=\"--timeout 0.2\"\r\n", {"list"});
   CHECK(windows.code == 1);
   CHECK(windows.err.find("127.0.0.1:1:") != std::string::npos);
-  const Ran flags = ran("export AGENT_FLAGS='--label \"rack=a b\" --slots many'\n", {"agent"});
+  const Ran flags = ran("export AGENT_FLAGS='--label \"rack=a b\"\n--slots many'\n", {"agent"});
   CHECK(flags.code == 2);
   CHECK(flags.err.find("many") != std::string::npos);
   const Ran others = ran("export CONCLAVE_ENDPOINTS=127.0.0.1:1\nexport AGENT_FLAGS='--slots many'\n",
