@@ -16,9 +16,15 @@ function makeRow(agent) {
     el("span", { class: "push" }, drain, undrain)), el("progress", { "aria-label": `used slots of ${agent.agent}` }), el("div", { class: "why" }));
 }
 
+function rebootText(agent) {
+  if (agent.state === "rebooting") return "expected back after its reboot";
+  if (agent.reboots) return "drained for a reboot";
+  return agent.needs_reboot ? "needs a reboot, so new jobs prefer other machines" : "";
+}
+
 function updateRow(row, agent) {
   const at = (selector) => row.querySelector(selector);
-  const is_there = agent.capacity !== undefined;
+  const is_there = ["ready", "draining", "leaving"].includes(agent.state);
   row.dataset.agent = agent.agent;
   row.dataset.state = agent.state;
   const shown = at(".phase");
@@ -36,7 +42,7 @@ function updateRow(row, agent) {
     is_there && agent.used.memory_mib ? `${agent.used.memory_mib} of ${agent.capacity.memory_mib} MiB` : "",
     agent.gone ? `disconnected ${ago(agent.gone.since_ms)}` : "",
     agent.drain?.reason ?? "",
-    agent.reboots ? "its machine is about to reboot" : "",
+    rebootText(agent),
     agent.refused ? `${agent.refused} late ${agent.refused === 1 ? "report" : "reports"} rejected` : "",
     ...labels,
   ];
@@ -56,7 +62,8 @@ function showFreeze(ready) {
 export function showAgents() {
   const all = [...state.agents.values()].sort((a, b) => a.agent.localeCompare(b.agent, "en", { numeric: true }));
   const ready = all.filter((agent) => agent.state === "ready").length;
-  say(byId("agents-count"), all.length ? `${ready} of ${all.length} ready` : "");
+  const rebooting = all.filter((agent) => agent.state === "rebooting").length;
+  say(byId("agents-count"), all.length ? `${ready} of ${all.length} ready${rebooting ? `, ${rebooting} rebooting` : ""}` : "");
   showRows(byId("agents"), all, (agent) => agent.agent, makeRow, updateRow);
   showFreeze(ready);
 }

@@ -64,7 +64,7 @@ Json agent_object(const Picture& picture, const std::string& name, const std::se
   const auto state = state_of_agent(picture, name, !jobs.empty());
   if (!state) return nullptr;
   Json json = Json::object();
-  if (const auto row = picture.agents.find(name); row != picture.agents.end()) json = parsed(to_json(row->second.record));
+  if (const AgentRecord* const record = record_of_agent(picture, name)) json = parsed(to_json(*record));
   Resources used;
   used.slots = 0;
   for (const std::string& job : jobs)

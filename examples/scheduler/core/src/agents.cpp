@@ -9,6 +9,7 @@ std::string_view name_of(AgentState state) {
     case AgentState::leaving: return "leaving";
     case AgentState::suspect: return "suspect";
     case AgentState::lost: return "lost";
+    case AgentState::rebooting: return "rebooting";
   }
   return "";
 }
@@ -19,15 +20,24 @@ std::optional<AgentState> state_of_agent(const Picture& picture, std::string_vie
     if (row->second.record.leaving) return AgentState::leaving;
     return picture.drains.contains(agent) ? AgentState::draining : AgentState::ready;
   }
+  // An agent that still has jobs did not finish its drain: it failed.
+  if (!has_work && picture.reboots.contains(agent)) return AgentState::rebooting;
   if (const auto gone = picture.gone.find(agent); gone != picture.gone.end())
     return gone->second.given_up ? AgentState::lost : AgentState::suspect;
   if (has_work) return AgentState::suspect;
   return std::nullopt;
 }
 
+const AgentRecord* record_of_agent(const Picture& picture, std::string_view agent) {
+  for (const ByName<AgentRow>* const rows : {&picture.agents, &picture.reboots})
+    if (const auto row = rows->find(agent); row != rows->end()) return &row->second.record;
+  return nullptr;
+}
+
 ByName<AgentSummary> agents_of(const Picture& picture) {
   ByName<AgentSummary> agents;
   for (const auto& [name, row] : picture.agents) agents[name];
+  for (const auto& [name, row] : picture.reboots) agents[name];
   for (const auto& [name, record] : picture.gone) agents[name];
   for (const auto& [job, assignment] : picture.assignments) agents[assignment.agent].jobs.insert(job);
   for (auto& [name, agent] : agents) {

@@ -50,6 +50,7 @@ AnyKey Keys::parse(std::string_view key) const {
   if (take(key, "agent/")) return AgentKey{std::string(key)};
   if (take(key, "drain/")) return DrainKey{std::string(key)};
   if (take(key, "gone/")) return GoneKey{std::string(key)};
+  if (take(key, "reboot/")) return RebootKey{std::string(key)};
   if (take(key, "refused/")) return RefusedKey{std::string(key)};
   if (take(key, "schedule/")) return ScheduleKey{std::string(key)};
   if (take(key, "history/")) return HistoryKey{std::string(key)};

@@ -37,4 +37,10 @@ CONCLAVE_PLANTED_BUG(hide_unknown_zone);
 /// Times that were missed for want of a time zone are noted as if no scheduler had run.
 CONCLAVE_PLANTED_BUG(blame_absent_scheduler);
 
+/// New jobs go to machines that need a reboot as readily as to others.
+CONCLAVE_PLANTED_BUG(ignore_pending_reboot);
+
+/// A scheduled run does not wait for its rebooting machine.
+CONCLAVE_PLANTED_BUG(drop_run_of_rebooting);
+
 }  // namespace conclave::scheduler::mutants

@@ -49,12 +49,13 @@ struct Applying {
     set(picture.unfinished, key.job, is_finished ? std::nullopt : job);
     set(picture.jobs, key.job, std::move(job));
   }
-  void operator()(const AgentKey& key) const {
-    std::optional<AgentRow> agent;
+  [[nodiscard]] std::optional<AgentRow> agent_row() const {
     if (row)
-      if (auto record = agent_from_json(row->value)) agent = AgentRow{std::move(*record), row->lease, row->created};
-    set(picture.agents, key.agent, std::move(agent));
+      if (auto record = agent_from_json(row->value)) return AgentRow{std::move(*record), row->lease, row->created};
+    return std::nullopt;
   }
+  void operator()(const AgentKey& key) const { set(picture.agents, key.agent, agent_row()); }
+  void operator()(const RebootKey& key) const { set(picture.reboots, key.agent, agent_row()); }
   void operator()(const AssignKey& key) const {
     std::optional<Assignment> assignment;
     if (row) {

@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "conclave/scheduler_core/lost_runs.hpp"
+#include "mutants.hpp"
 
 namespace conclave::scheduler {
 namespace {
@@ -104,9 +105,7 @@ std::string keep_suitable(Agents& agents, const Agents& closed, const Spec& spec
   return agents.empty() ? "all matching agents are drained or shutting down" : "";
 }
 
-}  // namespace
-
-std::string why_no_agent(const Picture& picture, const Spec& spec) {
+std::string why_no_registered_agent(const Picture& picture, const Spec& spec) {
   Agents agents;
   Agents closed;
   for (const auto& [name, agent] : picture.agents) {
@@ -116,7 +115,33 @@ std::string why_no_agent(const Picture& picture, const Spec& spec) {
   return keep_suitable(agents, closed, spec);
 }
 
-Placement::Placement(const Picture& picture) {
+/// An operator's drain outlasts the reboot, so such an agent is not worth waiting for.
+Agents rebooting_agents(const Picture& picture) {
+  Agents agents;
+  for (const auto& [name, agent] : picture.reboots)
+    if (!picture.drains.contains(name) && !mutants::drop_run_of_rebooting) agents[name] = &agent.record;
+  return agents;
+}
+
+/// Empty if none of `rebooting` could take the job.
+std::string reboot_wait_text(Agents rebooting, const Spec& spec) {
+  if (!keep_suitable(rebooting, {}, spec).empty()) return {};
+  return "waiting for " + rebooting.begin()->first + " to reboot";
+}
+
+}  // namespace
+
+std::string why_no_agent(const Picture& picture, const Spec& spec) {
+  return reboot_wait_text(rebooting_agents(picture), spec).empty() ? why_no_registered_agent(picture, spec) : "";
+}
+
+std::string awaited_reboot(const Picture& picture, const Spec& spec) {
+  std::string text = reboot_wait_text(rebooting_agents(picture), spec);
+  if (text.empty() || why_no_registered_agent(picture, spec).empty()) return {};
+  return text;
+}
+
+Placement::Placement(const Picture& picture) : rebooting_(rebooting_agents(picture)) {
   for (const auto& [name, agent] : picture.agents)
     if (is_closed(picture, name, agent.record))
       closed_[name] = &agent.record;
@@ -158,13 +183,16 @@ std::size_t Placement::neighbours(const Host& host, const Spec& spec) const {
 }
 
 std::optional<std::string> Placement::place(const Spec& spec) {
-  using Cost = std::tuple<std::size_t, std::uint64_t>;
+  using Cost = std::tuple<std::size_t, bool, std::uint64_t>;
   std::optional<Cost> best;
   auto chosen = hosts_.end();
   for (auto host = hosts_.begin(); host != hosts_.end(); ++host) {
     if (!fits(host->second.free, spec.resources) || !admits(host->second, spec)) continue;
     if (!spec.anti_affinity.empty() && host->second.groups.contains(spec.anti_affinity)) continue;
-    const Cost cost{neighbours(host->second, spec), fullness(host->second.record->capacity, host->second.free, spec.resources)};
+    // A job delays its machine's reboot, and with it the whole rollout. The spread comes first, because the user asked for it.
+    const AgentRecord& agent = *host->second.record;
+    const Cost cost{neighbours(host->second, spec), agent.needs_reboot && !mutants::ignore_pending_reboot,
+                    fullness(agent.capacity, host->second.free, spec.resources)};
     if (best && *best <= cost) continue;
     best = cost;
     chosen = host;
@@ -226,7 +254,10 @@ std::optional<Placement::Eviction> Placement::make_room(const Spec& spec) const 
 std::string Placement::why_not(const Spec& spec) const {
   Agents agents = closed_;
   for (const auto& [name, host] : hosts_) agents[name] = host.record;
-  if (std::string why = keep_suitable(agents, closed_, spec); !why.empty()) return why;
+  if (const std::string why = keep_suitable(agents, closed_, spec); !why.empty()) {
+    const std::string reboot = reboot_wait_text(rebooting_, spec);
+    return reboot.empty() ? why : reboot;
+  }
   const auto has_group = [&](const std::string& name) {
     return !spec.anti_affinity.empty() && hosts_.find(name)->second.groups.contains(spec.anti_affinity);
   };

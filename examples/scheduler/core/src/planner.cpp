@@ -57,6 +57,7 @@ std::vector<Decision> Planner::plan(const Picture& picture, Instant now, std::in
   held_.clear();
   watch_agents(picture, now);
   time_absences(picture, now);
+  time_reboots(picture, now);
   freeze_or_not(picture, now);
   give_up(picture, now);
   settle(picture);
@@ -124,6 +125,32 @@ void Planner::time_absences(const Picture& picture, Instant now) {
     if (picture.agents.contains(agent)) continue;
     Absence& absence = absences_[agent];
     if (absence.gone_created != created) absence = {created, now};
+  }
+}
+
+/// Bounds the wait for a machine that stays down, or that comes back and stays drained. The time in which the drain waits for jobs
+/// does not count: locksmithd has its own limit for that, which may be hours.
+void Planner::time_reboots(const Picture& picture, Instant now) {
+  std::erase_if(reboots_, [&](const auto& entry) { return !picture.reboots.contains(entry.first); });
+  if (picture.reboots.empty()) return;
+  std::set<std::string_view> with_work;
+  for (const auto& [job, assignment] : picture.assignments) with_work.insert(assignment.agent);
+  for (const auto& [name, row] : picture.reboots) {
+    const auto agent = picture.agents.find(name);
+    const bool is_registered = agent != picture.agents.end();
+    const bool has_returned = is_registered && !agent->second.record.reboots;  // as an older version, which leaves the key
+    if (is_registered && !has_returned && with_work.contains(name)) {
+      reboots_.erase(name);
+      continue;
+    }
+    Reboot& reboot = reboots_[name];
+    if (reboot.created != row.created) reboot = {row.created, now};
+    if (const Instant until = reboot.since + settings_.reboot_wait; now < until && !has_returned) {
+      wake(until);
+      continue;
+    }
+    decisions_.emplace_back(ForgetReboot{name});
+    if (!is_registered && !picture.gone.contains(name)) decisions_.emplace_back(MarkGone{name, true});
   }
 }
 

@@ -108,10 +108,16 @@ void Planner::pass_time(ScheduleChange& change, const Obstacle& obstacle, Instan
 }
 
 /// A run that no agent can take is waited for as long as a vanished agent is, so that an agent's restart does not cost a run.
+/// That time begins only when no suitable agent is expected back from a reboot.
 Obstacle Planner::obstacle_of(const Picture& picture, const ScheduleChange& change, const StoredRun& run, Instant now) {
   const Spec& spec = *run.spec;
   Obstacle obstacle{spec.id, run.is_assigned, {}, false};
   if (run.is_assigned || ready(picture, spec).ready != Ready::yes) return obstacle;
+  obstacle.no_agent = awaited_reboot(picture, spec);
+  if (!obstacle.no_agent.empty()) {
+    stranded_.erase(change.schedule);
+    return obstacle;
+  }
   obstacle.no_agent = why_no_agent(picture, spec);
   if (obstacle.no_agent.empty()) return obstacle;
   Stranded& stranded = stranded_[change.schedule];

@@ -100,6 +100,7 @@ std::string to_json(const AgentRecord& record) {
   if (record.leaving) json["leaving"] = true;
   if (record.answers) json["answers"] = true;
   if (record.reboots) json["reboots"] = true;
+  if (record.needs_reboot) json["needs_reboot"] = true;
   return text_of(json);
 }
 
@@ -115,6 +116,7 @@ std::optional<AgentRecord> agent_from_json(std::string_view text) {
   read(*json, "leaving", record.leaving);
   read(*json, "answers", record.answers);
   read(*json, "reboots", record.reboots);
+  read(*json, "needs_reboot", record.needs_reboot);
   read(*json, "since_ms", record.since_ms);
   return record;
 }

@@ -7,7 +7,9 @@
 #include <cstdio>
 
 #include "conclave/base/address.hpp"
+#include "conclave/program/process.hpp"
 #include "conclave/scheduler_http/service.hpp"
+#include "page_address.hpp"
 #include "verbs.hpp"
 
 namespace conclave::scheduler {
@@ -47,6 +49,13 @@ class StderrLog final : public LogSink {
 };
 
 bool is_loopback(const std::string& host) { return host.starts_with("127.") || host == "::1" || host == "localhost"; }
+
+/// The host for a link to the page. It must be one that the API accepts in the Host header.
+std::string page_host(const std::string& listen_host, const std::vector<std::string>& allowed) {
+  if (is_loopback(listen_host)) return listen_host;
+  if (!allowed.empty()) return allowed.front() == "*" ? program::host_name("localhost") : allowed.front();
+  return listen_host == "0.0.0.0" || listen_host == "::" ? "localhost" : listen_host;
+}
 
 Result<http::Options> options_of(const ApiFlags& flags) {
   const auto wrong = [](const std::string& why) { return fail(Errc::invalid_argument, why); };
@@ -103,6 +112,7 @@ int run_api(const GlobalFlags& global, const ApiFlags& flags) {
       io, *options, [&router](const http::ExchangePtr& exchange) { router(exchange); }, log);
   if (!server) return report(server.error());
   service.show_server(**server);
+  publish_page_address(*session, page_host(options->host, flags.doors.hosts), (*server)->port(), options->tls.enabled());
   signals.async_wait([&](std::error_code failed, int) {
     if (failed && exit_code == exit_ok) return;
     service.stop();

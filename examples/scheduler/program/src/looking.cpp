@@ -98,10 +98,10 @@ int agents(const Session& session, bool as_json) {
     std::printf("%-20s %-9s %5s %9s %9s %5s %7s %s\n", "AGENT", "STATE", "JOBS", "CPU_MILLI", "MEM_MIB", "SLOTS", "REFUSED",
                 "LABELS");
   for (const auto& [name, agent] : agents_of(*picture)) {
-    const auto row = picture->agents.find(name);
-    const AgentRecord record = row == picture->agents.end() ? AgentRecord() : row->second.record;
+    const AgentRecord* const known = record_of_agent(*picture, name);
+    const AgentRecord record = known == nullptr ? AgentRecord() : *known;
     if (as_json) {
-      json one = row == picture->agents.end() ? json::object() : parsed(to_json(record));
+      json one = known == nullptr ? json::object() : parsed(to_json(record));
       one["agent"] = name;
       one["state"] = name_of(agent.state);
       one["jobs"] = agent.jobs.size();

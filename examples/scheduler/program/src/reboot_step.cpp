@@ -1,6 +1,5 @@
 #include "reboot_step.hpp"
 
-#include <absl/strings/str_join.h>
 #include <fcntl.h>
 #include <sys/file.h>
 #include <unistd.h>
@@ -13,6 +12,7 @@
 #include <thread>
 
 #include "conclave/command_line/text.hpp"
+#include "conclave/scheduler_core/reboot.hpp"
 #include "reboot_files.hpp"
 #include "run_files.hpp"
 #include "session.hpp"
@@ -21,7 +21,6 @@ namespace conclave::scheduler {
 namespace {
 
 constexpr milliseconds step_poll_interval(100);
-constexpr std::size_t step_jobs_listed_max = 10;
 
 void print_step_line(const std::string& line) {
   std::printf("%s\n", terminal::clean(line).c_str());
@@ -54,11 +53,7 @@ std::string drain_obstacle(const std::filesystem::path& state, const std::string
     // Jobs go on while their agent restarts. The next agent process finds the request before it starts any.
     for (const RunId& run : live_runs(state)) jobs.push_back(run.job);
   }
-  if (jobs.empty()) return {};
-  const std::size_t unlisted = jobs.size() - std::min(jobs.size(), step_jobs_listed_max);
-  jobs.resize(jobs.size() - unlisted);
-  return "waiting for jobs to end: " + absl::StrJoin(jobs, ", ") +
-         (unlisted == 0 ? "" : " and " + std::to_string(unlisted) + " more");
+  return drain_wait_text(std::move(jobs));
 }
 
 int drain_step(const std::filesystem::path& state) {

@@ -1,9 +1,12 @@
 #include "reboot_watch.hpp"
 
+#include <cstdlib>
 #include <optional>
 #include <utility>
 
+#include "conclave/scheduler_core/reboot.hpp"
 #include "reboot_files.hpp"
+#include "run_files.hpp"
 #include "session.hpp"
 
 namespace conclave::scheduler {
@@ -11,14 +14,34 @@ namespace {
 
 constexpr Duration reboot_watch_interval = milliseconds(200);
 
+std::filesystem::path locksmith_status_path() {
+  const char* const chosen = std::getenv("LOCKSMITHD_SHOW_FILE");
+  return chosen != nullptr && *chosen != '\0' ? chosen : "/run/locksmith/state.json";
+}
+
 struct RebootWatch {
   recipes::core::Store& store;
   std::filesystem::path state;
   std::weak_ptr<Agent> agent;
   const Executor& executor;
+  std::filesystem::path locksmith_status = locksmith_status_path();
   std::optional<RebootStatus> written{};
   bool cannot_write = false;
+  bool cannot_read = false;
 };
+
+/// A missing file is normal: locksmithd is not installed, or has not started yet.
+bool read_needs_reboot(RebootWatch& watch) {
+  std::error_code failed;
+  const auto type = std::filesystem::status(watch.locksmith_status, failed).type();
+  if (type == std::filesystem::file_type::not_found) return false;
+  // Anything but a regular file could block the thread that renews the lease.
+  const std::string text = type == std::filesystem::file_type::regular ? read_whole(watch.locksmith_status).value_or("") : "";
+  if (!std::exchange(watch.cannot_read, text.empty()) && text.empty())
+    print_notice("cannot tell whether this machine needs a reboot: " + watch.locksmith_status.string() +
+                 " is empty, or is not a file that the agent's user can read");
+  return announces_reboot(text);
+}
 
 void poll_reboot_request(const std::shared_ptr<RebootWatch>& watch) {
   const auto agent = watch->agent.lock();
@@ -26,6 +49,7 @@ void poll_reboot_request(const std::shared_ptr<RebootWatch>& watch) {
   RebootStatus status{read_reboot_request(watch->state), agent->is_registered(), {}};
   // The drain comes before the list of jobs, so no job can start after an empty list was written.
   agent->drain_for_reboot(!status.request.empty());
+  agent->set_needs_reboot(read_needs_reboot(*watch));
   if (!status.request.empty())
     for (const RunId& run : watch->executor.runs()) status.jobs.push_back(run.job);
   if (status != watch->written) {

@@ -66,6 +66,7 @@ double in_seconds(Duration span) { return std::chrono::duration<double>(span).co
 
 struct AgentFlags {
   std::string name = program::host_name("agent");
+  std::string host = program::host_name("agent");
   std::string state = state_default;
   milliseconds ttl = seconds(10);
   milliseconds leave_within = seconds(10);
@@ -87,7 +88,7 @@ Result<AgentOptions> options_of(const AgentFlags& flags) {
   options.ttl = flags.ttl;
   if (options.ttl < seconds(2)) return fail(Errc::invalid_argument, "--ttl: must be at least 2s");
   options.record.capacity = flags.capacity;
-  options.record.host = program::host_name("agent");
+  options.record.host = flags.host;
   options.record.answers = true;
   options.log = print_notice;
   for (const std::string& label : flags.labels) {
@@ -326,6 +327,7 @@ void add_agent(CLI::App& app, Verb& verb) {
     return command->add_option(flag, value, help)->option_text(type)->capture_default_str();
   };
   add("--agent", flags->name, "NAME", "Unique name of this agent (default: the host name)");
+  add("--host", flags->host, "NAME", "Name of this machine, as locksmithd and the dashboard know it (default: the host name)");
   add("--state", flags->state, "DIR", "Persistent directory for running jobs and their output");
   add_span(*command, "--ttl", flags->ttl, "TTL of the agent's lease; jobs are killed if the lease cannot be renewed");
   add_metrics(*command, flags->metrics);

@@ -79,19 +79,23 @@ void Agent::drain_for_reboot(bool drains) {
   if (session_) publish(shared_from_this(), session_);
 }
 
+void Agent::set_needs_reboot(bool needs) {
+  if (std::exchange(options_.record.needs_reboot, needs) == needs) return;
+  log(needs ? "this machine needs a reboot: new jobs prefer other machines" : "this machine no longer needs a reboot");
+  if (session_) publish(shared_from_this(), session_);
+}
+
 /// Brings the agent's key up to date. serve() calls this regularly, so a write that fails is repeated.
 Detached Agent::publish(Self self, SessionPtr session) {
   const std::string value = to_json(self->wanted());
   if (value == session->stored || self->leaving_ || self->is_over() || std::exchange(session->is_publishing, true)) co_return;
-  PutOp put;
-  put.key = session->guard.key;
-  put.value = value;
-  put.lease = session->lease->id();
+  Txn put = self->put_wanted(session->lease->id());
   auto putting =
       execute(self->store(), Write{std::move(put), {session->guard}}, Call{self->store().now() + write_patience, self->stop_});
   const Result<Reply> done = co_await std::move(putting);
   session->stored = done ? value : std::string();
   session->is_publishing = false;
+  if (done) publish(self, session);  // the record may have changed meanwhile
 }
 
 Detached Agent::run(Self self) {
@@ -124,14 +128,10 @@ Task<Result<Agent::SessionPtr>> Agent::enroll(Self self) {
   if (!lease) co_return fail(std::move(lease.error()));
   self->keeper_->retire(*lease);  // this session's alone
   const std::string key = self->keys_.agent(self->options_.name);
-  PutOp put;
-  put.key = key;
-  put.value = to_json(self->wanted());
-  put.lease = (*lease)->id();
-  Txn txn;
+  Txn txn = self->put_wanted((*lease)->id());
   if (!self->first_) txn.when(Compare::missing(key));
   // The leader times an absence by the key under gone/, so that key must not survive a registration.
-  txn.then(std::move(put)).then(DeleteOp{conclave::Keys::one(self->keys_.gone(self->options_.name)), false}).otherwise(row_of(key));
+  txn.then(DeleteOp{conclave::Keys::one(self->keys_.gone(self->options_.name)), false}).otherwise(row_of(key));
   auto putting = execute(store, Write{std::move(txn), {}}, call);
   Result<Reply> done = co_await std::move(putting);
   if (!done) co_return fail(std::move(done.error()));
@@ -323,10 +323,7 @@ Task<Result<bool>> Agent::leave_in_order(Self self, Duration within, Call call) 
   // Before the write, which may hang: the jobs' orderly end must not depend on the cluster.
   if (within <= Duration::zero()) self->give_back_all();
   if (const SessionPtr session = self->session_) {
-    PutOp put;
-    put.key = session->guard.key;
-    put.value = to_json(self->wanted());
-    put.lease = session->lease->id();
+    Txn put = self->put_wanted(session->lease->id());
     auto putting = execute(self->store(), Write{std::move(put), {session->guard}},
                            Call{std::min(call.deadline, self->store().now() + write_patience), call.stop});
     (void)co_await std::move(putting);
@@ -389,16 +386,12 @@ Task<Result<bool>> Agent::step_aside_in_order(Self self, milliseconds away, Call
   auto lease = co_await std::move(granting);
   if (!lease) co_return fail(std::move(lease.error()));
   const Instant until = requested + Duration(std::min(away, lease->ttl)) - Duration(self->options_.ttl) / 3;
-  PutOp put;
-  put.key = session->guard.key;
-  put.value = to_json(self->wanted());
-  put.lease = lease->id;
   // A successor on another machine cannot see these runs. This key makes it wait until they have ended.
   PutOp aside;
   aside.key = self->keys_.aside(self->options_.name);
   aside.lease = lease->id;
-  Txn txn;
-  txn.then(std::move(put)).then(std::move(aside));
+  Txn txn = self->put_wanted(lease->id);
+  txn.then(std::move(aside));
   auto moving = execute(store, Write{std::move(txn), {session->guard}}, call);
   Result<Reply> moved = co_await std::move(moving);
   if (!moved) co_return fail(std::move(moved.error()));

@@ -181,6 +181,14 @@ struct Writing {
     txn.then(erase_of(keys.gone(decision.agent)));
     return txn;
   }
+  Maybe operator()(const ForgetReboot& decision) const {
+    const auto before = picture.reboots.find(decision.agent);
+    if (before == picture.reboots.end()) return std::nullopt;
+    Txn txn;
+    txn.when(Compare::create_revision_is(keys.reboot(decision.agent), before->second.created));
+    txn.then(erase_of(keys.reboot(decision.agent)));
+    return txn;
+  }
   Maybe operator()(const BeginFreeze& decision) const {
     Txn txn;
     txn.when(Compare::missing(keys.freeze()));
@@ -250,6 +258,18 @@ std::optional<Write> write_of(const Decision& decision, const Picture& picture, 
   auto txn = std::visit(Writing{picture, keys, wall_ms}, decision);
   if (!txn) return std::nullopt;
   return Write{std::move(*txn), {guard}};
+}
+
+Txn put_agent(const Keys& keys, const std::string& agent, const AgentRecord& record, LeaseId lease) {
+  PutOp put = put_of(keys.agent(agent), to_json(record));
+  put.lease = lease;
+  Txn txn;
+  txn.then(std::move(put));
+  if (record.reboots)
+    txn.then(put_of(keys.reboot(agent), to_json(record)));
+  else
+    txn.then(erase_of(keys.reboot(agent)));
+  return txn;
 }
 
 Write accept(const Keys& keys, const Guard& agent, const Seat& seat, std::int64_t wall_ms) {

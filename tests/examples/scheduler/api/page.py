@@ -5,9 +5,12 @@ drained, a freeze is shown and ended, all without loading the page again. What u
     page.py BIN_DIRECTORY
 """
 import os
+import re
+import signal
+import subprocess
 import sys
 
-from harness import Browser, wait_for
+from harness import TIMEOUT, Browser, wait_for
 from park import Park
 
 ENTER, ESCAPE, TAB = "\ue007", "\ue00c", "\ue004"
@@ -168,6 +171,28 @@ def call_off_an_array(browser, park):
     press(browser, "#detail-close")
 
 
+def reboot_an_agent(browser, park):
+    def step(action):
+        subprocess.run(["env", "CONCLAVE_SCHEDULER_STATE=" + park.path("a3"), park.program, "reboot-step", action], timeout=TIMEOUT, check=True)
+    step("drain")
+    park["a3"].stop(signal.SIGINT)
+    browser.until("it stays listed", lambda: browser.text("#agents-count") == "3 of 4 ready, 1 rebooting")
+    assert "zone=a3" in browser.text("#agents li[data-state='rebooting']")
+    assert park.metric('conclave_scheduler_agents{state="rebooting"}') == 1
+    park.verb("schedule", "add", "pinned", "--cron", "@yearly", "--label", "zone=a3", "--", "true")
+    browser.until("its schedule is not in trouble", lambda: "no runs yet" in browser.text("#schedules li[data-key='pinned']"))
+    step("undrain")
+    park.start("a3")
+    browser.until("it is back", lambda: browser.text("#agents-count") == "4 of 4 ready")
+
+
+def published_address(park):
+    def stored():
+        return subprocess.run([park.cluster.program("conclavectl"), "--endpoints", park.cluster.endpoints(), "get", "--prefix", "/conclave/scheduler/main//page/"],
+                              capture_output=True, text=True, timeout=TIMEOUT, check=False).stdout
+    return wait_for("the page's address is published", lambda: re.search(r'"url":"([^"]+)"', stored()))[1]
+
+
 def filter_jobs(browser):
     browser.run("document.activeElement?.blur()")
     browser.keys("/", *"nasty")
@@ -206,11 +231,11 @@ def main(arguments):
     flags = ("--grace", "60", "--freeze-window", "10")
     with Park(arguments[0], agents=4, scheduler_flags=flags, ttl=5) as park, Browser() as browser:
         park.verb("schedule", "add", "yearly", "--cron", "@yearly", "--time-zone", "Europe/Berlin", "--overlap", "skip", "--", "true")
-        browser.open(f"http://127.0.0.1:{park.port}/")
+        browser.open(published_address(park))
         browser.run("window.loadedOnce = true")
         browser.until("it is live", lambda: browser.text("#link") == "live" and "4 of 4 ready" in browser.text("#agents-count"))
         for part in (submit_and_see, complain_about_a_form, cancel_and_retry, call_off_an_array, show_text_as_text, explain_what_waits,
-                     show_attempts_and_colours, show_a_schedule, drain_an_agent):
+                     show_attempts_and_colours, show_a_schedule, drain_an_agent, reboot_an_agent):
             part(browser, park) if part is not complain_about_a_form else part(browser)
             print(part.__name__)
         filter_jobs(browser)

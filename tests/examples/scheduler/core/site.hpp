@@ -114,6 +114,10 @@ class Site {
                    const Assignment seat = made.picture.assignments.at(stop.job);
                    made.put(made.keys.assign(seat.agent, stop.job), to_json(AssignRecord{seat.record.job, stop.stop, stop.reason}));
                  },
+                 [&](const ForgetReboot& forget) { made.erase(made.keys.reboot(forget.agent)); },
+                 [&](const MarkGone& gone) {
+                   made.put(made.keys.gone(gone.agent), to_json(GoneRecord{gone.given_up, now_ms}));
+                 },
                  [&](const ForgetHistory& forget) { made.erase(made.keys.history(forget.schedule)); },
                  [&](const ForgetSpec& forget) {
                    made.erase(made.keys.job(forget.spec));

@@ -46,7 +46,8 @@ class Site(Group):
         return pathlib.Path(self.directory) / "files" / name
 
     def add_agent(self, name):
-        self.spawn(name, [*self.words, "agent", "--agent", name, "--state", self.path(name), "--slots", "8", "--ttl", self.ttl])
+        self.spawn(name, ["env", f"LOCKSMITHD_SHOW_FILE={self.path(name + '.json')}",
+                          *self.words, "agent", "--agent", name, "--host", "host-" + name, "--state", self.path(name), "--slots", "8", "--ttl", self.ttl])
         self.await_agent(name, "ready")
 
     def verb(self, *words, code=0):
@@ -75,10 +76,11 @@ class Site(Group):
         wait_for(f"{name} is {phase}", lambda: self.jobs().get(name, {}).get("phase") == phase, details=self.jobs)
         return self.jobs()[name]
 
+    def agents(self):
+        return {agent["agent"]: agent for agent in json.loads(self.verb("--json", "agents"))["agents"]}
+
     def await_agent(self, name, state):
-        def states():
-            return {agent["agent"]: agent["state"] for agent in json.loads(self.verb("--json", "agents"))["agents"]}
-        wait_for(f"{name} is {state}", lambda: states().get(name) == state, details=states)
+        wait_for(f"{name} is {state}", lambda: self.agents().get(name, {}).get("state") == state, details=self.agents)
 
     def step_command(self, action, agent="a"):
         return ["env", f"PATH={self.programs}:{os.environ['PATH']}", f"CONCLAVE_SCHEDULER_STATE={self.path(agent)}", str(STEP), action]
@@ -101,6 +103,8 @@ def the_reboot_step_waits_for_jobs_and_outlasts_the_reboot(site):
     site.await_phase("long", "succeeded")
     assert site["a"].stop(signal.SIGINT) == 0
     assert site.step("health") == 0, "a stopped agent is not in use"
+    site.await_agent("a", "rebooting")
+    assert site.agents()["a"]["host"] == "host-a" and site.jobs()["next"]["why"] == "waiting for a to reboot"
     site.start("a")
     site.await_agent("a", "draining")
     assert site.step("health") == 1 and site.events("next") == []
@@ -120,6 +124,7 @@ def a_stop_ends_and_reports_the_jobs(site):
     assert site.events("again") == site.events("once") == ["a", "TERM"]
     assert site.await_phase("once", "dead")["reason"] == "outcome unknown: the agent is shutting down"
     site.await_phase("again", "pending")
+    assert "a" not in site.agents(), "a stop without a drain is no reboot"
     site.finish("again")
     site.start("a")
     site.await_phase("again", "succeeded")
@@ -138,6 +143,15 @@ def a_drain_waits_and_starts_no_job_twice(site):
     site.await_phase("pay-failed-1", "succeeded")
     assert site.verb("logs", "pay-failed-1") == "outcome unknown: the agent is drained\n"
     assert site.events("pay") == ["a", "TERM"] and "the run of job pay is lost" in site["a"].log()
+
+
+def new_jobs_avoid_a_machine_that_needs_a_reboot(site):
+    site.verb("undrain", "a")
+    for needs, chosen in ((True, "b"), (False, "a")):
+        site.path("a.json").write_text(json.dumps({"needs_reboot": needs, "strategy": "lock"}))
+        wait_for("the agent reads the status file", lambda needs=needs: site.agents()["a"].get("needs_reboot", False) == needs)
+        site.verb("submit", "--id", "on-" + chosen, "--", "true")
+        assert site.await_phase("on-" + chosen, "succeeded")["agent"] == chosen
 
 
 def on_failure_gets_the_output_without_credentials(site):
@@ -219,6 +233,7 @@ def play(programs, ttl, *parts):
 
 def main(programs):
     stories = [(30, the_reboot_step_waits_for_jobs_and_outlasts_the_reboot, a_stop_ends_and_reports_the_jobs, a_drain_waits_and_starts_no_job_twice,
+                new_jobs_avoid_a_machine_that_needs_a_reboot,
                 on_failure_gets_the_output_without_credentials, a_service_is_ready_without_the_cluster_but_not_with_wrong_settings),
                (4, jobs_outlive_an_outage_and_a_restart_of_their_agent),
                (4, a_result_is_reported_under_the_next_lease, a_job_on_a_lost_machine_is_dead_after_its_limit_or_on_request)]

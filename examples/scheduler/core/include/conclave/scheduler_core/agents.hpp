@@ -17,11 +17,15 @@ enum class AgentState : std::uint8_t {
   leaving,   ///< it is about to end in good order
   suspect,   ///< it went without a word and is waited for
   lost,      ///< nobody waits for it any more
+  rebooting,  ///< it left for a reboot of its machine and is expected back
 };
 [[nodiscard]] std::string_view name_of(AgentState state);
 
 /// Nothing if nobody knows of it. `has_work`: it has assignments.
 [[nodiscard]] std::optional<AgentState> state_of_agent(const Picture& picture, std::string_view agent, bool has_work);
+
+/// The record of a registered or rebooting agent; null for any other.
+[[nodiscard]] const AgentRecord* record_of_agent(const Picture& picture, std::string_view agent);
 
 struct AgentSummary {
   AgentState state = AgentState::ready;

@@ -35,6 +35,9 @@ struct DrainKey {
 struct GoneKey {
   std::string agent;
 };
+struct RebootKey {
+  std::string agent;
+};
 struct RefusedKey {
   std::string agent;
 };
@@ -49,8 +52,8 @@ struct LeaderKey {
 };
 struct FreezeKey {};
 struct OtherKey {};
-using AnyKey = std::variant<SpecKey, JobKey, AgentKey, AssignKey, DrainKey, GoneKey, RefusedKey, ScheduleKey, HistoryKey,
-                            LeaderKey, FreezeKey, OtherKey>;
+using AnyKey = std::variant<SpecKey, JobKey, AgentKey, AssignKey, DrainKey, GoneKey, RebootKey, RefusedKey, ScheduleKey,
+                            HistoryKey, LeaderKey, FreezeKey, OtherKey>;
 
 /// The keys of one scheduler. What is under directory() changes a few times in the life of a job and is what schedulers watch; what
 /// agents tell of their runs is apart, under runs().
@@ -68,6 +71,8 @@ class Keys {
   [[nodiscard]] std::string assign(std::string_view agent, std::string_view job) const { return assignments(agent).append(job); }
   [[nodiscard]] std::string drain(std::string_view agent) const { return under("drain/", agent); }
   [[nodiscard]] std::string gone(std::string_view agent) const { return under("gone/", agent); }
+  [[nodiscard]] std::string reboot(std::string_view agent) const { return under("reboot/", agent); }
+  [[nodiscard]] std::string page(std::string_view server) const { return under("page/", server); }
   [[nodiscard]] std::string refused(std::string_view agent) const { return under("refused/", agent); }
   [[nodiscard]] std::string schedule(std::string_view schedule) const { return under("schedule/", schedule); }
   [[nodiscard]] std::string history(std::string_view schedule) const { return under("history/", schedule); }

@@ -70,6 +70,7 @@ struct Picture {
   ByName<Revision> submitted;  ///< when each spec was
   ByName<Job> jobs;
   ByName<AgentRow> agents;
+  ByName<AgentRow> reboots;        ///< agents that are drained for a reboot and expected back, whether registered or not
   ByName<Assignment> assignments;  ///< by job
   ByName<DrainRecord> drains;
   ByName<GoneRecord> gone;

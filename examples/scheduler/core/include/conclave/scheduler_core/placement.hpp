@@ -14,8 +14,8 @@ namespace conclave::scheduler {
 /// placements never overfills an agent.
 ///
 /// A job goes to an agent that is not draining or leaving, has all labels asked for, room in every resource, and no job of the same
-/// anti-affinity group. Among those: first the value of the spread label with the fewest jobs of the same spec, then the agent that
-/// is least full afterwards, then the first by name.
+/// anti-affinity group. Among those: first the value of the spread label with the fewest jobs of the same spec, then a machine
+/// that needs no reboot, then the agent that is least full afterwards, then the first by name.
 class Placement {
  public:
   explicit Placement(const Picture& picture);
@@ -54,12 +54,16 @@ class Placement {
 
   ByName<Host> hosts_;
   ByName<const AgentRecord*> closed_;  ///< agents that get no new work
+  ByName<const AgentRecord*> rebooting_;  ///< agents that will take work again after their reboot
   std::size_t kept_ = 0;
   /// spec -> label value -> jobs
   std::map<std::string, std::map<std::string, std::size_t>> spread_;
 };
 
-/// Why no agent could take a job even if it were idle: "no agent has gpu=a100". Empty if one could.
+/// Why no agent could take a job even if it were idle: "no agent has gpu=a100". Empty if one could, now or after the
+/// reboot that it is drained for.
 [[nodiscard]] std::string why_no_agent(const Picture& picture, const Spec& spec);
+/// "waiting for rack1 to reboot" if only agents that are drained for a reboot could take the job; otherwise empty.
+[[nodiscard]] std::string awaited_reboot(const Picture& picture, const Spec& spec);
 
 }  // namespace conclave::scheduler

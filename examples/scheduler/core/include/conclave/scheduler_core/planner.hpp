@@ -31,6 +31,8 @@ struct Settings {
   /// See Retention, whose jobs_max is history_max.
   std::uint64_t recent_max = 0;
   std::uint64_t schedule_runs_kept = 100;
+  /// How long an agent may take from the end of its drain to the end of its reboot. It equals locksmith's default deadline.
+  milliseconds reboot_wait = std::chrono::minutes(30);
 };
 
 /// pending -> assigned
@@ -61,6 +63,10 @@ struct MarkGone {
 struct ForgetGone {
   std::string agent;
 };
+/// The agent is no longer expected back from its reboot.
+struct ForgetReboot {
+  std::string agent;
+};
 struct BeginFreeze {
   std::uint64_t gone = 0;
   std::uint64_t agents = 0;
@@ -81,7 +87,7 @@ struct ForgetSpec {
   std::string spec;
 };
 using Decision = std::variant<Assign, Lose, Settle, AskToStop, MarkGone, ForgetGone, BeginFreeze, EndFreeze, Extend, ScheduleChange,
-                              ForgetHistory, ForgetSpec>;
+                              ForgetHistory, ForgetSpec, ForgetReboot>;
 
 /// What a leading scheduler should do next. Made when the leadership begins: what it remembers is when it saw what, by its own
 /// clock. Only schedules go by the clock on the wall. All decisions of a round can be carried out in any order, each or not at all;
@@ -114,6 +120,7 @@ class Planner {
   void freeze_or_not(const Picture& picture, Instant now);
   void give_up(const Picture& picture, Instant now);
   void time_absences(const Picture& picture, Instant now);
+  void time_reboots(const Picture& picture, Instant now);
   [[nodiscard]] bool may_still_run(const Picture& picture, const std::string& job, const std::string& agent, Instant now);
   void settle(const Picture& picture);
   void drain(const Picture& picture, Instant now);
@@ -149,6 +156,12 @@ class Planner {
     Instant since{};
   };
   ByName<Absence> absences_;
+  /// By agent: since when its reboot has been timed. The create revision of its key tells one reboot from the next.
+  struct Reboot {
+    Revision created;
+    Instant since{};
+  };
+  ByName<Reboot> reboots_;
   ByName<Instant> drain_seen_;
   ByName<Seen> pending_seen_;
   std::map<const Spec*, Readiness> ready_;  ///< of this round

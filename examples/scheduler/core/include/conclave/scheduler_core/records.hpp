@@ -29,7 +29,7 @@ struct JobRecord {
   bool operator==(const JobRecord&) const = default;
 };
 
-/// agent/AGENT, on the agent's lease.
+/// agent/AGENT, on the agent's lease. While `reboots` is set, reboot/AGENT has a copy without a lease.
 struct AgentRecord {
   Resources capacity;
   Labels labels;
@@ -39,6 +39,7 @@ struct AgentRecord {
   std::int64_t since_ms = 0;
   bool answers = false;  ///< it can be asked for files of its runs (file_request.hpp)
   bool reboots = false;  ///< it is drained for a reboot; `leaving` is set too, which older schedulers understand
+  bool needs_reboot = false;  ///< its machine will be drained for a reboot when its turn comes
   bool operator==(const AgentRecord&) const = default;
 };
 

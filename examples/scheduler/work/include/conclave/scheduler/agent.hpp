@@ -50,6 +50,8 @@ class Agent : public std::enable_shared_from_this<Agent> {
   }
   /// While it is set, the agent starts no job and tells the schedulers so. Running jobs go on. May be called before start().
   void drain_for_reboot(bool drains);
+  /// While it is set, the schedulers prefer other agents for new jobs. May be called before start().
+  void set_needs_reboot(bool needs);
   /// Lets go of everything at once and tells nobody; what runs goes on until its time is over.
   void stop();
 
@@ -141,6 +143,7 @@ class Agent : public std::enable_shared_from_this<Agent> {
   void heard(const WatchNotice& notice, const SessionPtr& session);
   [[nodiscard]] bool is_over() const { return stop_->raised() || store().is_closed(); }
   [[nodiscard]] AgentRecord wanted() const;
+  [[nodiscard]] Txn put_wanted(LeaseId lease) const { return put_agent(keys_, options_.name, wanted(), lease); }
   [[nodiscard]] RunOrder order(const Held& held, Spec spec) const;
   [[nodiscard]] RunRecord verdict(const Held& held) const;
   [[nodiscard]] recipes::core::Store& store() const { return hub_->store(); }

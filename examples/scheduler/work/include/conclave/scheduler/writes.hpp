@@ -58,4 +58,7 @@ inline constexpr std::size_t changes_max = 60;
 /// All of a spec, if its jobs are as they were; with what was told of its runs.
 [[nodiscard]] Write discard(const Keys& keys, const Spec& spec, const ByName<Job>& jobs);
 
+/// Puts an agent's record on `lease`, and with it puts or deletes the copy that outlasts a reboot.
+[[nodiscard]] Txn put_agent(const Keys& keys, const std::string& agent, const AgentRecord& record, LeaseId lease);
+
 }  // namespace conclave::scheduler

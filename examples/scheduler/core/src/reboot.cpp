@@ -1,0 +1,30 @@
+#include "conclave/scheduler_core/reboot.hpp"
+
+#include <absl/strings/str_join.h>
+
+#include <algorithm>
+
+#include "lenient.hpp"
+
+namespace conclave::scheduler {
+
+bool announces_reboot(std::string_view status) {
+  const auto json = lenient::object_from(status);
+  if (!json) return false;
+  bool is_needed = false;
+  std::string strategy;
+  lenient::read(*json, "needs_reboot", is_needed);
+  lenient::read(*json, "strategy", strategy);
+  return is_needed && strategy != "off";
+}
+
+std::string drain_wait_text(std::vector<std::string> jobs) {
+  constexpr std::size_t jobs_listed_max = 10;
+  if (jobs.empty()) return {};
+  const std::size_t unlisted = jobs.size() - std::min(jobs.size(), jobs_listed_max);
+  jobs.resize(jobs.size() - unlisted);
+  return "waiting for jobs to end: " + absl::StrJoin(jobs, ", ") +
+         (unlisted == 0 ? "" : " and " + std::to_string(unlisted) + " more");
+}
+
+}  // namespace conclave::scheduler

@@ -1,0 +1,140 @@
+#include "conclave/scheduler_core/reboot.hpp"
+
+#include "conclave/scheduler_core/agents.hpp"
+#include "conclave/scheduler_core/placement.hpp"
+#include "site.hpp"
+
+using namespace conclave;
+using namespace conclave::scheduler;
+using namespace conclave::scheduler::test;
+
+namespace {
+
+/// Agent b is the only one that can take the runs of the schedule.
+struct RebootSite : Site {
+  explicit RebootSite(const std::string& cron = "35 0 * * *") {
+    undrain();
+    ScheduleRecord wanted = hourly();
+    wanted.cron = cron;
+    wanted.job.labels = {{"host", "b"}};
+    wanted.job.timeout_ms = 30'000;
+    wanted.done_ms = now_ms;
+    made.put(made.keys.schedule("n"), to_json(wanted));
+    plan();
+  }
+  void drain() {
+    AgentRecord agent = made.picture.agents.at("b").record;
+    agent.leaving = agent.reboots = true;
+    made.put(made.keys.agent("b"), to_json(agent));
+    made.put(made.keys.reboot("b"), to_json(agent));
+    plan();
+  }
+  void go_down() {
+    made.erase(made.keys.agent("b"));
+    plan();
+  }
+  void undrain() {
+    made.agent("b", {0, 0, 8}, {{"host", "b"}});
+    made.erase(made.keys.reboot("b"));
+    plan();
+  }
+  [[nodiscard]] std::string_view state() const { return name_of(agents_of(made.picture).at("b").state); }
+  [[nodiscard]] Phase last_run() const { return phase(record().last_run); }
+};
+
+}  // namespace
+
+TEST_CASE("a job goes to a machine that needs a reboot only if no other has room, or for its spread") {
+  Made made;
+  made.agent("a", {0, 0, 8}, {{"zone", "1"}});
+  made.agent("b", {0, 0, 2}, {{"zone", "2"}});
+  AgentRecord queued_for_reboot = made.picture.agents.at("a").record;
+  queued_for_reboot.needs_reboot = true;
+  made.put(made.keys.agent("a"), to_json(queued_for_reboot));
+  Spec job = spec("j");
+  const auto three_places = [&] {
+    Placement placement(made.picture);
+    std::string agents;
+    for (int i = 0; i < 3; ++i) agents += placement.place(job).value_or("-");
+    return agents;
+  };
+  CHECK(three_places() == "bba");
+  job.spread = "zone";
+  CHECK(three_places() == "bab");
+}
+
+TEST_CASE("a scheduled run waits for its rebooting machine, past its time limit, later due times and a change of leader") {
+  RebootSite site(GENERATE("35 0 * * *", "*/5 * * * *"));
+  site.drain();
+  CHECK(site.summary().blocker == Blocker::none);
+  site.go_down();
+  site.pass_minutes(5);
+  const std::string run = site.record().last_run;
+  site.elect();
+  site.pass_minutes(20);
+  CHECK(site.state() == "rebooting");
+  CHECK(site.summary().blocker == Blocker::none);
+  CHECK(Waiting(site.made.picture).why(run) == "waiting for b to reboot");
+  site.undrain();
+  CHECK(site.phase(run) == Phase::running);
+  CHECK(site.failures.empty());
+}
+
+TEST_CASE("the wait ends for a machine that stays down or stays drained") {
+  const bool is_down = GENERATE(true, false);
+  RebootSite site;
+  site.drain();
+  if (is_down) site.go_down();
+  site.pass_minutes(29);
+  CHECK(site.last_run() == Phase::pending);
+  site.pass_minutes(2);
+  CHECK(site.state() == (is_down ? "lost" : "draining"));
+  CHECK(site.summary().blocker == Blocker::no_agent);
+  CHECK(site.last_run() == Phase::dead);
+  CHECK(site.failures.size() == 1);
+}
+
+TEST_CASE("neither a long drain nor an earlier reboot shortens the wait") {
+  RebootSite site("0 1 * * *");
+  site.drain();
+  site.pass_minutes(20);
+  site.undrain();
+  site.made.submit(spec("long"));
+  site.made.give("long", "b");
+  site.drain();
+  site.pass_minutes(120);
+  site.finish("long", Phase::succeeded);
+  site.go_down();
+  site.pass_minutes(29);
+  CHECK(site.state() == "rebooting");
+  CHECK(site.last_run() == Phase::pending);
+}
+
+TEST_CASE("nothing waits for a rebooting machine that could not take it afterwards") {
+  RebootSite site;
+  site.drain();
+  site.go_down();
+  Spec large = site.record().job;
+  large.resources.slots = 9;
+  CHECK_FALSE(why_no_agent(site.made.picture, large).empty());
+  CHECK(awaited_reboot(site.made.picture, spec("anywhere")).empty());
+  site.made.put(site.made.keys.drain("b"), to_json(DrainRecord{}));
+  site.pass_minutes(6);
+  CHECK(site.last_run() == Phase::dead);
+}
+
+TEST_CASE("the leader ends the reboot of an agent that comes back as an older version") {
+  RebootSite site;
+  site.drain();
+  site.go_down();
+  site.made.agent("b", {0, 0, 8});
+  site.plan();
+  CHECK(site.made.picture.reboots.empty());
+}
+
+TEST_CASE("only a reboot that locksmithd will carry out counts") {
+  CHECK(announces_reboot(R"({"needs_reboot": true, "strategy": "lock"})"));
+  for (const char* const status : {R"({"needs_reboot": true, "strategy": "off"})", R"({"needs_reboot": false, "strategy": "lock"})",
+                                   R"({"needs_reboot": "no"})", R"({"needs_reboot": tr)", "[]", ""})
+    CHECK_FALSE(announces_reboot(status));
+}
