@@ -5,6 +5,7 @@
 """
 import concurrent.futures
 import json
+import shutil
 import signal
 import subprocess
 
@@ -107,6 +108,14 @@ class AvailabilityTest(MachinesTest):
         (self.folder / "b/services/web.toml").unlink()
         self.await_keys(ROSTER, "db//b", "web//a")
         self.step("a", "gate")
+
+    def test_the_roster_returns_to_a_cluster_that_was_replaced(self):
+        self.start_web("a")
+        self.cluster.stop()
+        shutil.rmtree(self.cluster[0].directory)
+        self.cluster.start()
+        self.cluster.await_ready()
+        self.await_keys(ROSTER, "web//a")
 
     def test_an_agent_without_a_roster_is_awaited_through_its_reboot(self):
         self.start_web("a")
