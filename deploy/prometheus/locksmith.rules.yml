@@ -20,12 +20,38 @@ groups:
           description: "The machine keeps its slot so that the next one does not fail too. Run locksmithctl --group {{ $labels.group }} machines for details."
 
       - alert: LocksmithMachineNeedsOperator
-        expr: max by (group, machine, host, cause) (locksmith_machine_blocked) and on (group, machine) locksmith_machine_needs_operator == 1 unless on (group, machine) locksmith_machine_holds_slot == 1
+        expr: max by (group, machine, host, cause) (locksmith_machine_blocked{cause!="restore"}) and on (group, machine) locksmith_machine_needs_operator == 1 unless on (group, machine) locksmith_machine_holds_slot == 1
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.host }} cannot reboot without an operator: {{ $labels.cause }}"
           description: "Run locksmithctl --group {{ $labels.group }} machines for details."
+
+      - alert: LocksmithMachineRegressed
+        expr: max by (group, machine, host) (locksmith_machine_regressed) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "A service on {{ $labels.host }} began to fail after a reboot"
+          description: "The update may be bad. Run locksmithctl --group {{ $labels.group }} machines to see the instance."
+
+      # A shorter wait is normal while another machine of the service reboots.
+      - alert: LocksmithBlockedByService
+        expr: max by (group, machine, host) (locksmith_machine_blocked{cause="service"})
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.host }} cannot reboot, because a service would fall below its minimum"
+          description: "Run locksmithctl --group {{ $labels.group }} machines to see the service, and repair its other instances."
+
+      # A restore stops every machine, so this fires once for the group.
+      - alert: LocksmithStoppedAfterRestore
+        expr: max by (group) (locksmith_machine_blocked{cause="restore"})
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.group }} has stopped rebooting, because the cluster was restored"
+          description: "Pauses and slots may be lost. Check them, then run locksmithctl --group {{ $labels.group }} resume."
 
       # Eight days leave room for a weekly window.
       - alert: LocksmithRebootPending

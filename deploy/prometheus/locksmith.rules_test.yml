@@ -166,3 +166,34 @@ tests:
       - eval_time: 20m
         alertname: LocksmithMetricsMissing
         exp_alerts: []
+  - name: a bad update, a service that cannot spare a machine, and a restore
+    interval: 1m
+    input_series:
+      - {series: 'locksmith_machine_regressed{instance="a",group="web",machine="id-g1",host="g1"}', values: "1x70"}
+      - {series: 'locksmith_machine_regressed{instance="a",group="web",machine="id-g2",host="g2"}', values: "0x70"}
+      - {series: 'locksmith_machine_blocked{instance="a",group="web",machine="id-g2",host="g2",cause="service"}', values: "1x70"}
+      - {series: 'locksmith_machine_blocked{instance="a",group="web",machine="id-g3",host="g3",cause="restore"}', values: "1x70"}
+      - {series: 'locksmith_machine_blocked{instance="a",group="web",machine="id-g4",host="g4",cause="restore"}', values: "1x70"}
+      - {series: 'locksmith_machine_needs_operator{instance="a",group="web",machine="id-g4",host="g4"}', values: "1x70"}
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: LocksmithMachineRegressed
+        exp_alerts:
+          - exp_labels: {"severity": "critical", "group": "web", "machine": "id-g1", "host": "g1"}
+            exp_annotations: {"summary": "A service on g1 began to fail after a reboot", "description": "The update may be bad. Run locksmithctl --group web machines to see the instance."}
+      - eval_time: 2m
+        alertname: LocksmithStoppedAfterRestore
+        exp_alerts:
+          - exp_labels: {"severity": "warning", "group": "web"}
+            exp_annotations: {"summary": "Group web has stopped rebooting, because the cluster was restored", "description": "Pauses and slots may be lost. Check them, then run locksmithctl --group web resume."}
+      - eval_time: 2m
+        alertname: LocksmithMachineNeedsOperator
+        exp_alerts: []
+      - eval_time: 59m
+        alertname: LocksmithBlockedByService
+        exp_alerts: []
+      - eval_time: 61m
+        alertname: LocksmithBlockedByService
+        exp_alerts:
+          - exp_labels: {"severity": "warning", "group": "web", "machine": "id-g2", "host": "g2"}
+            exp_annotations: {"summary": "g2 cannot reboot, because a service would fall below its minimum", "description": "Run locksmithctl --group web machines to see the service, and repair its other instances."}

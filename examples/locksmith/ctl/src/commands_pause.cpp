@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <memory>
 #include <nlohmann/json.hpp>
+#include <set>
 
 #include "commands.hpp"
 #include "conclave/command_line/text.hpp"
@@ -43,9 +44,33 @@ report::Json warn_of_running_reboots(const GroupView& view, WallMillis now) {
   return ids;
 }
 
+/// Names the machines that undo their drain, and returns their ids. A quick daemon has already done so in the view `after`.
+report::Json report_undone_drains(Session& session, const GroupView& before, const GroupView& after, WallMillis now) {
+  std::set<std::string> drained;
+  for (const MachineStatus& machine : machine_statuses(before, now))
+    if (undoes_drain_on_pause(machine)) drained.insert(machine.id);
+  report::Json ids = report::Json::array();
+  for (const MachineStatus& machine : machine_statuses(after, now)) {
+    if (is_past_pausing(machine) || !(undoes_drain_on_pause(machine) || drained.contains(machine.id))) continue;
+    ids.push_back(machine.id);
+    if (!session.json()) print(terminal::clean(machine.name()) + " will not reboot and undoes its drain\n");
+  }
+  return ids;
+}
+
+void report_resume(Session& session, const GroupView& before, const GroupView& after, WallMillis now) {
+  const std::vector<MachineStatus> machines = machine_statuses(before, now);
+  const auto stopped = static_cast<std::size_t>(std::ranges::count(machines, "restore", &MachineStatus::blocked_by));
+  if (stopped > 0 && !session.json())
+    print(terminal::count_text(stopped, "machine") + " had stopped after a restore and may reboot again\n");
+  if (is_frozen(after, now)) complain("warning: group " + after.name + " is still frozen: " + explain_freeze(after, now));
+}
+
 /// Returns the group's status after the change.
 Result<report::Json> pause_or_resume(Session& session, const std::string& name, const PauseFlags& flags) {
   Group group(session.client(), name);
+  // Only for the report, so a failed read does not prevent the change.
+  const GroupView before = group.status(session.wait()).value_or(GroupView{});
   const auto changed =
       flags.pauses ? group.pause(session.by(), flags.reason, session.wait()) : group.resume(session.by(), session.wait());
   if (!changed) return fail(changed.error().code, "group " + name + ": " + changed.error().context);
@@ -59,7 +84,11 @@ Result<report::Json> pause_or_resume(Session& session, const std::string& name, 
           (flags.pauses ? " is paused: no slots are granted until `locksmithctl resume`\n" : " resumed\n"));
   const report::Viewer viewer = session.viewer(view->policy);
   report::Json status = report::json_of(*view, viewer);
-  if (!flags.pauses) return status;
+  if (!flags.pauses) {
+    report_resume(session, before, *view, viewer.now);
+    return status;
+  }
+  status["undoing"] = report_undone_drains(session, before, *view, viewer.now);
   status["not_stopped"] = warn_of_running_reboots(*view, viewer.now);
   if (!flags.all && view->machines.empty() && view->slots.empty() && view->waiters.empty())
     complain("warning: group " + name + " has no machines; see `locksmithctl groups`");
@@ -95,9 +124,9 @@ void add_pause(CLI::App& app, Run& run) {
     command->callback([flags, &run] { run = [flags](Session& session) { return run_pause_or_resume(session, *flags); }; });
     return command;
   };
-  add("pause", "Stop granting slots until the group is resumed", true)
+  add("pause", "Undo drains and grant no slots until the group is resumed", true)
       ->footer("Examples:\n  locksmithctl --group web pause --reason 'release 2.4'\n  locksmithctl pause --all --reason incident");
-  add("resume", "Resume granting slots after a pause", false);
+  add("resume", "Resume reboots after a pause, or after a restore of the cluster", false);
 }
 
 }  // namespace conclave::locksmith::ctl

@@ -7,6 +7,7 @@
 #include "conclave/command_line/text.hpp"
 #include "conclave/locksmith/member_checks.hpp"
 #include "daemon/src/logind.hpp"
+#include "daemon_settings.hpp"
 #include "hand_over.hpp"
 
 namespace conclave::locksmith::ctl {
@@ -56,9 +57,12 @@ int report_no_reboot(Session& session, Group& group, const Claim& claim, const A
 Result<Clearance> clearance_of(Session& session, const Claim& claim, std::optional<SlotView> slot = {}) {
   const auto options = program::client_options(session.connection(), "locksmithctl");
   if (!options) return fail(options.error());
+  MachineChecks checks = daemon::check_logind(false, logind_timeout, {});
+  // The daemon may be running with the strategy `off`, or be cut off from the cluster. The services' minimums hold all the same.
+  checks.service = service_objection(session, claim);
   return check_clearance(session.client(), *options,
                          {session.group_name(), claim.machine, on_this_machine(options->endpoints),
-                          daemon::check_logind(false, logind_timeout, {}), std::move(slot)});
+                          std::move(checks), std::move(slot)});
 }
 
 /// Waits for the obstacles that the queue does not wait for.

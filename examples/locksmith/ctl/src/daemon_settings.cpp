@@ -5,6 +5,7 @@
 #include <string>
 
 #include "daemon/src/options.hpp"
+#include "daemon/src/steps.hpp"
 
 namespace conclave::locksmith::ctl {
 namespace {
@@ -23,7 +24,26 @@ void apply_daemon_connection(const ClientOptions& daemon, program::ConnectionFla
   flags.password_file = daemon.password_file;
 }
 
+daemon::Parsed read_daemon_options(const std::string& environment_file) {
+  // The service does not see this process's variables, so they do not count.
+  const auto no_variables = [](const std::string&) { return std::optional<std::string>(); };
+  return daemon::parse_options({"--environment-file", environment_file}, no_variables);
+}
+
 }  // namespace
+
+std::string service_objection(const Session& session, const Claim& claim) {
+  const daemon::Options options = read_daemon_options(session.environment_file()).options.value_or(daemon::Options{});
+  const daemon::StepCall call{.action = daemon::StepAction::gate, .timeout = options.health_timeout, .only_monitors = true};
+  const fleet::Done gates = daemon::run_steps(options.step_directories, call,
+                                              {{"LOCKSMITH_GROUP", session.group_name()},
+                                               {"LOCKSMITH_MACHINE", claim.machine},
+                                               {"LOCKSMITH_HOST", options.host.empty() ? claim.host : options.host},
+                                               {"LOCKSMITH_BOOT", claim.boot},
+                                               {"LOCKSMITH_REASON", claim.reason}},
+                                              {});
+  return gates.ok ? "" : gates.detail;
+}
 
 void apply_daemon_settings(const CLI::App& app, GlobalFlags& flags) {
   const bool has_group = app.count("--group") > 0;
@@ -33,9 +53,7 @@ void apply_daemon_settings(const CLI::App& app, GlobalFlags& flags) {
     if (app.count("--environment-file") > 0) complain("warning: " + flags.environment_file + " does not exist");
     return;
   }
-  // The service does not see this process's variables, so they do not count.
-  const auto no_variables = [](const std::string&) { return std::optional<std::string>(); };
-  const daemon::Parsed parsed = daemon::parse_options({"--environment-file", flags.environment_file}, no_variables);
+  const daemon::Parsed parsed = read_daemon_options(flags.environment_file);
   if (!parsed.options) {
     complain("warning: ignoring the settings of " + parsed.text.substr(0, parsed.text.find('\n')));
     return;

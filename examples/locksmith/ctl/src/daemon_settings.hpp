@@ -10,4 +10,7 @@ namespace conclave::locksmith::ctl {
 /// names them. The daemon's credentials are used only with the daemon's endpoints. Settings that cannot be read cause a warning.
 void apply_daemon_settings(const CLI::App& app, GlobalFlags& flags);
 
+/// Runs the gates of the daemon's steps that speak for services. Returns why one of them objects, or an empty string.
+[[nodiscard]] std::string service_objection(const Session& session, const Claim& claim);
+
 }  // namespace conclave::locksmith::ctl

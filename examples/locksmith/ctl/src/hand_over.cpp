@@ -35,7 +35,7 @@ Progress progress_in(const GroupView& view, const std::string& id) {
   if (presence.state != "queueing" || slot != nullptr)
     return {false, !presence.blocked_by.empty(), token, presence.state + (presence.detail.empty() ? "" : ": " + presence.detail)};
   const auto now = std::chrono::duration_cast<milliseconds>(std::chrono::system_clock::now().time_since_epoch());
-  return {false, state_of(view, now.count()) != GroupState::open, token, explain(view, now.count())};
+  return {false, state_of(view, now.count(), id) != GroupState::open, token, explain(view, now.count(), id)};
 }
 
 Result<Progress> await_daemon(Session& session, const std::string& id, const Wait& wait, const std::stop_token& stop) {

@@ -38,6 +38,7 @@ class Session {
   [[nodiscard]] const program::ConnectionFlags& connection() const { return flags_.connection; }
   [[nodiscard]] Group group() { return Group(client_, flags_.group); }
   [[nodiscard]] const std::string& group_name() const { return flags_.group; }
+  [[nodiscard]] const std::string& environment_file() const { return flags_.environment_file; }
   [[nodiscard]] Wait wait() const { return {timeout_, {}}; }
   [[nodiscard]] bool json() const { return flags_.output == "json"; }
 

@@ -175,7 +175,7 @@ void Service::taken(const CallPtr& call, Result<Attempt> attempt) {
 void Service::explain_refusal(const CallPtr& call, const std::string& why_not) {
   auto seen = here<Result<GroupView>>([call, why_not](Service& self, Result<GroupView> view) {
     if (!view) return self.refuse(call, view.error());
-    self.refuse(call, {status_locked, kind_of(state_of(*view, wall_now())), why_not});
+    self.refuse(call, {status_locked, kind_of(state_of(*view, wall_now(), call->params.id)), why_not});
   });
   group(call->params.group).status(std::move(seen), {options_.store_timeout, {}});
 }

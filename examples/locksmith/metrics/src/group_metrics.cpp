@@ -14,8 +14,9 @@ enum class Urgency : std::uint8_t { own, stops_rollout, in_trouble, active, idle
 
 Urgency urgency_of(const MachineStatus& machine, std::string_view own_machine) {
   if (machine.id == own_machine) return Urgency::own;
+  if (machine.has_regressed) return Urgency::stops_rollout;
   if (machine.holds_slot) return machine.blocked_by.empty() ? Urgency::active : Urgency::stops_rollout;
-  if (machine.needs_operator || (machine.has_daemon && !machine.is_healthy)) return Urgency::in_trouble;
+  if (machine.needs_operator || machine.is_failing || (machine.has_daemon && !machine.is_healthy)) return Urgency::in_trouble;
   return machine.needs_reboot ? Urgency::active : Urgency::idle;
 }
 
@@ -34,6 +35,10 @@ void add_machine(http::MetricsPage& page, const std::string& group, const Machin
   info("locksmith_machine_blocked", "1 while the machine's reboot cannot go on, with the cause", "cause", machine.blocked_by);
   if (machine.has_daemon) flag("locksmith_machine_reporting", "1 if the machine's daemon is reporting", machine.is_reporting);
   if (machine.is_reporting) flag("locksmith_machine_healthy", "1 if the machine passes its health checks", machine.is_healthy);
+  if (machine.has_daemon) {
+    flag("locksmith_machine_failing", "1 if a service instance on the machine fails its checks", machine.is_failing);
+    flag("locksmith_machine_regressed", "1 if the machine began to fail soon after its reboot", machine.has_regressed);
+  }
   flag("locksmith_machine_holds_slot", "1 if the machine holds a slot", machine.holds_slot);
   flag("locksmith_machine_overdue", "1 if the machine holds a slot past its deadline", machine.is_overdue);
   flag("locksmith_machine_needs_operator", "1 if the machine is waiting for an operator", machine.needs_operator);
@@ -56,7 +61,7 @@ void add_totals(http::MetricsPage& page, const GroupView& view, const std::vecto
   gauge("locksmith_group_unhealthy", "Machines that count towards the policy's unhealthy_max", unhealthy_machines(view, now));
   gauge("locksmith_group_need_reboot", "Machines that need a reboot", count(&MachineStatus::needs_reboot));
   gauge("locksmith_group_paused", "1 if the group is paused", view.policy.paused);
-  gauge("locksmith_group_frozen", "1 if too many machines are unhealthy to grant a slot", is_frozen(view, now));
+  gauge("locksmith_group_frozen", "1 if unhealthy or regressed machines keep the group from granting slots", is_frozen(view, now));
   gauge("locksmith_group_policy_invalid", "1 if the group's policy cannot be read", view.broken.has_value());
 }
 

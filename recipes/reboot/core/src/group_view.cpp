@@ -2,11 +2,14 @@
 
 #include <algorithm>
 #include <array>
+#include <set>
 
 #include "mutants.hpp"
 
 namespace conclave::locksmith {
 namespace {
+
+constexpr std::size_t shown_max = 3;
 
 template <class Rows>
 auto* find_in(Rows& rows, std::string_view id, auto name) {
@@ -23,7 +26,6 @@ std::uint64_t lost_machines(const GroupView& view) {
 std::string shown(const Claim& claim) { return claim.host.empty() ? claim.machine : claim.host; }
 
 std::string holders_text(const GroupView& view) {
-  constexpr std::size_t shown_max = 3;
   std::string text;
   for (std::size_t i = 0; i < view.slots.size() && i < shown_max; ++i) text += (i == 0 ? "" : ", ") + shown(view.slots[i].claim);
   if (view.slots.size() > shown_max) text += " and " + std::to_string(view.slots.size() - shown_max) + " more";
@@ -38,11 +40,40 @@ std::optional<std::uint64_t> free_number(const GroupView& view, std::uint64_t sl
   return std::nullopt;
 }
 
+std::string shown(const MachineView& machine) { return machine.host.empty() ? machine.id : machine.host; }
+
+bool is_down(const GroupView& view, const MachineView& machine, WallMillis now) {
+  if (machine.is_healthy()) return false;
+  const SlotView* const slot = slot_of(view, machine.id);
+  return slot == nullptr ? machine.has_daemon : is_overdue(*slot, now);
+}
+
+/// The machines that count towards a freeze under the group's policy.
+std::vector<const MachineView*> freezing_machines(const GroupView& view, WallMillis now) {
+  std::vector<const MachineView*> machines;
+  for (const MachineView& machine : view.machines) {
+    const auto failure = failure_of(view, machine);
+    if (view.policy.unhealthy_max ? failure || is_down(view, machine, now) : failure && failure->regressed)
+      machines.push_back(&machine);
+  }
+  return machines;
+}
+
+/// The waiters that compete for slots, in order. During a freeze the failing ones pass the others.
+std::vector<WaiterView> candidates(const GroupView& view, WallMillis now) {
+  std::vector<WaiterView> order = queue_order(view);
+  if (!is_frozen(view, now)) return order;
+  std::set<std::string_view> failing;
+  for (const MachineView& machine : view.machines)
+    if (failure_of(view, machine)) failing.insert(machine.id);
+  std::erase_if(order, [&](const WaiterView& waiter) { return !failing.contains(waiter.claim.machine); });
+  return order;
+}
+
 /// How many come before, with the place `key` or at the end.
-std::size_t rank(const GroupView& view, std::string_view key) {
-  const auto order = queue_order(view);
-  const auto found = std::find_if(order.begin(), order.end(), [&](const WaiterView& waiter) { return waiter.key == key; });
-  return static_cast<std::size_t>(found - order.begin());
+std::size_t rank(const GroupView& view, std::string_view key, WallMillis now) {
+  const auto order = candidates(view, now);
+  return static_cast<std::size_t>(std::ranges::find(order, key, &WaiterView::key) - order.begin());
 }
 
 }  // namespace
@@ -61,13 +92,21 @@ std::uint64_t over_committed(const GroupView& view) {
   return view.slots.size() > slots ? view.slots.size() - slots : 0;
 }
 
+std::optional<Failure> failure_of(const GroupView& view, const MachineView& machine) {
+  const auto& last = machine.presence ? machine.presence : machine.last_unhealthy;
+  // An unreachable machine counts as down, which holds back failing machines too. Only a regression is remembered.
+  const bool reports = last && (last->regressed || (machine.presence && !last->failing.empty()));
+  const SlotView* const slot = slot_of(view, machine.id);
+  if (slot != nullptr && (slot->claim.regressed || !slot->claim.failing.empty()))
+    return Failure{slot->claim.failing, slot->claim.regressed || (reports && last->regressed)};
+  if (reports) return Failure{last->failing, last->regressed};
+  return std::nullopt;
+}
+
 std::vector<std::string> unhealthy_names(const GroupView& view, WallMillis now) {
   std::vector<std::string> names;
-  for (const MachineView& machine : view.machines) {
-    if (machine.is_healthy()) continue;
-    const SlotView* const slot = slot_of(view, machine.id);
-    if (slot == nullptr ? machine.has_daemon : is_overdue(*slot, now)) names.push_back(machine.host.empty() ? machine.id : machine.host);
-  }
+  for (const MachineView& machine : view.machines)
+    if (failure_of(view, machine) || is_down(view, machine, now)) names.push_back(shown(machine));
   return names;
 }
 
@@ -79,9 +118,40 @@ std::uint64_t machines_that_need_a_person(const GroupView& view) {
   }));
 }
 
-bool is_frozen(const GroupView& view, WallMillis now) {
+bool is_frozen(const GroupView& view, WallMillis now, std::string_view machine) {
+  std::vector<const MachineView*> counted = freezing_machines(view, now);
   const auto& limit = view.policy.unhealthy_max;
-  return limit && unhealthy_machines(view, now) > limit->of(view.machines.size());
+  if (const MachineView* const own = machine_of(view, machine); own != nullptr && failure_of(view, *own)) {
+    // A failing machine that does not come back from its reboot still counts against the limit.
+    std::erase_if(counted, [&](const MachineView* other) {
+      return !limit || (failure_of(view, *other) && (other->presence || !is_down(view, *other, now)));
+    });
+  }
+  return counted.size() > (limit ? limit->of(view.machines.size()) : 0);
+}
+
+std::string explain_freeze(const GroupView& view, WallMillis now) {
+  const std::vector<const MachineView*> counted = freezing_machines(view, now);
+  std::string names;
+  for (std::size_t i = 0; i < counted.size() && i < shown_max; ++i) {
+    names += (i == 0 ? "" : ", ") + shown(*counted[i]);
+    if (const auto failure = failure_of(view, *counted[i]); failure && !failure->detail.empty())
+      names += " (" + failure->detail + ")";
+  }
+  if (counted.size() > shown_max) names += " and " + std::to_string(counted.size() - shown_max) + " more";
+  if (!view.policy.unhealthy_max)
+    return names + " began to fail after a reboot; repair the service, or go on with `locksmithctl group set unhealthy_max=" +
+           std::to_string(unhealthy_machines(view, now)) + "`";
+  return std::to_string(counted.size()) + (counted.size() == 1 ? " machine is" : " machines are") +
+         " unhealthy; the policy allows " + amount_text(*view.policy.unhealthy_max) + "; repair " + names +
+         ", or raise unhealthy_max";
+}
+
+FreezeNotice freeze_notice(const GroupView& view, WallMillis now) {
+  if (!is_frozen(view, now)) return {};
+  const std::vector<WaiterView> failing = candidates(view, now);
+  const bool is_exempt = !failing.empty() && !is_frozen(view, now, failing.front().claim.machine);
+  return {explain_freeze(view, now), is_exempt ? failing.front().claim.machine : ""};
 }
 
 bool is_overdue(const SlotView& slot, WallMillis now) { return slot.claim.deadline != 0 && slot.claim.deadline < now; }
@@ -100,27 +170,23 @@ std::string_view name_of(GroupState state) {
   return names[static_cast<std::size_t>(state)];
 }
 
-GroupState state_of(const GroupView& view, WallMillis now) {
+GroupState state_of(const GroupView& view, WallMillis now, std::string_view machine) {
   if (view.broken) return GroupState::broken;
   if (view.policy.paused) return GroupState::paused;
-  if (is_frozen(view, now)) return GroupState::frozen;
+  if (is_frozen(view, now, machine)) return GroupState::frozen;
   const std::uint64_t slots = effective_slots(view) + (mutants::one_slot_too_many ? 1 : 0);
   if (view.slots.size() >= slots) return GroupState::full;
   if (view.is_resting) return GroupState::resting;
   return GroupState::open;
 }
 
-std::string explain(const GroupView& view, WallMillis now) {
-  switch (state_of(view, now)) {
+std::string explain(const GroupView& view, WallMillis now, std::string_view machine) {
+  switch (state_of(view, now, machine)) {
     case GroupState::open: return "slots are free";
     case GroupState::broken: return "the group's policy cannot be read: " + *view.broken;
     case GroupState::paused:
       return "the group is paused" + (view.policy.paused_by.empty() ? std::string() : " by " + view.policy.paused_by);
-    case GroupState::frozen: {
-      const std::uint64_t unhealthy = unhealthy_machines(view, now);
-      return std::to_string(unhealthy) + (unhealthy == 1 ? " machine is" : " machines are") + " unhealthy; the policy allows " +
-             amount_text(*view.policy.unhealthy_max);
-    }
+    case GroupState::frozen: return explain_freeze(view, now);
     case GroupState::full:
       return std::to_string(view.slots.size()) + " of " + std::to_string(effective_slots(view)) + " slots are taken" +
              (view.slots.empty() ? std::string() : ", by " + holders_text(view));
@@ -129,10 +195,12 @@ std::string explain(const GroupView& view, WallMillis now) {
   return {};
 }
 
-Verdict judge(const GroupView& view, std::string_view waiter_key, WallMillis now) {
-  if (state_of(view, now) != GroupState::open) return {std::nullopt, explain(view, now)};
+Verdict judge(const GroupView& view, std::string_view waiter_key, WallMillis now, std::string_view machine) {
+  if (const auto own = std::ranges::find(view.waiters, waiter_key, &WaiterView::key); own != view.waiters.end())
+    machine = own->claim.machine;
+  if (state_of(view, now, machine) != GroupState::open) return {std::nullopt, explain(view, now, machine)};
   const std::uint64_t slots = effective_slots(view) + (mutants::one_slot_too_many ? 1 : 0);
-  const std::size_t ahead = rank(view, waiter_key);
+  const std::size_t ahead = rank(view, waiter_key, now);
   const std::uint64_t free = view.policy.spacing.count() > 0 ? 1 : slots - view.slots.size();  // after each the group rests
   if (ahead >= free) return {std::nullopt, "machines ahead in the queue: " + std::to_string(ahead)};
   return {free_number(view, slots), {}};

@@ -19,8 +19,13 @@ void mark_reboot_needed(MachineStatus& machine, WallMillis since) {
   if (since > 0 && (machine.needed_since == 0 || since < machine.needed_since)) machine.needed_since = since;
 }
 
-MachineStatus status_of_known(const MachineView& known) {
+MachineStatus status_of_known(const GroupView& view, const MachineView& known) {
   MachineStatus machine;
+  if (const auto failure = failure_of(view, known)) {
+    machine.is_failing = true;
+    machine.has_regressed = failure->regressed;
+    machine.failure = failure->detail;
+  }
   machine.host = known.host;
   machine.has_daemon = known.has_daemon;
   if (known.has_daemon) machine.stage = "away";
@@ -62,7 +67,7 @@ std::string cause_of(const MachineStatus& machine, GroupState state) {
 
 std::vector<MachineStatus> machine_statuses(const GroupView& view, WallMillis now) {
   std::map<std::string, MachineStatus> machines;
-  for (const MachineView& known : view.machines) machines[known.id] = status_of_known(known);
+  for (const MachineView& known : view.machines) machines[known.id] = status_of_known(view, known);
   const auto claimant = [&](const Claim& claim) -> MachineStatus& {
     // The recipe's queue entries name only a host.
     MachineStatus& machine = machines[claim.machine.empty() ? claim.host : claim.machine];
@@ -82,10 +87,12 @@ std::vector<MachineStatus> machine_statuses(const GroupView& view, WallMillis no
   for (const WishView& wish : view.wishes) mark_reboot_needed(machines[wish.machine], wish.wish.at);
 
   const GroupState state = state_of(view, now);
+  std::optional<GroupState> state_if_failing;  // the same for all failing machines
   std::vector<MachineStatus> statuses;
   for (auto& [id, machine] : machines) {
     machine.id = id;
-    machine.blocked_by = cause_of(machine, state);
+    if (machine.is_failing && !state_if_failing) state_if_failing = state_of(view, now, id);
+    machine.blocked_by = cause_of(machine, machine.is_failing ? *state_if_failing : state);
     CONCLAVE_ASSERT(!machine.blocked_by.empty() || !(machine.is_overdue || machine.needs_operator));
     statuses.push_back(std::move(machine));
   }
@@ -97,6 +104,8 @@ bool is_past_pausing(const MachineStatus& machine) {
   if (stage_is_one_of(machine, {"confirming", "rebooting"})) return true;
   return machine.holds_slot && !stage_is_one_of(machine, {"queueing", "admitting", "draining", "warning", "undoing", "returning"});
 }
+
+bool undoes_drain_on_pause(const MachineStatus& machine) { return stage_is_one_of(machine, {"draining", "warning", "undoing"}); }
 
 Result<std::string> resolve_machine(const GroupView& view, std::string_view name) {
   std::vector<std::string> ids;

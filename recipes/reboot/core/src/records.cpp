@@ -57,6 +57,8 @@ std::string to_json(const Claim& claim) {
   set_unless_zero(json, "taken_again", claim.taken_again);
   if (claim.auto_release) json["auto_release"] = true;
   if (!claim.members.empty()) json["members"] = claim.members;
+  set_unless_empty(json, "failing", claim.failing);
+  if (claim.regressed) json["regressed"] = true;
   return text_of(json);
 }
 
@@ -76,6 +78,8 @@ Claim claim_from_json(std::string_view text) {
   if (const auto members = json.find("members"); members != json.end() && members->is_array())
     for (const Json& name : *members)
       if (name.is_string()) claim.members.push_back(name.get<std::string>());
+  claim.failing = text_in(json, "failing");
+  claim.regressed = flag_in(json, "regressed");
   return claim;
 }
 
@@ -86,6 +90,8 @@ std::string to_json(const Presence& presence) {
   if (presence.needs_person) json["needs_person"] = true;
   set_unless_zero(json, "needed_since_ms", presence.needed_since);
   set_unless_empty(json, "blocked_by", presence.blocked_by);
+  set_unless_empty(json, "failing", presence.failing);
+  if (presence.regressed) json["regressed"] = true;
   return text_of(json);
 }
 
@@ -101,6 +107,8 @@ Presence presence_from_json(std::string_view text) {
   presence.needs_person = flag_in(json, "needs_person", false);
   presence.needed_since = integer_in(json, "needed_since_ms");
   presence.blocked_by = text_in(json, "blocked_by");
+  presence.failing = text_in(json, "failing");
+  presence.regressed = flag_in(json, "regressed");
   return presence;
 }
 

@@ -35,7 +35,9 @@ Task<Result<bool>> Group::give_back(Group self, ReleaseRequest request, Call cal
   auto settling = await_undone(self, request.machine, call);
   Result<bool> settled = co_await std::move(settling);
   if (!settled) co_return settled;
-  auto looking = self.look(call);
+  // A daemon's own release depends on nothing but its slot and the policy.
+  const bool is_own = request.deed == Deed::released || request.deed == Deed::returned;
+  auto looking = is_own ? self.look_own(request.machine, call) : self.look(call);
   Result<GroupView> view = co_await std::move(looking);
   if (!view) co_return fail(std::move(view.error()));
   const SlotView* const found = slot_of(*view, request.machine);
@@ -83,7 +85,9 @@ Task<Result<Policy>> Group::change_policy(Group self, Edit edit, Entry entry, bo
     Result<Policy> edited = edit(policy);
     if (!edited) co_return fail(std::move(edited.error()));
     if (const auto valid = check(*edited); !valid) co_return fail(valid.error());
-    const bool is_same = !row->kvs.empty() && to_json(*edited) == row->kvs.front().value;
+    // A resume also ends the stop after a restore, so it is recorded, and wakes the daemons, even if the group is not paused.
+    const bool resumes = entry.deed == Deed::resumed;
+    const bool is_same = !resumes && !row->kvs.empty() && to_json(*edited) == row->kvs.front().value;
     const bool sets_spacing = entry.deed == Deed::changed && edited->spacing.count() > 0;
     if (is_same && !sets_spacing) co_return edited;
     Txn txn;
@@ -91,7 +95,8 @@ Task<Result<Policy>> Group::change_policy(Group self, Edit edit, Entry entry, bo
     if (is_same) txn.when(Compare::missing(self.rest_after_release_key()));
     if (!is_same) txn.then(put(self.budget_, to_json(*edited)));
     if (sets_spacing) txn.then(put(self.rest_after_release_key(), {}));
-    if (!entry.by.empty()) txn.then(self.entry_op(entry));
+    if (resumes) txn.then(put(self.resumed_key(), std::to_string(row->header.cluster.value())));
+    if (resumes || !entry.by.empty()) txn.then(self.entry_op(entry));
     auto writing = execute(self.store(), write_of(std::move(txn)), call);
     Result<Reply> written = co_await std::move(writing);
     if (!written) co_return fail(std::move(written.error()));
@@ -167,7 +172,7 @@ Task<Result<bool>> Group::forget_machine(Group self, std::string machine, std::s
   Txn txn;
   txn.when(Compare::missing(self.key("machine", machine))).when(Compare::missing(self.key("alive", machine)));
   txn.then(erase(self.key("known", machine))).then(erase(self.key("lost", machine))).then(erase(self.key("wish", machine)));
-  txn.then(erase(self.key("visitor", machine)));
+  txn.then(erase(self.key("visitor", machine))).then(erase(self.key("unhealthy", machine)));
   if (!view->policy_revision.is_zero()) {
     PutOp touch = put(self.budget_, {});  // what goes by a percentage is decided anew
     touch.ignore_value = true;

@@ -1,8 +1,10 @@
 #include <algorithm>
+#include <charconv>
 #include <set>
 
 #include "conclave/locksmith_fleet/group.hpp"
 #include "conclave/recipes_core/names.hpp"
+#include "reading.hpp"
 #include "requests.hpp"
 
 namespace conclave::locksmith::fleet {
@@ -23,47 +25,104 @@ std::uint64_t number_of(const std::string& digits) {
   return number;
 }
 
-void read_policy(GroupView& view, const RangeResult& row) {
-  if (row.kvs.empty()) return;
+/// Zero if the key is missing or holds no number.
+ClusterId cluster_id_in(const RangeResult& row) {
+  const std::string text = first_value(row);
+  std::uint64_t id = 0;
+  std::from_chars(text.data(), text.data() + text.size(), id);
+  return ClusterId(id);
+}
+
+}  // namespace
+
+Task<Result<Ranges>> read_ranges(Store& store, std::vector<RangeOp> ranges, Call call) {
+  Txn query;
+  for (const RangeOp& range : ranges) query.then(range);
+  auto asked = execute<TxnResult>(store, read_of(std::move(query)), call);
+  auto txn = co_await std::move(asked);
+  if (!txn) co_return fail(std::move(txn.error()));
+  Ranges read{{}, txn->header};
+  for (std::size_t i = 0; i < ranges.size(); ++i) {
+    auto part = result_at<RangeResult>(txn->results, i);
+    if (!part) co_return fail(std::move(part.error()));
+    if (part->more && ranges[i].limit == 0)
+      co_return fail(Errc::too_large, "the reboot group does not fit into one response; split it into smaller groups");
+    read.parts.push_back(std::move(*part));
+  }
+  co_return read;
+}
+
+GroupView policy_view(const Group& group, const Ranges& ranges) {
+  GroupView view;
+  view.name = group.name();
+  view.revision = ranges.header.revision;
+  view.cluster = ranges.header.cluster;
+  const RangeResult& row = ranges.parts.front();
+  if (row.kvs.empty()) return view;
   view.policy_revision = row.kvs.front().mod_revision;
   auto policy = parse_policy(row.kvs.front().value);
   if (policy)
     view.policy = std::move(*policy);
   else
     view.broken = policy.error().context;
+  return view;
 }
 
-}  // namespace
+SlotView slot_from(const Group& group, const KeyValue& kv) {
+  return {kv.key, number_of(name_in(kv, group.directory("slot"))), kv.create_revision, claim_from_json(kv.value), false};
+}
+
+Task<Result<GroupView>> Group::look_at_own(Group self, std::string machine, Call call) {
+  // The machine's key names its slot, so a holder needs a second read to get both at one revision.
+  std::string slot;
+  while (true) {
+    std::vector<RangeOp> query{row_of(self.budget_), row_of(self.key("machine", machine)), row_of(self.key("wish", machine)),
+                               row_of(self.rest_key()), row_of(self.rest_after_release_key()), row_of(self.resumed_key())};
+    const bool has_slot = slot.starts_with(self.directory("slot"));
+    if (has_slot) query.push_back(row_of(slot));
+    auto reading = read_ranges(self.store(), std::move(query), call);
+    Result<Ranges> read = co_await std::move(reading);
+    if (!read) co_return fail(std::move(read.error()));
+    const std::vector<RangeResult>& parts = read->parts;
+    if (first_value(parts[1]) != slot) {
+      slot = first_value(parts[1]);
+      continue;
+    }
+    GroupView view = policy_view(self, *read);
+    for (const KeyValue& kv : parts[2].kvs) view.wishes.push_back({machine, wish_from_json(kv.value), kv.mod_revision});
+    view.is_resting = !parts[3].kvs.empty();
+    view.rests_after_release = !parts[4].kvs.empty();
+    view.resumed_in = cluster_id_in(parts[5]);
+    if (has_slot && !parts[6].kvs.empty()) view.slots.push_back(slot_from(self, parts[6].kvs.front()));
+    co_return view;
+  }
+}
 
 Task<Result<GroupView>> Group::look_at(Group self, Call call) {
-  Txn query;
-  query.then(row_of(self.budget_)).then(rows_of(self.directory("slot"))).then(rows_of(self.directory("queue")));
-  query.then(rows_of(self.directory("known"))).then(rows_of(self.directory("alive"))).then(row_of(self.rest_key()));
-  query.then(rows_of(self.directory("lost"))).then(rows_of(self.directory("due"))).then(rows_of(self.directory("wish")));
-  query.then(rows_of(self.directory("visitor"))).then(row_of(self.rest_after_release_key()));
-  auto asked = execute<TxnResult>(self.store(), read_of(std::move(query)), call);
-  auto txn = co_await std::move(asked);
-  if (!txn) co_return fail(std::move(txn.error()));
-  std::vector<RangeResult> parts;
-  for (std::size_t i = 0; i < 11; ++i) {
-    auto part = result_at<RangeResult>(txn->results, i);
-    if (!part) co_return fail(std::move(part.error()));
-    parts.push_back(std::move(*part));
-  }
-  GroupView view;
-  view.name = self.name_;
-  view.revision = txn->header.revision;
-  read_policy(view, parts[0]);
+  const auto all = [&](std::string_view part) { return rows_of(self.directory(part)); };
+  std::vector<RangeOp> query{row_of(self.budget_), all("slot"), all("queue"), all("known"), all("alive"), row_of(self.rest_key()),
+                             all("lost"), all("due"), all("wish"), all("visitor"), row_of(self.rest_after_release_key()),
+                             all("unhealthy"), row_of(self.frozen_key()), all("exempt"), row_of(self.resumed_key())};
+  auto reading = read_ranges(self.store(), std::move(query), call);
+  Result<Ranges> read = co_await std::move(reading);
+  if (!read) co_return fail(std::move(read.error()));
+  const std::vector<RangeResult>& parts = read->parts;
+  GroupView view = policy_view(self, *read);
+  view.resumed_in = cluster_id_in(parts[14]);
+  view.notice.reason = first_value(parts[12]);
+  for (const KeyValue& kv : parts[13].kvs) view.notice.exempt = name_in(kv, self.directory("exempt"));
   std::set<std::string> due;
   for (const KeyValue& kv : parts[7].kvs) due.insert(name_in(kv, self.directory("due")));
   for (const KeyValue& kv : parts[1].kvs) {
-    SlotView slot{kv.key, number_of(name_in(kv, self.directory("slot"))), kv.create_revision, claim_from_json(kv.value), false};
+    SlotView slot = slot_from(self, kv);
     slot.is_past_auto_release = slot.claim.auto_release && !due.contains(slot.claim.machine);
     view.slots.push_back(std::move(slot));
   }
   for (const KeyValue& kv : parts[2].kvs) view.waiters.push_back({kv.key, kv.create_revision, claim_from_json(kv.value)});
   std::map<std::string, Presence> alive;
   for (const KeyValue& kv : parts[4].kvs) alive[name_in(kv, self.directory("alive"))] = presence_from_json(kv.value);
+  std::map<std::string, Presence> unhealthy;
+  for (const KeyValue& kv : parts[11].kvs) unhealthy[name_in(kv, self.directory("unhealthy"))] = presence_from_json(kv.value);
   std::set<std::string> lost;
   for (const KeyValue& kv : parts[6].kvs) lost.insert(name_in(kv, self.directory("lost")));
   std::set<std::string> with_daemon;
@@ -72,6 +131,7 @@ Task<Result<GroupView>> Group::look_at(Group self, Call call) {
     machine.id = name_in(kv, self.directory("known"));
     machine.host = presence_from_json(kv.value).host;
     if (const auto found = alive.find(machine.id); found != alive.end()) machine.presence = found->second;
+    if (const auto found = unhealthy.find(machine.id); found != unhealthy.end()) machine.last_unhealthy = found->second;
     machine.was_auto_released = lost.erase(machine.id) > 0;
     with_daemon.insert(machine.id);
     view.machines.push_back(std::move(machine));

@@ -3,6 +3,7 @@
 #include "conclave/locksmith_fleet/group.hpp"
 #include "conclave/recipes_core/names.hpp"
 #include "conclave/recipes_core/waiting.hpp"
+#include "queueing.hpp"
 #include "requests.hpp"
 
 namespace conclave::locksmith::fleet {
@@ -57,6 +58,8 @@ Txn Group::conversion(const PlacePtr& place, const GroupView& view, std::uint64_
   txn.when(Compare::mod_revision_is(budget_, view.policy_revision));
   txn.when(Compare::missing(slot_key(number))).when(Compare::missing(key("machine", claim.machine)));
   txn.when(Compare::missing(rest_key()));
+  // A machine that has begun to fail since the read may have frozen the group.
+  txn.when(none_since(directory("unhealthy"), Compare::Target::mod, view.revision));
   // A percentage of other machines than were seen is another number. A machine that is forgotten changes the policy's revision.
   if (view.policy.slots.kind == Amount::Kind::percent)
     for (const char* const part : {"known", "visitor"}) txn.when(none_since(directory(part), Compare::Target::create, view.revision));
@@ -68,12 +71,11 @@ Txn Group::conversion(const PlacePtr& place, const GroupView& view, std::uint64_
   return txn;
 }
 
-Task<Result<Taken>> Group::take_slot(Group self, Claim claim, bool wait, std::function<void(const std::string&)> on_wait,
-                                     Call call) {
+Task<Result<Taken>> Group::take_slot(Group self, Claim claim, bool wait, OnWait on_wait, Call call) {
   auto settling = await_undone(self, claim.machine, call);
   Result<bool> settled = co_await std::move(settling);
   if (!settled) co_return fail(std::move(settled.error()));
-  auto looking = self.look(call);
+  auto looking = wait ? self.look_own(claim.machine, call) : self.look(call);
   Result<GroupView> view = co_await std::move(looking);
   if (!view) co_return fail(std::move(view.error()));
   if (const SlotView* const mine = slot_of(*view, claim.machine)) {
@@ -85,7 +87,7 @@ Task<Result<Taken>> Group::take_slot(Group self, Claim claim, bool wait, std::fu
     if (!view) co_return fail(std::move(view.error()));
   }
   if (view->broken) co_return fail(Errc::invalid_argument, "the group's policy cannot be read: " + *view->broken);
-  const Verdict first = judge(*view, "", self.store().wall_millis());
+  const Verdict first = judge(*view, "", self.store().wall_millis(), claim.machine);
   if (!wait && !first.slot) co_return Taken{std::nullopt, false, first.why_not};
   if (view->policy_revision.is_zero()) {
     auto making = self.change([](Policy policy) { return Result<Policy>(std::move(policy)); }, Entry{}, call);
@@ -94,7 +96,7 @@ Task<Result<Taken>> Group::take_slot(Group self, Claim claim, bool wait, std::fu
   }
   claim.at = self.store().wall_millis();
   PlaceRequest request;
-  request.directory = self.directory("queue");
+  request.directory = queue_prefix(self, claim.priority);
   request.value = to_json(claim);
   auto entering = enter(self.hub_, self.hub_->keeper(self.keeper_), std::move(request), call);
   Result<Entered> entered = co_await std::move(entering);
@@ -107,7 +109,7 @@ Task<Result<Taken>> Group::take_slot(Group self, Claim claim, bool wait, std::fu
     if (!verdict.slot) co_return Taken{std::nullopt, false, verdict.why_not};
     auto converting = convert(self, entered->place, *view, *verdict.slot, claim, call);
     Result<Taken> taken = co_await std::move(converting);
-    if (taken && !taken->slot) taken->why_not = "another machine took the slot first";
+    if (taken && !taken->slot) taken->why_not = "another machine took the slot first, or the group changed";
     co_return taken;
   }
   auto waiting = wait_for_slot(self, entered->place, std::move(claim), std::move(on_wait), call);
@@ -128,13 +130,21 @@ Task<Result<Taken>> Group::keep(Group self, SlotView slot, Call call) {
 }
 
 /// In the queue: takes a slot as soon as it may.
-Task<Result<Taken>> Group::wait_for_slot(Group self, PlacePtr place, Claim claim, std::function<void(const std::string&)> on_wait,
-                                         Call call) {
-  std::string why_not;
+Task<Result<Taken>> Group::wait_for_slot(Group self, PlacePtr place, Claim claim, OnWait on_wait, Call call) {
+  std::string why_not = "the wait timed out in the queue";
+  const OnWait report = [&why_not, &on_wait](const std::string& why, bool frozen) {
+    why_not = why;
+    if (on_wait) on_wait(why, frozen);
+  };
   while (true) {
-    auto looking = self.look(call);
-    Result<GroupView> view = co_await std::move(looking);
-    if (!view && !why_not.empty() && (view.error().code == deadline_passed || view.error().code == unanswered))
+    auto advancing = await_head(self, place, claim, report, call);
+    Result<bool> advanced = co_await std::move(advancing);
+    Result<GroupView> view = fail(advanced ? Error{} : advanced.error());
+    if (advanced) {
+      auto looking = self.look(call);
+      view = co_await std::move(looking);
+    }
+    if (!view && (view.error().code == deadline_passed || view.error().code == unanswered))
       co_return Taken{std::nullopt, false, why_not};
     if (!view) co_return fail(std::move(view.error()));
     if (!place->is_kept()) co_return fail(lease_lost, "the lease of the queue entry expired; no slot was acquired");
@@ -144,15 +154,17 @@ Task<Result<Taken>> Group::wait_for_slot(Group self, PlacePtr place, Claim claim
       if (!kept || kept->slot) co_return kept;
       continue;
     }
-    const Verdict verdict = judge(*view, place->key(), self.store().wall_millis());
+    auto publishing = publish_notice(self, place, *view, call);
+    (void)co_await std::move(publishing);  // only a hint, and the next read tries again
+    const WallMillis now = self.store().wall_millis();
+    const Verdict verdict = judge(*view, place->key(), now);
     if (verdict.slot) {
       auto converting = convert(self, place, *view, *verdict.slot, claim, call);
       Result<Taken> taken = co_await std::move(converting);
       if (!taken || taken->slot) co_return taken;
       continue;
     }
-    why_not = verdict.why_not;
-    if (on_wait) on_wait(why_not);
+    report(verdict.why_not, state_of(*view, now, claim.machine) == GroupState::frozen);
     if (const SlotView* const due = due_for_auto_release(*view)) {
       ReleaseRequest request{due->claim.machine, {}, Deed::auto_released, claim.machine, "unreachable since it took its slot",
                              due->token};
@@ -160,7 +172,7 @@ Task<Result<Taken>> Group::wait_for_slot(Group self, PlacePtr place, Claim claim
       (void)co_await std::move(releasing);
       continue;
     }
-    auto waiting = await_change(self, place, *view, call);
+    auto waiting = await_change(self, place, claim.machine, *view, call);
     Result<bool> changed = co_await std::move(waiting);
     if (!changed && changed.error().code == deadline_passed) co_return Taken{std::nullopt, false, why_not};
     if (!changed) co_return fail(std::move(changed.error()));
@@ -181,6 +193,11 @@ Task<Result<Taken>> Group::convert(Group self, PlacePtr place, GroupView view, s
   claim.at = store.wall_millis();
   if (claim.deadline == 0 && view.policy.deadline.count() != 0) claim.deadline = claim.at + view.policy.deadline.count();
   claim.auto_release = !terms->due.is_zero();
+  const MachineView* const machine = machine_of(view, claim.machine);
+  if (const auto failure = machine == nullptr ? std::nullopt : failure_of(view, *machine)) {
+    claim.failing = failure->detail;
+    claim.regressed = failure->regressed;
+  }
   const std::string value = to_json(claim);
   std::vector<Guard> guards;
   guards.push_back(place->guard());
@@ -222,39 +239,6 @@ Task<Result<bool>> Group::arrange(Group self, Policy policy, std::shared_ptr<Ter
     if (const auto* lease = std::get_if<LeaseGranted>(&granted->body)) terms->rest = lease->id;
   }
   co_return true;
-}
-
-/// Waits for anything that may change the verdict. Who is far behind is woken only when it comes near the front.
-Task<Result<bool>> Group::await_change(Group self, PlacePtr place, GroupView view, Call call) {
-  Store& store = self.store();
-  if (const auto going = may_go_on(store, call); !going) co_return fail(going.error());
-  Waiting waiting(store, call, place->lease());
-  const auto listen = [&](Keys keys, bool only_deletes) {
-    WatchOptions options;
-    options.keys = std::move(keys);
-    options.from = view.revision.next();
-    options.no_put = only_deletes;
-    options.keys_only = true;
-    waiting.on_events(std::move(options));
-  };
-  listen(Keys::one(self.budget_), false);
-  if (view.policy.slots.kind == Amount::Kind::percent)
-    for (const char* const part : {"known", "visitor"}) listen(Keys::prefix(self.directory(part)), false);
-  const auto order = queue_order(view);
-  const auto me = std::find_if(order.begin(), order.end(), [&](const WaiterView& waiter) { return waiter.key == place->key(); });
-  const auto near = static_cast<std::ptrdiff_t>(std::max<std::uint64_t>(1, effective_slots(view)));
-  if (view.policy.order == Order::arrival && me - order.begin() >= near) {
-    waiting.on_turn({self.directory("queue"), place->key(), static_cast<std::uint64_t>(near)});
-  } else {
-    listen(Keys::prefix(self.directory("queue")), view.policy.order == Order::arrival);
-    listen(Keys::prefix(self.directory("slot")), true);
-    listen(Keys::one(self.rest_key()), true);
-    if (view.policy.unhealthy_max || view.policy.auto_release) listen(Keys::prefix(self.directory("alive")), false);
-    if (view.policy.auto_release) listen(Keys::prefix(self.directory("due")), true);
-    if (view.policy.auto_release) listen(Keys::prefix(self.directory("lost")), true);
-  }
-  Result<bool> changed = co_await waiting.wait();
-  co_return changed;
 }
 
 /// Nobody knows whether the slot was taken. Its place goes in the same write, so that it cannot be taken afterwards.

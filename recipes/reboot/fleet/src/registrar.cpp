@@ -18,6 +18,17 @@ constexpr int leases_of_former_boot = 2;
 
 std::string text_of(const Presence& presence) { return "host '" + presence.host + "' (boot " + presence.boot + ")"; }
 
+/// The part of a presence that matters to a freeze, or empty if the machine is well. Each change makes a concurrent grant
+/// start over, so it leaves out a check's output, which may differ every time.
+std::string health_record(const Presence& presence) {
+  if (presence.healthy && presence.failing.empty() && !presence.regressed) return {};
+  Presence health;
+  health.healthy = presence.healthy;
+  if (!presence.failing.empty()) health.failing = "a service failed at its last report";
+  health.regressed = presence.regressed;
+  return to_json(health);
+}
+
 }  // namespace
 
 Registrar::Registrar(Group group, KeeperOptions keeper, std::string machine)
@@ -41,6 +52,10 @@ Txn Registrar::announcement(LeaseId lease) const {
   txn.when(Compare::exists(group_.key("known", machine_)));
   txn.when(written_.is_zero() ? Compare::missing(alive_key()) : Compare::mod_revision_is(alive_key(), written_));
   txn.then(put(alive_key(), to_json(presence_), lease)).then(erase(group_.key("lost", machine_)));
+  if (const std::string health = health_record(presence_); health.empty())
+    txn.then(erase(group_.key("unhealthy", machine_)));
+  else if (health != stored_health_)
+    txn.then(put(group_.key("unhealthy", machine_), health));
   txn.otherwise(row_of(alive_key()));
   return txn;
 }
@@ -100,12 +115,15 @@ Task<Result<bool>> Registrar::announce(Self self, LeaseId lease) {
   self->dirty_ = false;
   Call call{store.now() + write_patience, self->stop_};
   auto writing = execute(store, write_of(self->announcement(lease)), call);
+  std::string health = health_record(self->presence_);
+  self->stored_health_.clear();
   Result<Reply> reply = co_await std::move(writing);
   if (!reply) self->dirty_ = true;
   if (!reply) co_return fail(std::move(reply.error()));
   self->looked_ = reply->header.revision;
   if (succeeded(*reply)) {
     self->written_ = reply->header.revision;
+    self->stored_health_ = std::move(health);
     self->settle({});
     co_return true;
   }

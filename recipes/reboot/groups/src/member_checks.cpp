@@ -34,7 +34,7 @@ Result<Conditions> read_conditions(Client& client, const std::string& group, con
   const auto view = Group(client, group).status();
   if (!view) return fail(view.error());
   const WallMillis now = std::chrono::duration_cast<milliseconds>(std::chrono::system_clock::now().time_since_epoch()).count();
-  set_group(conditions, *view, now);
+  set_group(conditions, *view, now, machine);
   if (view->policy.windows.empty()) return conditions;
   const auto zone = command_line::load_zone(view->policy.zone);
   if (!zone) return fail(zone.error());

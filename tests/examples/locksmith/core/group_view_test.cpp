@@ -31,6 +31,13 @@ MachineView machine(const std::string& id, bool heard, bool healthy = true) {
   return view;
 }
 
+MachineView failing(const std::string& id, bool regressed) {
+  MachineView view = machine(id, true);
+  view.presence->failing = "web is down";
+  view.presence->regressed = regressed;
+  return view;
+}
+
 GroupView group(std::uint64_t slots) {
   GroupView view;
   view.policy.slots = {Amount::Kind::absolute, slots};
@@ -96,9 +103,49 @@ TEST_CASE("no slot is given while the group is paused, resting, frozen or cannot
   view.broken.reset();
   view.policy.unhealthy_max = Amount{Amount::Kind::absolute, 1};
   view.machines = {machine("a", true), machine("b", false), machine("c", true, false)};
-  CHECK(judge(view, "place-a", now).why_not == "2 machines are unhealthy; the policy allows 1");
+  CHECK(judge(view, "place-a", now).why_not == "2 machines are unhealthy; the policy allows 1; repair b, c, or raise unhealthy_max");
   view.policy.unhealthy_max = Amount{Amount::Kind::absolute, 2};
   CHECK(judge(view, "place-a", now).slot);
+}
+
+TEST_CASE("a failing machine counts for unhealthy_max; without a limit only a regression freezes the group") {
+  GroupView view = group(1);
+  view.machines = {machine("a", true), failing("b", false)};
+  CHECK_FALSE(is_frozen(view, now));
+  view.machines[1] = failing("b", true);
+  CHECK(explain(view, now, "a") ==
+        "b (web is down) began to fail after a reboot; repair the service, or go on with `locksmithctl group set unhealthy_max=1`");
+  view.policy.unhealthy_max = Amount{Amount::Kind::absolute, 1};
+  CHECK_FALSE(is_frozen(view, now));
+  view.machines.push_back(failing("c", false));
+  CHECK(is_frozen(view, now));
+}
+
+TEST_CASE("failing machines pass the queue of a frozen group, unless other machines are down") {
+  GroupView view = group(1);
+  view.policy.unhealthy_max = Amount{};
+  view.machines = {machine("a", true), failing("b", false), failing("c", true)};
+  view.waiters = {waiter(10, "a"), waiter(11, "b"), waiter(12, "c")};
+  CHECK_FALSE(judge(view, "place-a", now).slot);
+  CHECK(judge(view, "place-b", now).slot);
+  CHECK_FALSE(judge(view, "place-c", now).slot);
+  CHECK(freeze_notice(view, now).exempt == "b");
+  view.machines.push_back(machine("d", false));
+  CHECK_FALSE(judge(view, "place-b", now).slot);
+  CHECK(freeze_notice(view, now).exempt.empty());
+}
+
+TEST_CASE("a freeze lasts while the regressed machine is down, or reboots for its fix") {
+  GroupView view = group(2);
+  view.machines = {machine("a", true), machine("b", false)};
+  view.machines[1].last_unhealthy = failing("b", true).presence;
+  CHECK(is_frozen(view, now, "a"));
+  view.machines[1].presence = Presence{};
+  CHECK_FALSE(is_frozen(view, now, "a"));
+  view.slots = {slot(0, "b")};
+  view.slots[0].claim.regressed = true;
+  CHECK(is_frozen(view, now, "a"));
+  CHECK_FALSE(is_frozen(view, now, "b"));
 }
 
 TEST_CASE("a machine that reboots may be away until its deadline") {
@@ -141,10 +188,10 @@ TEST_CASE("a machine that is heard keeps its slot, however unwell; one that nobo
 }
 
 TEST_CASE("records are read as they were written, and anything else as nothing") {
-  Claim claim{"m1", "boot", "host", "why", "locksmithd", -3, 5, 7, true, 2};
+  Claim claim{"m1", "boot", "host", "why", "locksmithd", -3, 5, 7, true, 2, {}, "web is down", true};
   CHECK(claim_from_json(to_json(claim)) == claim);
   CHECK(claim_from_json(R"({"owner": "h", "note": "n"})").host == "h");
-  const Presence presence{"host", "boot", "draining", "hook 1 of 2", false, 9};
+  const Presence presence{"host", "boot", "draining", "hook 1 of 2", false, 9, false, 0, "", "web is down", true};
   CHECK(presence_from_json(to_json(presence)) == presence);
   const Entry entry{4, Deed::auto_released, "m1", "host", "away", "m2"};
   CHECK(entry_from_json(to_json(entry)) == entry);

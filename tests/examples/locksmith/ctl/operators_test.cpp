@@ -70,6 +70,8 @@ TEST_CASE("pause --all pauses every group, and names the machines that it cannot
   CHECK(paused.code == 0);
   CHECK(has(paused.err, "does not stop gone in group all-one"));
   CHECK_FALSE(has(paused.err, "slow"));
+  CHECK(has(paused.out, "slow will not reboot and undoes its drain"));
+  CHECK(one.json({"pause"})["undoing"] == Json::array({"id-slow"}));
   CHECK(one.json({"pause"})["not_stopped"] == Json::array({"id-gone"}));
   CHECK(two.status()["state"] == "paused");
   CHECK(one.json({"resume", "--all"})["groups"].size() >= 2);
@@ -95,6 +97,41 @@ TEST_CASE("status --check fails for a frozen group and for a machine that needs 
   const Json machine = desk.json({"machines"})["machines"][1];
   CHECK(machine["needed_since"] == "1970-01-01T00:00:01Z");
   CHECK(machine["blocked_by"] == "window");
+}
+
+TEST_CASE("a regressed machine is never shown as ok, and only it may take a slot") {
+  const Desk desk("regressed");
+  Presence sick;
+  sick.failing = "web fails its check";
+  sick.regressed = true;
+  add_daemon(desk, "a", "idle", sick);
+  const Ran listed = desk.run({"machines"});
+  CHECK(has(listed.out, "regressed"));
+  CHECK(has(listed.out, sick.failing));
+  CHECK_FALSE(has(listed.out, " ok "));
+  CHECK(desk.json({"machines"})["machines"][0]["failing"] == sick.failing);
+  const Ran checked = desk.run({"status", "--check"});
+  CHECK(checked.code == 3);
+  CHECK(has(checked.err, "frozen: a (web fails its check) began to fail after a reboot"));
+  CHECK(has(desk.run({"resume"}).err, "is still frozen"));
+  CHECK(desk.run({"lock", "b"}).code == 3);
+  CHECK(desk.run({"lock", "a"}).code == 0);
+  sick.detail = "waiting for jobs to end: backup";
+  add_daemon(desk, "a", "draining", sick);
+  for (const char* const verb : {"status", "machines"}) CHECK(has(desk.run({verb}).out, sick.detail));
+}
+
+TEST_CASE("a stop after a restore fails status --check, even in a group without a policy") {
+  const Desk desk("restored");
+  Presence stopped;
+  stopped.needs_person = true;
+  stopped.blocked_by = "restore";
+  add_daemon(desk, "a", "waiting", stopped);
+  const Ran checked = desk.run({"status", "--check"});
+  CHECK(checked.code == 3);
+  CHECK(has(checked.err, "locksmithctl resume"));
+  CHECK_FALSE(has(checked.out, "not used yet"));
+  CHECK(has(desk.run({"resume"}).out, "1 machine had stopped after a restore"));
 }
 
 TEST_CASE("every verb takes a host name, and an unknown name is an error") {

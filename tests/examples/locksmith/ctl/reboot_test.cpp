@@ -1,3 +1,5 @@
+#include <fstream>
+
 #include "conclave/test/catch.hpp"
 #include "conclave/test/scratch_dir.hpp"
 #include "fake_logind.hpp"
@@ -119,4 +121,26 @@ TEST_CASE("without a command systemd-logind is asked, and the slot goes by its a
     CHECK(desk.holders() == std::vector<std::string>{"own"});
   }
   CHECK(desk.run({"unlock"}).code == 0);
+}
+
+TEST_CASE("without an active daemon, a service that cannot spare the machine still prevents its reboot") {
+  const conclave::test::ScratchDir scratch;
+  const auto steps = scratch.path() / "steps";
+  const auto rebooted = scratch.path() / "rebooted";
+  const auto spare = scratch.path() / "spare";
+  std::filesystem::create_directory(steps);
+  std::ofstream(steps / "20-web") << "#!/bin/sh\n# locksmithd: monitor\ntest -e " << spare << " && exit\necho web needs it\nexit 75\n";
+  std::filesystem::permissions(steps / "20-web", std::filesystem::perms::owner_all);
+  std::ofstream(scratch.path() / "settings") << "LOCKSMITHD_STEPS_DIR=" << steps.string() << "\n";
+  const Desk desk("minimum");
+  const std::vector<std::string> words{"--environment-file", scratch.path() / "settings", "reboot", "-reboot-command",
+                                       "touch " + rebooted.string()};
+  const Ran refused = as("root", desk, words);
+  CHECK(refused.code == 3);
+  CHECK(has(refused.err, "web needs it"));
+  CHECK(desk.holders().empty());
+  CHECK_FALSE(std::filesystem::exists(rebooted));
+  std::ofstream(spare) << "yes";
+  CHECK(as("root", desk, words).code == 0);
+  CHECK(std::filesystem::exists(rebooted));
 }

@@ -199,3 +199,43 @@ TEST_CASE("a zone's clocks are those of the zone database") {
   for (const char* const name : {"", "../../etc/passwd", "/etc/localtime", "file:/etc/passwd", "Nowhere/Land"})
     CHECK_FALSE(command_line::load_zone(name));
 }
+
+TEST_CASE("every resume records the cluster's id and touches the policy") {
+  Cluster cluster(1);
+  Client client = cluster.client();
+  Group group(client);
+  CHECK(group.status()->resumed_in.is_zero());
+  REQUIRE(group.resume("anna"));
+  const auto first = group.status();
+  CHECK_FALSE(first->cluster.is_zero());
+  CHECK(first->resumed_in == first->cluster);
+  REQUIRE(group.resume("anna"));
+  CHECK(group.status()->policy_revision > first->policy_revision);
+  CHECK(deeds(group) == std::vector<std::string>{"resumed ", "resumed "});
+}
+
+TEST_CASE("waiters keep their order beside one of 0.3.0, also if the order changes while they wait") {
+  Cluster cluster(1);
+  Client client = cluster.client();
+  Group group(client);
+  REQUIRE(group.lock(machine("holder"))->slot);
+  const std::string old_entry = "/conclave/reboot/default//queue/0000000000000001-00000001";
+  REQUIRE(client.put(old_entry, to_json(machine("old", 1))));
+  std::vector<std::future<Result<Attempt>>> waits;
+  for (const Claim& claim : {machine("e", INT64_MIN), machine("d", 0), machine("b", 7), machine("c", 7), machine("a", INT64_MAX)}) {
+    waits.push_back(wait_for_slot(group, claim));
+    REQUIRE(await(20s, [&] { return group.status()->waiters.size() == waits.size() + 1; }));
+  }
+  REQUIRE(group.set("order", "priority", "test"));
+  std::string holder = "holder";
+  for (const std::string next : {"a", "b", "c", "d", "e"}) {
+    REQUIRE(group.evict(holder, "test"));
+    Revision old_left;
+    if (next == "d") old_left = client.txn(Txn().then(DeleteOp{Keys::one(old_entry), false}))->header.revision;
+    REQUIRE(await(20s, [&] { return !group.status()->slots.empty(); }));
+    const SlotView slot = group.status()->slots.front();
+    REQUIRE(slot.claim.machine == next);
+    CHECK(slot.token > old_left);
+    holder = next;
+  }
+}

@@ -111,3 +111,15 @@ TEST_CASE("a daemon's scrape says that the cluster is down, also while it has a 
   CHECK(metrics::DaemonMetrics::open("nowhere", client, "large", "m7").error().context.starts_with("--metrics: "));
   CHECK_FALSE(metrics::DaemonMetrics::open("127.0.0.1:" + std::to_string((*daemon)->port()), client, "large", "m7"));
 }
+
+TEST_CASE("a regressed machine is exported by its neighbours, and freezes the group") {
+  GroupView view = idle_group(2);
+  view.machines[1].presence->failing = "web is down";
+  view.machines[1].presence->regressed = true;
+  http::MetricsPage page;
+  metrics::add_group_for(page, "web", view, "1000", scrape_time);
+  const std::string text = page.render();
+  CHECK(has_text(text, R"(locksmith_group_frozen{group="web"} 1)"));
+  CHECK(has_text(text, R"(locksmith_machine_failing{group="web",machine="1000",host="web-0"} 0)"));
+  CHECK(has_text(text, R"(locksmith_machine_regressed{group="web",machine="1001",host="web-1"} 1)"));
+}

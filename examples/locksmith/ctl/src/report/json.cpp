@@ -105,6 +105,8 @@ Json json_of(const MachineStatus& status, const GroupView& group, const Viewer& 
           {"state", state_text(group, machine.id)},
           {"since", time_or_null(presence.since)},
           {"healthy", machine.presence ? Json(presence.healthy) : Json(nullptr)},
+          {"failing", or_null(status.failure)},
+          {"regressed", status.has_regressed},
           {"needs_person", presence.needs_person},
           {"boot", or_null(presence.boot)},
           {"detail", or_null(presence.detail)},

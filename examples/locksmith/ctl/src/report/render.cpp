@@ -101,6 +101,26 @@ Cell needed_cell(const MachineStatus& machine, WallMillis now) {
 
 Cell blocked_cell(const MachineStatus& machine) { return or_dash(machine.blocked_by, machine.needs_operator ? Tone::bad : Tone::warning); }
 
+Cell health_cell(const MachineStatus& machine) {
+  if (machine.is_failing) return {machine.has_regressed ? "regressed" : "failing", Tone::bad};
+  if (!machine.is_reporting) return or_dash({});
+  return machine.is_healthy ? Cell("ok", Tone::good) : Cell("unhealthy", Tone::bad);
+}
+
+/// What the machine waits for, and which of its instances fails.
+std::string detail_text(const MachineStatus& machine) {
+  if (machine.detail.find(machine.failure) != std::string::npos) return machine.detail;
+  return machine.detail + (machine.detail.empty() ? "" : "; ") + machine.failure;
+}
+
+/// Empty unless daemons have stopped after a restore.
+std::string restore_text(const std::vector<MachineStatus>& machines) {
+  const auto count = static_cast<std::size_t>(std::ranges::count(machines, "restore", &MachineStatus::blocked_by));
+  if (count == 0) return {};
+  return count_text(count, "machine has", "machines have") +
+         " stopped after a restore of the cluster; check the policy and the slots, then run `locksmithctl resume`";
+}
+
 /// The queue, and then the machines that need a reboot and cannot queue yet, such as those whose window is closed.
 std::string waiting_text(const GroupView& group, const Viewer& viewer, const Look& look) {
   constexpr std::size_t rows_max = 20;
@@ -132,19 +152,30 @@ std::string warnings_text(const GroupView& group, const Viewer& viewer, const Lo
   if (const auto count = machines_that_need_a_person(group); count > 0)
     out += line("Warning", count_text(count, "machine needs", "machines need") + " an operator; see locksmithctl machines",
                 Tone::bad, look);
-  if (is_frozen(group, viewer.now)) out += line("Warning", "frozen by " + names_text(unhealthy_names(group, viewer.now)), Tone::bad, look);
-  for (const MachineStatus& machine : machine_statuses(group, viewer.now))
-    if (machine.holds_slot && machine.is_reporting && !machine.blocked_by.empty() && !machine.detail.empty())
+  const std::vector<MachineStatus> machines = machine_statuses(group, viewer.now);
+  if (const std::string restore = restore_text(machines); !restore.empty()) out += line("Warning", restore, Tone::bad, look);
+  if (is_frozen(group, viewer.now)) {
+    const auto names =
+        group.policy.unhealthy_max ? unhealthy_names(group, viewer.now) : names_with(machines, &MachineStatus::has_regressed);
+    out += line("Warning", "frozen by " + names_text(names), Tone::bad, look);
+  }
+  if (const auto failing = names_with(machines, &MachineStatus::is_failing); !failing.empty())
+    out += line("Warning", "a service fails on " + names_text(failing) + "; see locksmithctl machines", Tone::warning, look);
+  for (const MachineStatus& machine : machines) {
+    if (!machine.holds_slot || machine.detail.empty()) continue;
+    if (!machine.blocked_by.empty())
       out += line("Warning", machine.name() + " is blocked by " + machine.blocked_by + ": " + machine.detail, Tone::warning, look);
+    else if (machine.stage == "draining")
+      out += line("Draining", machine.name() + ": " + machine.detail, Tone::plain, look);
+  }
   return out;
 }
 
 std::string summary_text(const GroupView& group, const Viewer& viewer, const Look& look) {
-  const bool exists = group.policy_revision.value() != 0;
   const bool windows = !group.policy.windows.empty();
   const bool open = is_open(group.policy.windows, viewer.zone, viewer.now);
   const GroupState state = state_of(group, viewer.now);
-  std::string out = line("Group", group.name + (exists ? "" : " (not used yet)"), Tone::strong, look);
+  std::string out = line("Group", group.name + (is_in_use(group) ? "" : " (not used yet)"), Tone::strong, look);
   out += line("Available", std::to_string(available(group)), available(group) == 0 ? Tone::warning : Tone::good, look);
   out += line("Max", slots_text(group), Tone::plain, look);
   out += warnings_text(group, viewer, look);
@@ -172,7 +203,12 @@ std::vector<std::string> problems_of(const GroupView& group, WallMillis now) {
   const std::vector<MachineStatus> machines = machine_statuses(group, now);
   add(names_with(machines, &MachineStatus::is_overdue), "holder is", "holders are", " overdue");
   add(names_with(machines, &MachineStatus::needs_operator), "machine needs", "machines need", " an operator");
-  if (is_frozen(group, now)) add(unhealthy_names(group, now), "machine is", "machines are", " unhealthy, so the group is frozen");
+  if (std::string restore = restore_text(machines); !restore.empty()) problems.push_back(std::move(restore));
+  if (!is_frozen(group, now)) return problems;
+  if (group.policy.unhealthy_max)
+    add(unhealthy_names(group, now), "machine is", "machines are", " unhealthy, so the group is frozen");
+  else
+    problems.push_back("the group is frozen: " + explain_freeze(group, now));
   return problems;
 }
 
@@ -236,7 +272,7 @@ std::string machines_text(const GroupView& group, const Viewer& viewer, const Lo
     const auto wish = std::ranges::find(group.wishes, machine.id, &WishView::machine);
     if (known == nullptr && wish == group.wishes.end()) continue;
     const Presence presence = known == nullptr ? Presence{} : known->presence.value_or(Presence{});
-    const Cell health = !machine.is_reporting ? or_dash({}) : machine.is_healthy ? Cell("ok", Tone::good) : Cell("unhealthy", Tone::bad);
+    const Cell health = health_cell(machine);
     const Cell state = known == nullptr         ? Cell("not known", Tone::warning)
                        : !machine.has_daemon    ? Cell("FleetLock")
                        : !machine.is_reporting  ? Cell("away", Tone::warning)
@@ -244,7 +280,7 @@ std::string machines_text(const GroupView& group, const Viewer& viewer, const Lo
                                                 : or_dash(machine.stage);
     const Cell detail = known == nullptr           ? or_dash(wish->wish.reason)
                         : known->was_auto_released ? Cell("lost its slot: unreachable", Tone::warning)
-                                                   : or_dash(machine.detail);
+                                                   : or_dash(detail_text(machine));
     rows.push_back({machine_cell(machine.id, viewer), or_dash(machine.host), state, age_cell(presence.since, viewer.now), health,
                     needed_cell(machine, viewer.now), blocked_cell(machine), or_dash(presence.boot.substr(0, boot_shown)), detail});
   }

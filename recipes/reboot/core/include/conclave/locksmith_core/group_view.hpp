@@ -34,6 +34,8 @@ struct MachineView {
   std::optional<Presence> presence;  ///< nothing: its daemon is not heard
   bool was_auto_released = false;    ///< it lost its slot and was not heard since
   bool has_daemon = true;            ///< else it speaks FleetLock, and nobody knows whether it is well
+  /// Its last presence, if that was unhealthy or failing. It outlives the daemon, so a crash does not end a freeze.
+  std::optional<Presence> last_unhealthy{};
   [[nodiscard]] bool is_healthy() const { return presence && presence->healthy; }
 };
 
@@ -41,6 +43,13 @@ struct WishView {
   std::string machine;
   Wish wish;
   Revision revision;  ///< that it was made at
+};
+
+/// What the head of the queue tells the other waiters, which do not read the machines. A hint: no slot is granted because of it.
+struct FreezeNotice {
+  std::string reason{};  ///< empty: the group is not frozen
+  std::string exempt{};  ///< the first machine in the queue that the freeze does not hold back, if there is one
+  bool operator==(const FreezeNotice&) const = default;
 };
 
 struct GroupView {
@@ -57,6 +66,9 @@ struct GroupView {
   bool is_resting = false;         ///< a slot was given less than the policy's spacing ago
   std::vector<WishView> wishes;
   bool rests_after_release = false;  ///< the spacing also counts from a release; false for a policy that 0.2.0 wrote
+  FreezeNotice notice{};             ///< as stored; out of date while nobody waits
+  ClusterId cluster{};               ///< that responded; a restore or a recovery gives the cluster a new id
+  ClusterId resumed_in{};            ///< the cluster's id at the group's last resume, or zero
 };
 
 [[nodiscard]] const SlotView* slot_of(const GroupView& view, std::string_view machine);
@@ -64,32 +76,43 @@ struct GroupView {
 [[nodiscard]] std::uint64_t effective_slots(const GroupView& view);
 /// Slots in use beyond those there are, after these became fewer.
 [[nodiscard]] std::uint64_t over_committed(const GroupView& view);
-/// Machines that are not heard or say that they are not well. Who has a slot that is not overdue may be so.
+
+/// A machine with a service instance that fails its checks.
+struct Failure {
+  std::string detail;
+  bool regressed = false;
+};
+[[nodiscard]] std::optional<Failure> failure_of(const GroupView& view, const MachineView& machine);
+/// Machines that are failing, unreachable or unhealthy. A slot that is not overdue excuses the last two.
 [[nodiscard]] std::uint64_t unhealthy_machines(const GroupView& view, WallMillis now);
 /// Their host names, or else their ids.
 [[nodiscard]] std::vector<std::string> unhealthy_names(const GroupView& view, WallMillis now);
 /// That do nothing before somebody has looked at them.
 [[nodiscard]] std::uint64_t machines_that_need_a_person(const GroupView& view);
-/// More machines are unhealthy than the policy allows. Unlike state_of(), it also holds for a paused group.
-[[nodiscard]] bool is_frozen(const GroupView& view, WallMillis now);
+/// More machines are unhealthy than the policy allows or, if it sets no limit, a machine has regressed. If `machine` is failing,
+/// failing machines do not count, because its fix may need a reboot. Unlike state_of(), it also holds for a paused group.
+[[nodiscard]] bool is_frozen(const GroupView& view, WallMillis now, std::string_view machine = {});
+/// For a frozen group: the machines that cause the freeze, and how to end it.
+[[nodiscard]] std::string explain_freeze(const GroupView& view, WallMillis now);
+[[nodiscard]] FreezeNotice freeze_notice(const GroupView& view, WallMillis now);
 [[nodiscard]] bool is_overdue(const SlotView& slot, WallMillis now);
 /// The queue in the order in which slots are given.
 [[nodiscard]] std::vector<WaiterView> queue_order(const GroupView& view);
 
 enum class GroupState : std::uint8_t { open, broken, paused, frozen, full, resting };
 [[nodiscard]] std::string_view name_of(GroupState state);
-/// Why no slot is given now to anybody, or open.
-[[nodiscard]] GroupState state_of(const GroupView& view, WallMillis now);
+/// Why no slot is given now to `machine`, or open. Without a machine: to one that is not failing.
+[[nodiscard]] GroupState state_of(const GroupView& view, WallMillis now, std::string_view machine = {});
 /// The same as a sentence: "2 of 2 slots are taken, by web-1 and web-2".
-[[nodiscard]] std::string explain(const GroupView& view, WallMillis now);
+[[nodiscard]] std::string explain(const GroupView& view, WallMillis now, std::string_view machine = {});
 
 /// What a waiter is told.
 struct Verdict {
   std::optional<std::uint64_t> slot;  ///< this number is its
   std::string why_not;
 };
-/// For who waits with the place `waiter_key`; empty: for who would come last.
-[[nodiscard]] Verdict judge(const GroupView& view, std::string_view waiter_key, WallMillis now);
+/// For who waits with the place `waiter_key`; empty: for `machine`, which would come last.
+[[nodiscard]] Verdict judge(const GroupView& view, std::string_view waiter_key, WallMillis now, std::string_view machine = {});
 /// The machine whose slot may be taken away now, if there is one.
 [[nodiscard]] const SlotView* due_for_auto_release(const GroupView& view);
 

@@ -18,6 +18,8 @@ struct MachineStatus {
   bool has_daemon = false;
   bool is_reporting = false;
   bool is_healthy = false;  ///< false unless it is reporting
+  bool is_failing = false;  ///< one of its service instances fails its checks, see failure_of()
+  bool has_regressed = false;
   bool needs_operator = false;
   bool holds_slot = false;
   bool is_overdue = false;
@@ -28,6 +30,7 @@ struct MachineStatus {
   /// overdue or needs an operator.
   std::string blocked_by;
   std::string detail;
+  std::string failure;  ///< names the failing instance
 
   /// The host name, or else the id.
   [[nodiscard]] const std::string& name() const { return host.empty() ? id : host; }
@@ -41,6 +44,9 @@ struct MachineStatus {
 
 /// Whether the machine is down or may still go down although the group is paused: no daemon will check the pause for it again.
 [[nodiscard]] bool is_past_pausing(const MachineStatus& machine);
+
+/// Whether the machine is drained, or being drained, and its daemon will undo that because of a pause.
+[[nodiscard]] bool undoes_drain_on_pause(const MachineStatus& machine);
 
 /// The id of the machine that `name` means: an id, or else a host name. Errors: key_not_found; invalid_argument if several machines
 /// have that host name.

@@ -33,6 +33,10 @@ struct Claim {
   /// record, so that who took it without hearing so does not give it back.
   std::int64_t taken_again = 0;
   std::vector<std::string> members{};  ///< the conclave members that go down with the machine
+  /// Of a slot: the machine's presence had these values at the grant. They count until the release, so that a freeze neither ends
+  /// while the machine reboots for its fix nor stops that reboot.
+  std::string failing{};
+  bool regressed = false;
   bool operator==(const Claim&) const = default;
 };
 /// The names are those of a reboot lock's slot and of a place in a queue.
@@ -50,6 +54,8 @@ struct Presence {
   bool needs_person = false;  ///< it does nothing before somebody has looked; `detail` says at what
   WallMillis needed_since = 0;  ///< when the daemon first saw that a reboot is needed; zero: none is needed
   std::string blocked_by{};     ///< what keeps a needed reboot from going on, as one word (clearance.hpp); `detail` explains it
+  std::string failing{};        ///< names a service instance of the machine that fails its checks; independent of `healthy`
+  bool regressed = false;       ///< the machine began to fail within an hour after its reboot, and still fails
   bool operator==(const Presence&) const = default;
 };
 [[nodiscard]] std::string to_json(const Presence& presence);

@@ -31,6 +31,10 @@ struct Taken {
   std::string why_not;
 };
 
+/// Tells a waiter why it waits. `frozen`: a freeze holds it back, which look_own() does not report.
+using OnWait = std::function<void(const std::string& why, bool frozen)>;
+using Watches = std::vector<recipes::core::WatchHold>;
+
 struct ReleaseRequest {
   std::string machine;
   std::string boot;  ///< the present one of the machine, of `released` and `returned`
@@ -54,9 +58,17 @@ class Group {
 
   /// One read; writes nothing, and makes no group.
   [[nodiscard]] Task<Result<GroupView>> look(Call call) const { return look_at(*this, std::move(call)); }
+  /// Only the policy, the spacing, the cluster ids, and this machine's slot and wish, so its size does not depend on the group's.
+  /// The view has no machines and never reports a freeze.
+  [[nodiscard]] Task<Result<GroupView>> look_own(std::string machine, Call call) const {
+    return look_at_own(*this, std::move(machine), std::move(call));
+  }
+  /// While the result lives, `waiting` ends when a freeze may have begun for `machine` since `view`, which is from look(). It misses
+  /// a slot that becomes overdue, and a daemon of 0.3.0 that reports bad health.
+  [[nodiscard]] Watches watch_health(recipes::core::Waiting& waiting, GroupView view, std::string machine) const;
   /// Queues for a slot, and gives the one that the machine has already. `wait` false: only if one is there at once. A wait that
   /// ends at the call's deadline is no error: `why_not` tells what was missing. Told as it waits: `on_wait`, with why.
-  [[nodiscard]] Task<Result<Taken>> take(Claim claim, bool wait, std::function<void(const std::string&)> on_wait, Call call) const {
+  [[nodiscard]] Task<Result<Taken>> take(Claim claim, bool wait, OnWait on_wait, Call call) const {
     return take_slot(*this, std::move(claim), wait, std::move(on_wait), std::move(call));
   }
   /// Whether there was a slot to give back. invalid_argument if the request's deed is not allowed now, saying why.
@@ -103,6 +115,8 @@ class Group {
   [[nodiscard]] std::string rest_key() const { return budget_ + "//rest"; }
   /// A key and not a field of the policy, because daemons of 0.2.0 refuse a policy with a field that they do not know.
   [[nodiscard]] std::string rest_after_release_key() const { return budget_ + "//rest-after-release"; }
+  [[nodiscard]] std::string resumed_key() const { return budget_ + "//resumed"; }
+  [[nodiscard]] std::string frozen_key() const { return budget_ + "//frozen"; }
 
  private:
   struct Terms;  ///< leases that a slot needs by the policy
@@ -111,14 +125,12 @@ class Group {
   [[nodiscard]] Op entry_op(Entry entry) const;
 
   static Task<Result<GroupView>> look_at(Group self, Call call);
-  static Task<Result<Taken>> take_slot(Group self, Claim claim, bool wait, std::function<void(const std::string&)> on_wait,
-                                       Call call);
+  static Task<Result<GroupView>> look_at_own(Group self, std::string machine, Call call);
+  static Task<Result<Taken>> take_slot(Group self, Claim claim, bool wait, OnWait on_wait, Call call);
   static Task<Result<Taken>> keep(Group self, SlotView slot, Call call);
-  static Task<Result<Taken>> wait_for_slot(Group self, PlacePtr place, Claim claim, std::function<void(const std::string&)> on_wait,
-                                           Call call);
+  static Task<Result<Taken>> wait_for_slot(Group self, PlacePtr place, Claim claim, OnWait on_wait, Call call);
   static Task<Result<Taken>> convert(Group self, PlacePtr place, GroupView view, std::uint64_t number, Claim claim, Call call);
   static Task<Result<bool>> arrange(Group self, Policy policy, std::shared_ptr<Terms> terms, Call call);
-  static Task<Result<bool>> await_change(Group self, PlacePtr place, GroupView view, Call call);
   static Task<Result<bool>> await_undone(Group self, std::string machine, Call call);
   static Detached undo(Group self, PlacePtr place, std::uint64_t number, std::string value, Claim claim);
   static Task<Result<bool>> give_back(Group self, ReleaseRequest request, Call call);

@@ -46,6 +46,7 @@ class Registrar : public std::enable_shared_from_this<Registrar> {
   milliseconds ttl_;
   std::string machine_;
   Presence presence_;
+  std::string stored_health_;  ///< the value of the machine's `unhealthy` key; empty if there is none, or in doubt
   bool dirty_ = false;
   bool is_settled_ = false;
   Revision written_;  ///< the modification of the key that may be overwritten; zero: there is none

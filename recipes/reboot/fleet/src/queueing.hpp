@@ -1,0 +1,22 @@
+#pragma once
+
+#include <string>
+
+#include "conclave/locksmith_fleet/group.hpp"
+
+/// Waiting in a group's queue at a cost that does not depend on its length (decision 0311). Only the head reads the whole group.
+/// Every other waiter watches one waiter ahead of it. None of this grants a slot: judge() does, from a whole view.
+namespace conclave::locksmith::fleet {
+
+/// The prefix of a new waiter's key. The keys sort by descending priority.
+[[nodiscard]] std::string queue_prefix(const Group& group, std::int64_t priority);
+/// Whether this waiter is the first of those with a queue_prefix(). Other programs in the queue read the group themselves.
+[[nodiscard]] bool is_head(const Group& group, const GroupView& view, const std::string& key);
+/// Waits until the waiter has a reason to read the whole group: it is the head, is exempt from a freeze, or its machine has a slot.
+[[nodiscard]] Task<Result<bool>> await_head(Group group, PlacePtr place, Claim claim, OnWait on_wait, Call call);
+/// Brings the stored FreezeNotice up to date, if this waiter is the head.
+[[nodiscard]] Task<Result<bool>> publish_notice(Group group, PlacePtr place, GroupView view, Call call);
+/// Waits until the waiter's verdict or the FreezeNotice may differ from those of `view`.
+[[nodiscard]] Task<Result<bool>> await_change(Group group, PlacePtr place, std::string machine, GroupView view, Call call);
+
+}  // namespace conclave::locksmith::fleet
