@@ -73,6 +73,11 @@ if(NOT CONCLAVE_SANITIZE)  # its scripts load the library into Python
   conclave_script_test(dev_debian_alone dev/debian_alone.py ARGS "${bin}")
 endif()
 
+# These give the programs an empty environment, without the sanitizers' settings.
+conclave_script_test(dev_demo dev/demo_test.py ALONE ARGS "${bin}" Story)
+conclave_script_test(dev_demo_endings dev/demo_test.py COST 50 ARGS "${bin}" Endings)
+conclave_script_test(docs_use_fleet_commands docs/fleet.py COST 25 ARGS "${bin}")
+
 conclave_script_test(dev_needs dev/needs_test.py ARGS "${conclave_BINARY_DIR}")
 
 # Headers compile alone: those that are installed, and in a build without batches those of every layer.
