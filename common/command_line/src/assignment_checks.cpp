@@ -105,12 +105,17 @@ std::string syntax_problem(const Assignment& assignment, ValueKind kind) {
 }
 
 /// These lines are harmless unless systemd has read the file too, which the value in the environment shows.
-std::string environment_problem(const Assignment& assignment, std::span<const Assignment> earlier) {
+std::string environment_problem(const Assignment& assignment, ValueKind kind, std::span<const Assignment> earlier) {
   const char* const found = std::getenv(assignment.name.c_str());
   const std::string_view passed = found == nullptr ? "" : found;
   if (passed.empty() || passed == assignment.value) return {};
-  if (assignment.is_read_by_systemd && !assignment.rest.empty() && passed.starts_with(assignment.value + "#"))
-    return "systemd has made the comment a part of the value; put the comment on its own line";
+  if (assignment.is_read_by_systemd && passed.starts_with(assignment.value)) {
+    const std::size_t more = passed.find_first_not_of(" \t", assignment.value.size());
+    if (more != std::string_view::npos && passed[more] == '#' && !assignment.rest.empty())
+      return "systemd has made the comment a part of the value; put the comment on its own line";
+    if (more == std::string_view::npos && kind == ValueKind::plain)
+      return "systemd has kept the blank before the last backslash; remove that backslash";
+  }
   for (const Assignment& other : earlier)
     if (assignment.is_exported && other.is_read_by_systemd && other.name == assignment.name && other.value == passed)
       return "systemd ignores 'export' and has used line " + std::to_string(other.line) + " instead; remove one of the two lines";
@@ -126,7 +131,7 @@ std::string ambiguity_of(const Assignment& assignment, ValueKind kind, std::span
     return "only a shell can set several variables in one line; give each its own line, or quote the value";
   if (kind == ValueKind::foreign) return {};
   for (const std::string& problem : {assignment.problem, expansion_problem(assignment, kind, earlier),
-                                     syntax_problem(assignment, kind), environment_problem(assignment, earlier)})
+                                     syntax_problem(assignment, kind), environment_problem(assignment, kind, earlier)})
     if (!problem.empty()) return problem;
   return {};
 }

@@ -201,8 +201,11 @@ TEST_CASE("commands and flags keep the text that is meant for a later shell") {
 }
 
 TEST_CASE("a line is refused if the environment shows that systemd has misread it") {
-  const auto [text, passed] = GENERATE(table<std::string, std::string>(
-      {{"\nLOCKSMITHD_GROUP=\"db\" # ours", "db# ours"}, {"LOCKSMITHD_GROUP=web\nexport LOCKSMITHD_GROUP=db", "web"}}));
+  const auto [text, passed] =
+      GENERATE(table<std::string, std::string>({{"\nLOCKSMITHD_GROUP=\"db\" # ours", "db# ours"},
+                                                {"\nLOCKSMITHD_GROUP=\"d\"b # ours", "db # ours"},
+                                                {"\nLOCKSMITHD_GROUP=db \\\n", "db "},
+                                                {"LOCKSMITHD_GROUP=web\nexport LOCKSMITHD_GROUP=db", "web"}}));
   CHECK(read(text).at("group").values.front() == "db");
   ::setenv("LOCKSMITHD_GROUP", passed.c_str(), 1);
   const auto settings = parse_settings(text, "a.conf", FileKind::variables, known);
