@@ -183,15 +183,16 @@ std::size_t Placement::neighbours(const Host& host, const Spec& spec) const {
 }
 
 std::optional<std::string> Placement::place(const Spec& spec) {
-  using Cost = std::tuple<std::size_t, bool, std::uint64_t>;
+  using Cost = std::tuple<std::size_t, bool, bool, std::uint64_t>;
   std::optional<Cost> best;
   auto chosen = hosts_.end();
   for (auto host = hosts_.begin(); host != hosts_.end(); ++host) {
     if (!fits(host->second.free, spec.resources) || !admits(host->second, spec)) continue;
     if (!spec.anti_affinity.empty() && host->second.groups.contains(spec.anti_affinity)) continue;
     // A job delays its machine's reboot, and with it the whole rollout. The spread comes first, because the user asked for it.
+    // After a bad update, the broken machine is the only one that needs no reboot, and must not attract all jobs.
     const AgentRecord& agent = *host->second.record;
-    const Cost cost{neighbours(host->second, spec), agent.needs_reboot && !mutants::ignore_pending_reboot,
+    const Cost cost{neighbours(host->second, spec), agent.unhealthy, agent.needs_reboot && !mutants::ignore_pending_reboot,
                     fullness(agent.capacity, host->second.free, spec.resources)};
     if (best && *best <= cost) continue;
     best = cost;

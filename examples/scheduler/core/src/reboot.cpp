@@ -18,6 +18,16 @@ bool announces_reboot(std::string_view status) {
   return is_needed && strategy != "off";
 }
 
+bool reports_unhealthy(std::string_view status) {
+  const auto json = lenient::object_from(status);
+  if (!json) return false;
+  bool is_healthy = true;
+  bool has_regressed = false;
+  lenient::read(*json, "healthy", is_healthy);
+  lenient::read(*json, "regressed", has_regressed);
+  return !is_healthy || has_regressed;
+}
+
 std::string drain_wait_text(std::vector<std::string> jobs) {
   constexpr std::size_t jobs_listed_max = 10;
   if (jobs.empty()) return {};

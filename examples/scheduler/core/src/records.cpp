@@ -101,6 +101,7 @@ std::string to_json(const AgentRecord& record) {
   if (record.answers) json["answers"] = true;
   if (record.reboots) json["reboots"] = true;
   if (record.needs_reboot) json["needs_reboot"] = true;
+  if (record.unhealthy) json["unhealthy"] = true;
   return text_of(json);
 }
 
@@ -117,6 +118,7 @@ std::optional<AgentRecord> agent_from_json(std::string_view text) {
   read(*json, "answers", record.answers);
   read(*json, "reboots", record.reboots);
   read(*json, "needs_reboot", record.needs_reboot);
+  read(*json, "unhealthy", record.unhealthy);
   read(*json, "since_ms", record.since_ms);
   return record;
 }

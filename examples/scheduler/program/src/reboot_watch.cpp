@@ -31,25 +31,27 @@ struct RebootWatch {
 };
 
 /// A missing file is normal: locksmithd is not installed, or has not started yet.
-bool read_needs_reboot(RebootWatch& watch) {
+std::string read_locksmith_status(RebootWatch& watch) {
   std::error_code failed;
   const auto type = std::filesystem::status(watch.locksmith_status, failed).type();
-  if (type == std::filesystem::file_type::not_found) return false;
+  if (type == std::filesystem::file_type::not_found) return {};
   // Anything but a regular file could block the thread that renews the lease.
-  const std::string text = type == std::filesystem::file_type::regular ? read_whole(watch.locksmith_status).value_or("") : "";
+  std::string text = type == std::filesystem::file_type::regular ? read_whole(watch.locksmith_status).value_or("") : "";
   if (!std::exchange(watch.cannot_read, text.empty()) && text.empty())
     print_notice("cannot tell whether this machine needs a reboot: " + watch.locksmith_status.string() +
                  " is empty, or is not a file that the agent's user can read");
-  return announces_reboot(text);
+  return text;
 }
 
 void poll_reboot_request(const std::shared_ptr<RebootWatch>& watch) {
   const auto agent = watch->agent.lock();
   if (agent == nullptr || watch->store.is_closed()) return;
+  const std::string machine = read_locksmith_status(*watch);
+  agent->set_unhealthy(reports_unhealthy(machine));
+  agent->set_needs_reboot(announces_reboot(machine));
   RebootStatus status{read_reboot_request(watch->state), agent->is_registered(), {}};
   // The drain comes before the list of jobs, so no job can start after an empty list was written.
   agent->drain_for_reboot(!status.request.empty());
-  agent->set_needs_reboot(read_needs_reboot(*watch));
   if (!status.request.empty())
     for (const RunId& run : watch->executor.runs()) status.jobs.push_back(run.job);
   if (status != watch->written) {

@@ -85,6 +85,13 @@ void Agent::set_needs_reboot(bool needs) {
   if (session_) publish(shared_from_this(), session_);
 }
 
+void Agent::set_unhealthy(bool is_unhealthy) {
+  if (std::exchange(options_.record.unhealthy, is_unhealthy) == is_unhealthy) return;
+  log(is_unhealthy ? "this machine has not passed locksmithd's health checks: new jobs prefer other machines"
+                   : "this machine no longer counts as unhealthy");
+  if (session_) publish(shared_from_this(), session_);
+}
+
 /// Brings the agent's key up to date. serve() calls this regularly, so a write that fails is repeated.
 Detached Agent::publish(Self self, SessionPtr session) {
   const std::string value = to_json(self->wanted());

@@ -63,6 +63,22 @@ TEST_CASE("a job goes to a machine that needs a reboot only if no other has room
   CHECK(three_places() == "bab");
 }
 
+TEST_CASE("the machine with a bad update is the last choice, although it alone needs no reboot") {
+  Made made;
+  const auto add = [&](const std::string& name, std::string_view status) {
+    AgentRecord agent;
+    agent.capacity.slots = 2;
+    agent.needs_reboot = announces_reboot(status);
+    agent.unhealthy = reports_unhealthy(status);
+    made.put(made.keys.agent(name), to_json(agent));
+  };
+  add("a", GENERATE(R"({"healthy": false})", R"({"healthy": true, "regressed": true})"));
+  add("b", R"({"healthy": true, "needs_reboot": true, "strategy": "lock"})");
+  const Spec job = spec("j");
+  Placement placement(made.picture);
+  for (const char* const expected : {"b", "b", "a"}) CHECK(placement.place(job).value_or("") == expected);
+}
+
 TEST_CASE("a scheduled run waits for its rebooting machine, past its time limit, later due times and a change of leader") {
   RebootSite site(GENERATE("35 0 * * *", "*/5 * * * *"));
   site.drain();

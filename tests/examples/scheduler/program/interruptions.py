@@ -152,6 +152,8 @@ def new_jobs_avoid_a_machine_that_needs_a_reboot(site):
         wait_for("the agent reads the status file", lambda needs=needs: site.agents()["a"].get("needs_reboot", False) == needs)
         site.verb("submit", "--id", "on-" + chosen, "--", "true")
         assert site.await_phase("on-" + chosen, "succeeded")["agent"] == chosen
+    site.path("a.json").write_text(json.dumps({"healthy": False}))
+    wait_for("the agent reports its machine's health", lambda: site.agents()["a"].get("unhealthy"))
 
 
 def on_failure_gets_the_output_without_credentials(site):

@@ -14,8 +14,8 @@ namespace conclave::scheduler {
 /// placements never overfills an agent.
 ///
 /// A job goes to an agent that is not draining or leaving, has all labels asked for, room in every resource, and no job of the same
-/// anti-affinity group. Among those: first the value of the spread label with the fewest jobs of the same spec, then a machine
-/// that needs no reboot, then the agent that is least full afterwards, then the first by name.
+/// anti-affinity group. Among those: first the value of the spread label with the fewest jobs of the same spec, then a healthy
+/// machine, then one that needs no reboot, then the agent that is least full afterwards, then the first by name.
 class Placement {
  public:
   explicit Placement(const Picture& picture);

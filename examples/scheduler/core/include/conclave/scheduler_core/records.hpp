@@ -40,6 +40,7 @@ struct AgentRecord {
   bool answers = false;  ///< it can be asked for files of its runs (file_request.hpp)
   bool reboots = false;  ///< it is drained for a reboot; `leaving` is set too, which older schedulers understand
   bool needs_reboot = false;  ///< its machine will be drained for a reboot when its turn comes
+  bool unhealthy = false;     ///< locksmithd does not count its machine as healthy
   bool operator==(const AgentRecord&) const = default;
 };
 

@@ -52,6 +52,8 @@ class Agent : public std::enable_shared_from_this<Agent> {
   void drain_for_reboot(bool drains);
   /// While it is set, the schedulers prefer other agents for new jobs. May be called before start().
   void set_needs_reboot(bool needs);
+  /// The same, but they also prefer agents that need a reboot to this one.
+  void set_unhealthy(bool is_unhealthy);
   /// Lets go of everything at once and tells nobody; what runs goes on until its time is over.
   void stop();
 
