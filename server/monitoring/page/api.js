@@ -1,9 +1,19 @@
-// Calls to the member that gave the page, and states of all.
+// Calls to the member that served the page or to its substitute (failover.js), and the states of all members.
 
 import { credentials, noteRefusal } from "./login.js";
 
 const STATE_MS = 1500;
 const CALL_MS = 10000;
+
+let callBase = "v3/";
+
+/** `origin` is empty for the member that served the page. */
+export function setCallOrigin(origin) {
+  callBase = origin === "" ? "v3/" : `${origin}/v3/`;
+}
+
+/** True if the browser lets this page read the responses of another member's API. */
+export const acceptsCalls = (origin) => fetch(`${origin}/version`, { cache: "no-store", signal: AbortSignal.timeout(STATE_MS) }).then(({ ok }) => ok, () => false);
 
 /** Sends a request with the login. Gives the answer if it is one; else the error says why. */
 async function send(url, options) {
@@ -27,7 +37,7 @@ export async function stateOf(origin, page = "state") {
 /** One call of etcd's JSON API. It fails when `signal` aborts, so code after it never runs for a view that was left. */
 export async function call(path, body, signal = new AbortController().signal) {
   const either = AbortSignal.any([signal, AbortSignal.timeout(CALL_MS)]);
-  const answer = await send("v3/" + path, { method: "POST", body: JSON.stringify(body), signal: either });
+  const answer = await send(callBase + path, { method: "POST", body: JSON.stringify(body), signal: either });
   const response = await answer.json();
   signal.throwIfAborted();
   return response;
@@ -71,7 +81,7 @@ async function* linesOf(stream) {
 export async function watch(requests, { signal, events, created = () => {}, caughtUp }) {
   const messages = requests.map((request, i) => ({ create_request: { ...request, watch_id: i + 1 } }));
   if (caughtUp) messages.push({ progress_request: {} });
-  const answer = await send("v3/watch", { method: "POST", body: messages.map((message) => JSON.stringify(message)).join("\n"), signal });
+  const answer = await send(callBase + "watch", { method: "POST", body: messages.map((message) => JSON.stringify(message)).join("\n"), signal });
   let missing = requests.length;
   for await (const line of linesOf(answer.body)) {
     signal.throwIfAborted();

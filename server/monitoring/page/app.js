@@ -4,6 +4,7 @@ import { currentAddress } from "./address.js";
 import { remember } from "./charts.js";
 import { clientsView } from "./clients.js";
 import { byId, el, gathered, patch, say } from "./dom.js";
+import { dataMember, failOver, failoverLinks } from "./failover.js";
 import { feed, onChange, setConnected, setSource } from "./feed.js";
 import { fillFilter, startFilter } from "./filter.js";
 import { clock } from "./format.js";
@@ -11,27 +12,29 @@ import { keyView } from "./key_history.js";
 import { keysView } from "./keys.js";
 import { leasesView } from "./leases.js";
 import { locksView } from "./locks.js";
-import { loginWanted, startLogin } from "./login.js";
+import { loginWanted, startLogin, userName } from "./login.js";
 import { machinesView } from "./machines.js";
 import { askAll, inOrder, isLongPast, own, ownState } from "./members.js";
 import { noteChanges, overviewView } from "./overview.js";
 import { queuesView } from "./queues.js";
 import { rebootView } from "./reboot.js";
 import { servicesView } from "./services.js";
-import { link, note } from "./widgets.js";
+import { joined, link, note } from "./widgets.js";
 
 /**
  * @typedef {Record<string, string>} Parameters Those of the address.
  * @typedef {object} View
  * @property {(parameters: Parameters) => string} title
  * @property {(parameters: Parameters) => Record<string, string>} [filters] the filter's controls that it uses, with their placeholders
- * @property {(parameters: Parameters) => [string, () => import("./feed.js").Source]} [source] a name for its data, and how to make it
+ * @property {(parameters: Parameters) => [string, (shared: Function) => import("./feed.js").Source]} [source] a name for its data, and how to make it
+ * @property {boolean} [sourceIsOptional] only a part of the view needs the source: `draw` gets null while there is no data, and places the notices
  * @property {(parameters: Parameters) => string} [needs] what a user must be able to read
- * @property {(source: any, parameters: Parameters) => (Node | false)[]} draw
+ * @property {(source: any, parameters: Parameters, notices: Node[]) => (Node | false)[]} draw
  * @property {string} [tab] the view whose tab it belongs to, if it has none of its own
  */
 
 const ROUND_MS = 1000;
+const MISSED_ROUNDS_MAX = 3;
 const REDRAW_MS = 250;
 const VIEWS = new Map([["", overviewView], ["services", servicesView], ["machines", machinesView], ["locks", locksView], ["queues", queuesView],
   ["reboot", rebootView], ["keys", keysView], ["key", keyView], ["leases", leasesView], ["clients", clientsView]]);
@@ -40,10 +43,12 @@ const unknownView = { title: () => "Not found", draw: () => [note("This address 
 const sources = new Map();  // by name: that of the current view, and the reusable ones
 let current = { view: overviewView, parameters: {} };
 let timeline = null;
+let missedRounds = 0;
 
 function notices() {
   const { view, parameters } = current;
   if (feed.source === null) return [];
+  if (feed.state === "denied" && view.sourceIsOptional) return [note(`Unknown: your roles cannot read ${view.needs(parameters)}.`)];
   if (feed.state === "denied") return [el("p", { class: "alarm" }, `Permission denied: your roles cannot read ${view.needs(parameters)}.`)];
   const stale = feed.loaded ? `Out of date: this is the state of ${clock(feed.staleSince)}` : "This view cannot be loaded";
   return [
@@ -54,14 +59,15 @@ function notices() {
 
 function draw() {
   const { view, parameters } = current;
-  const ready = !loginWanted() && (feed.source === null || feed.loaded);
+  const needsSource = feed.source !== null && !view.sourceIsOptional;
+  const ready = !loginWanted() && (!needsSource || feed.loaded);
   const doubtful = byId("link").className === "down";
   const freshness = { loading: "loading…", current: doubtful ? "may be out of date" : feed.pace, stale: "disconnected", denied: "" }[feed.state];
-  say(byId("freshness"), feed.source === null ? "" : freshness);
-  patch(byId("notices"), notices());
-  byId("view").classList.toggle("stale", feed.source !== null && feed.state === "stale");
+  say(byId("freshness"), needsSource ? freshness : "");
+  patch(byId("notices"), needsSource ? notices() : []);
+  byId("view").classList.toggle("stale", needsSource && feed.state === "stale");
   try {
-    patch(byId("view"), ready ? view.draw(feed.source, parameters).filter(Boolean) : []);
+    patch(byId("view"), ready ? view.draw(feed.loaded ? feed.source : null, parameters, notices()).filter(Boolean) : []);
   } catch (problem) {
     // Otherwise the last picture would stay and pass for current, and the rounds would end.
     console.error(problem);
@@ -70,13 +76,18 @@ function draw() {
 }
 const drawSoon = gathered(draw, REDRAW_MS);
 
+/** The source of this name, which is made on first use. A source may be built of others. */
+function shared(name, make) {
+  if (!sources.has(name)) sources.set(name, make(shared));
+  return sources.get(name);
+}
+
 function selectSource() {
   const [name, make] = (!loginWanted() && current.view.source?.(current.parameters)) || [];
   for (const [other, source] of sources) {
     if (other !== name && !source.reusable) sources.delete(other);
   }
-  if (name !== undefined && !sources.has(name)) sources.set(name, make());
-  setSource(sources.get(name) ?? null);
+  setSource(name === undefined ? null : shared(name, make));
 }
 
 function navigate() {
@@ -92,9 +103,11 @@ function navigate() {
 }
 
 function warning(answered) {
-  const state = ownState();
+  const state = dataMember()?.state;
   const name = state?.name ?? "this member";
   if (!answered) {
+    const links = failoverLinks();
+    if (links.length > 0) return [`${name} is unreachable; retrying every second. Open this view on `, joined(links, " or "), userName() === null ? "." : ", and log in there."];
     const others = inOrder().some((member) => member.answers);
     return `${name} is unreachable; retrying every second. ${others
       ? "The overview polls the other members directly; all other views are out of date." : "This page is out of date."}`;
@@ -104,19 +117,24 @@ function warning(answered) {
 }
 
 async function round() {
-  const answered = await askAll(drawSoon);
+  await askAll(drawSoon);
+  if (own !== null && !loginWanted() && await failOver()) setConnected(false);
+  const answered = dataMember()?.answers ?? false;
   const text = loginWanted() ? "" : warning(answered);
   byId("link").className = text === "" ? "" : "down";
-  say(byId("link"), text);
-  if (own === null || loginWanted()) return setConnected(loginWanted());
-  const state = ownState();
-  say(byId("whose"), `served by ${state.name}, conclave ${state.version}`);
+  patch(byId("link"), [...el("p", {}, text).childNodes]);
+  if (loginWanted()) return setConnected(true);
+  if (own === null) return;
+  const { id, state } = dataMember();
+  say(byId("whose"), `served by ${ownState().name}, conclave ${ownState().version}${id === own ? "" : `; reading from ${state.name} while ${ownState().name} is down`}`);
   // After a restore the same revisions mean other data, so no watch may be resumed.
   // A member that is still replaying its log reports the timeline 0.
   if (timeline !== null && state.timeline !== "0" && timeline !== state.timeline) sources.clear();
   if (timeline === null || state.timeline !== "0") timeline = state.timeline;
   selectSource();
-  setConnected(answered && !document.hidden);
+  // Loading a large view can itself delay a poll. Giving up the load at once would then repeat it for ever.
+  missedRounds = answered ? 0 : missedRounds + 1;
+  setConnected((answered || (missedRounds < MISSED_ROUNDS_MAX && feed.state !== "stale")) && !document.hidden);
   remember();
   noteChanges();
 }

@@ -2,12 +2,14 @@
 
 import { stateOf } from "./api.js";
 import { el } from "./dom.js";
+import { dataMember } from "./failover.js";
 import { pause } from "./feed.js";
 import { count, plural, size } from "./format.js";
-import { inOrder, own, ownState } from "./members.js";
+import { inOrder, own } from "./members.js";
 import { pagedTable, quiet, section } from "./widgets.js";
 
 const POLL_MS = 2000;
+const START_POLL_MS = 100;
 const COLUMNS = [["address", "text"], ["member", "word"], ["protocol", "word"], ["user", "text"], ["requests", "n"], ["bytes in", "n"],
   ["bytes out", "n"], ["watches", "n"], ["leases", "n"]];
 
@@ -20,12 +22,15 @@ class Clients {
   silent = [];
 
   async follow(signal, report) {
+    // Before the first round the other members are unknown, and the list would pass for complete without them.
+    while (own === null) await pause(START_POLL_MS, signal);
     for (;;) {
-      const here = await stateOf("", "clients");
-      const others = await Promise.all(inOrder().filter(({ id }) => id !== own).map(async ({ name, http }) =>
+      const origin = dataMember().id === own ? "" : dataMember().http;
+      const here = await stateOf(origin, "clients");
+      const others = await Promise.all(inOrder().filter(({ id }) => id !== dataMember().id).map(async ({ name, http }) =>
         ({ name, list: http ? await stateOf(http, "clients").catch(() => null) : null })));
       signal.throwIfAborted();
-      const lists = [{ name: ownState()?.name ?? "this member", list: here }, ...others.filter(({ list }) => list)];
+      const lists = [{ name: dataMember().name, list: here }, ...others.filter(({ list }) => list)];
       this.clients = lists.flatMap(({ name, list }) => list.clients.map((client) => ({ ...client, member: name })))
         .sort((a, b) => weight(b) - weight(a) || b.requests - a.requests);
       this.total = lists.reduce((sum, { list }) => sum + list.total, 0);
@@ -36,7 +41,7 @@ class Clients {
   }
 
   notices() {
-    return this.silent.length === 0 ? [] : [`The clients of ${this.silent.join(", ")} are unknown, because this browser gets no list.`];
+    return this.silent.length === 0 ? [] : [`The clients of ${this.silent.join(", ")} are unknown, because this browser gets no response.`];
   }
 }
 
@@ -49,6 +54,7 @@ export const clientsView = {
   source: () => ["clients", () => new Clients()],
   needs: () => "the list of clients, which needs the role root",
   draw: ({ clients, total }, parameters) => [section("",
-    el("p", { id: "summary" }, plural(total, "client"), quiet(". Requests and bytes are those of the last minute.")),
+    el("p", { id: "summary" }, plural(total, "client"), clients.length < total ? `, of which the ${count(clients.length)} heaviest are listed. ` : ", heaviest first. ",
+      quiet("Requests and bytes are those of the last minute. Bytes count writes, results and events.")),
     pagedTable({ id: "clients", columns: COLUMNS, items: clients, row, empty: "No client is connected." }, parameters))],
 };

@@ -1,64 +1,141 @@
-// The registry by machine: what runs there, and whether its agent lives.
+// The fleet by machine: its reboot, services and jobs, and what it waits for.
 
 import { decode, encode, readable } from "./bytes.js";
 import { el } from "./dom.js";
-import { plural } from "./format.js";
-import { clashSection, endpoint, firstProblem, health, instanceFilter, instanceTable, matchCount, registryNeeds, registrySource } from "./registry.js";
-import { alarm, caution, firstOf, good, joined, link, note, pagedTable, quiet, searchFor, section } from "./widgets.js";
+import { fleetNeeds, fleetSource } from "./fleet.js";
+import { moment, plural } from "./format.js";
+import { groupBy, memoized } from "./records.js";
+import { clashSection, endpoint, firstProblem, health, instanceFilter, instanceTable, outages, stateLabel } from "./registry.js";
+import { deadlineOf, groupLink, historySection, obstacleOf, rebootState, rolloutOf, rollouts } from "./rollout.js";
+import { schedulerLinks } from "./schedulers.js";
+import { active, alarm, caution, firstOf, good, joined, line, link, note, pagedTable, quiet, searchFor, section } from "./widgets.js";
 
 const SERVICES_SHOWN = 4;
-const AGENT_NOTE = "An agent counts as alive while it renews its lease. When the lease expires, the machine and its instances leave this list.";
+const JOBS_SHOWN = 3;
 
-/** An agent has no key of its own; its records last only as long as it renews their lease. */
-function agentOf(records) {
-  const leased = records.filter(({ hasAgent, record }) => hasAgent && record.lease);
-  if (leased.length === 0) return quiet("none; self-registered");
-  return leased.some(({ record }) => record.fields.restarting !== true) ? good("alive") : caution("restarting");
+const isRebooting = ({ reboots }) => reboots.some((reboot) => reboot.isRebooting);
+const jobsOf = ({ agents }) => agents.flatMap((agent) => agent.jobs.map((job) => ({ ...job, agent })));
+const nothing = (fleet, part, text = "–") => quiet(fleet.seesAll(part) ? text : "unknown");
+
+/** A discovery agent has no key of its own; its records last only as long as it renews their lease. */
+function discoveryAgent({ instances, rivals }) {
+  const leased = [...instances, ...rivals].filter(({ hasAgent, record }) => hasAgent && record.lease);
+  if (leased.length > 0) return leased.some(({ record }) => record.fields.restarting !== true) ? "alive" : "restarting";
+  return instances.some(({ isMissing }) => isMissing) ? "not reporting" : "none; self-registered";
 }
 
-const rivalsOn = (registry, machine) => registry.rivals.filter((rival) => rival.machine === machine);
+function schedulerAgent(machine, { state, jobs }) {
+  // A scheduler of version 0.3.0 does not know why its agent left.
+  if (state === "gone" && jobs.length === 0 && isRebooting(machine)) return active("rebooting");
+  return ({ ready: good, gone: alarm }[state] ?? active)(state);
+}
 
-function list(registry, parameters) {
+function rebootCell({ reboots }, namesGroup) {
+  return reboots.length > 0 && reboots.map((reboot) => [
+    line(rebootState(reboot), namesGroup && quiet(" (", groupLink(reboot.group), ")")),
+    deadlineOf(reboot) && line(quiet("deadline ", deadlineOf(reboot))),
+    !reboot.inProgress && !reboot.needsReboot && reboot.rebootedAt && line(quiet("rebooted ", moment(reboot.rebootedAt))),
+  ]);
+}
+
+function servicesCell(machine, matching) {
+  const service = ([name, own]) => line(link("services", { name }, readable(name)), " ", own.length === 1 ? stateLabel(own[0]) : health(own));
+  return matching.length + machine.rivals.length > 0 && [
+    firstOf([...groupBy(matching, (instance) => instance.service)], SERVICES_SHOWN, service),
+    line(firstProblem(matching) ?? (machine.rivals.length > 0 && alarm("id clash"))),
+    discoveryAgent(machine) === "restarting" && line(caution("its agent is restarting")),
+  ];
+}
+
+const jobsCell = (machine) => machine.agents.length > 0 && firstOf(machine.agents, JOBS_SHOWN, (agent) => [
+  line(schedulerAgent(machine, agent), agent.jobs.length > 0 && `, ${plural(agent.jobs.length, "job")}`),
+  line(quiet(joined(firstOf(agent.jobs, JOBS_SHOWN, ({ name }) => name)))),
+]);
+
+const waitCell = ({ reboots }) => reboots.map((reboot) => line(obstacleOf(reboot)));
+
+/** Lower for what an operator should see first. */
+function rankOf({ reboots, instances, rivals, agents }) {
+  return [
+    reboots.some(({ inProgress }) => inProgress) || [...instances, ...agents].some(({ state }) => state === "rebooting"),
+    reboots.some(({ isDown, isFailing, needsOperator }) => isDown || isFailing || needsOperator)
+      || [...instances, ...agents].some(({ state }) => ["unhealthy", "absent", "gone"].includes(state)),
+    rivals.length > 0 || instances.some((instance) => instance.rivals.length > 0) || reboots.some(({ cause, waitIsOrdinary }) => cause && !waitIsOrdinary),
+    reboots.some(({ turn }) => turn > 0),
+    reboots.some(({ needsReboot }) => needsReboot),
+    true,
+  ].indexOf(true);
+}
+
+const byUrgency = memoized((machines) => {
+  const { compare } = new Intl.Collator("en", { numeric: true });
+  return machines.map((machine) => ({ machine, rank: rankOf(machine), turn: machine.reboots[0]?.turn ?? 0 }))
+    .sort((a, b) => a.rank - b.rank || a.turn - b.turn || compare(a.machine.name, b.machine.name)).map(({ machine }) => machine);
+});
+
+function list(fleet, parameters) {
   const { tag = "", state = "" } = parameters;
   const [found, passes] = [searchFor(parameters), instanceFilter(parameters)];
-  const waiting = new Set(registry.rivals.map(({ machine }) => machine));
-  const items = [...registry.machines].filter(([name]) => found(name))
-    .map(([name, all]) => ({ name, all, matching: all.filter(passes) }))
-    .filter(({ name, matching }) => matching.length > 0 || (waiting.has(name) && tag === "" && ["", "clash"].includes(state)));
-  const rank = ({ name, all }) => (all[0]?.state === "unhealthy" ? 0 : waiting.has(name) || all.some(({ rivals }) => rivals.length > 0) ? 1 : 2);
-  const collator = new Intl.Collator("en", { numeric: true });
-  for (const item of items) item.rank = rank(item);
-  items.sort((a, b) => a.rank - b.rank || collator.compare(a.name, b.name));
-  return [clashSection(registry), section("",
-    el("p", { id: "summary" }, `${plural(registry.machines.size, "machine")} with registered services`),
+  const { groups, machines } = fleet;
+  const matches = ({ instances, rivals }) => instances.some(passes) || (tag === "" && (state === "" || (state === "clash" && rivals.length > 0)));
+  const items = byUrgency(machines).filter((machine) => matches(machine) && (found(machine.name) || jobsOf(machine).some(({ name }) => found(name))));
+  const headlines = [outages(fleet.registry), rollouts(groups)];
+  return [headlines.some(Boolean) && section("", headlines), clashSection(fleet.registry), section("",
+    el("p", { id: "summary" }, plural(machines.length, "machine")),
     pagedTable({
-      id: "machines", items, empty: registry.machines.size === 0 ? "A machine is listed while it has a registered service." : "No machine matches the filter.",
-      columns: [["machine", "text"], ["agent", "text"], ["instances", "n"], ["health", "text"], ["services", "text"], ["problem", "text"]],
-      row: ({ name, all, matching }) => [
-        link("machines", { name: encode(name), tag, state }, name), agentOf([...all, ...rivalsOn(registry, name)]), matchCount(matching, all), health(all),
-        joined(firstOf([...new Set(all.map(({ service }) => service))], SERVICES_SHOWN, (service) => link("services", { name: service }, readable(service)))),
-        firstProblem(matching) ?? (waiting.has(name) && alarm("id clash")),
-      ],
+      id: "machines", items,
+      empty: machines.length === 0 ? "A machine is listed once it runs locksmithd, registers a service or runs a scheduler's agent." : "No machine matches the filter.",
+      columns: [["machine", "text"], ["reboot", "text wide"], ["waits for", "text wide"], ["services", "text wide"], ["jobs", "text wide"]],
+      row: (machine) => [link("machines", { name: encode(machine.name), tag, state }, machine.name),
+        rebootCell(machine, groups.length > 1) || nothing(fleet, "reboots"), waitCell(machine),
+        servicesCell(machine, machine.instances.filter(passes)) || nothing(fleet, "services"), jobsCell(machine) || nothing(fleet, "jobs")],
     }, parameters),
-    note(AGENT_NOTE))];
+    schedulerLinks(fleet.schedulers))];
 }
 
-function one(registry, parameters) {
-  const name = decode(parameters.name);
-  const all = registry.machines.get(name);
-  if (all === undefined) return [section("", note("No instance on this machine is listed. Its agent may be down. ", link("machines", {}, "Show all machines.")))];
+function rebootDetails(reboot) {
+  const fact = (label, value) => Boolean(value) && el("p", {}, quiet(`${label}: `), value);
+  return [el("p", {}, rebootState(reboot)), fact("Waits for", obstacleOf(reboot)), fact("Failing", reboot.failure), fact("Reason", reboot.reason),
+    fact("Needed since", Number.isFinite(reboot.neededSince) && moment(reboot.neededSince)), fact("Deadline", deadlineOf(reboot)),
+    fact("Last reboot", reboot.rebootedAt && moment(reboot.rebootedAt)), rolloutOf(reboot.group)];
+}
+
+function serviceDetails(machine, parameters) {
+  const { instances } = machine;
   const found = searchFor(parameters);
-  const matching = all.filter(instanceFilter(parameters)).filter((each) => found(`${readable(each.id)}\n${readable(each.service)}\n${endpoint(each)}`));
-  return [clashSection(registry, ({ machine }) => machine === name), section("",
-    el("p", { id: "summary" }, "Agent: ", agentOf([...all, ...rivalsOn(registry, name)]), `. ${plural(all.length, "instance")}`, all.length > 0 && [": ", health(all)]),
-    all.length > 0 && instanceTable(matching, "service", parameters))];
+  const matching = instances.filter(instanceFilter(parameters)).filter((each) => found(`${readable(each.id)}\n${readable(each.service)}\n${endpoint(each)}`));
+  return [el("p", { id: "summary" }, `Agent: ${discoveryAgent(machine)}. ${plural(instances.length, "instance")}`, instances.length > 0 && [": ", health(instances)]),
+    instances.length > 0 && instanceTable(matching, "service", parameters)];
+}
+
+const jobDetails = (fleet, machine, parameters) => [
+  machine.agents.map((agent) => el("p", {}, `Agent ${agent.name} of scheduler ${agent.scheduler}: `, schedulerAgent(machine, agent))),
+  pagedTable({
+    id: "jobs", items: jobsOf(machine), empty: "No job is assigned to this machine.", columns: [["job", "text"], ["agent", "text"], ["assigned", "text"]],
+    row: ({ name, agent, assignedAt, stopping }) => [[name, stopping && quiet(" (being stopped)")], agent.name, moment(assignedAt)],
+  }, parameters),
+  schedulerLinks(fleet.schedulers.filter(({ name }) => machine.agents.some(({ scheduler }) => scheduler === name))),
+];
+
+function one(fleet, parameters) {
+  const machine = fleet.machines.find(({ name }) => name === decode(parameters.name));
+  if (machine === undefined) return [section("", note("No machine of this name is listed. ", link("machines", {}, "Show all machines.")))];
+  const { reboots, instances, rivals, agents } = machine;
+  return [
+    clashSection(fleet.registry, (instance) => instance.machine === machine.name),
+    section("Reboot", reboots.length > 0 ? reboots.map(rebootDetails) : nothing(fleet, "reboots", "This machine is in no reboot group.")),
+    section("Services", instances.length + rivals.length > 0 ? serviceDetails(machine, parameters)
+      : nothing(fleet, "services", isRebooting(machine) ? "No instance is registered while the machine reboots." : "No instance is registered.")),
+    section("Jobs", agents.length > 0 ? jobDetails(fleet, machine, parameters) : nothing(fleet, "jobs", "No scheduler's agent is registered.")),
+    ...reboots.map(({ group, id }) => historySection(group, id)),
+  ];
 }
 
 /** @type {import("./app.js").View} */
 export const machinesView = {
   title: ({ name }) => (name ? `Machine ${readable(name)}` : "Machines"),
-  filters: ({ name }) => ({ q: name ? "instance, service or address" : "name of a machine", tag: "a whole tag", state: "" }),
-  source: registrySource,
-  needs: registryNeeds,
-  draw: ({ model }, parameters) => (parameters.name ? one : list)(model, parameters),
+  filters: ({ name }) => ({ q: name ? "instance, service or address" : "machine or job", tag: "a whole tag", state: "" }),
+  source: fleetSource,
+  needs: fleetNeeds,
+  draw: (fleet, parameters) => (parameters.name ? one : list)(fleet, parameters),
 };

@@ -3,7 +3,7 @@
 import { el } from "./dom.js";
 import { stateOf } from "./api.js";
 import { count } from "./format.js";
-import { table } from "./widgets.js";
+import { active, table } from "./widgets.js";
 
 const ROLES = { pre_candidate: "pre-candidate", candidate: "candidate", leader: "leader", follower: "follower", learner: "learner" };
 
@@ -51,11 +51,11 @@ async function ask(member) {
   }
 }
 
-/** One round; true if our own member answered. `progress` is called after each response, because a dead member delays the round. */
+/** One round. `progress` is called after each response, because a dead member delays the round. */
 export async function askAll(progress) {
   if (own === null) {
     const state = await stateOf("").catch(() => null);
-    if (state === null) return false;
+    if (state === null) return;
     own = state.id;
     learn(state);
     members.set(own, { id: own, name: state.name, ...members.get(own), state, since: Date.now(), answers: true });
@@ -64,7 +64,6 @@ export async function askAll(progress) {
   const newest = answering().sort((a, b) => b.state.term - a.state.term || b.state.committed - a.state.committed)[0];
   if (newest) learn(newest.state);
   markRevision();
-  return members.get(own)?.answers ?? false;
 }
 
 export const answering = () => [...members.values()].filter((member) => member.answers);
@@ -113,15 +112,15 @@ function roleOf(member) {
 const NUMBERS = { term: "term", committed: "committed", applied: "applied", durable: "on disk", revision: "revision", keys: "keys", leases: "leases",
   watches: "watches" };
 
-function row(member, leader) {
+function row(member, leader, isRebooting) {
   const name = member.http && member.id !== own ? el("a", { href: member.http + "/ui", rel: "noreferrer" }, member.name) : member.name;
   const isLeader = leader?.id === member.id;
   const leads = member.answers && member.state.role === "leader" && isLeader;
   return {
-    attributes: { class: leads ? "leader" : member.answers ? "" : "gone", "data-member": member.name },
+    attributes: { class: leads ? "leader" : member.answers ? "" : isRebooting ? "rebooting" : "gone", "data-member": member.name },
     cells: [
       [name, member.id === own && el("span", { class: "quiet" }, " (serves this page)")],
-      !member.answers && isLeader ? "leader, according to other members" : roleOf(member),
+      isRebooting ? active("rebooting") : !member.answers && isLeader ? "leader, according to other members" : roleOf(member),
       (member.kind ?? (member.voter ? "voter" : "learner")) + (member.neverLeads ? ", never leads" : ""),
       member.zone ?? "–",
       ...Object.keys(NUMBERS).map((field) => (member.state ? count(member.state[field]) : "–")),
@@ -138,8 +137,9 @@ export function accessHint() {
   return `The other members reject requests from ${location.origin}: open ${here}/ui, or start them with --cors ${location.origin}.`;
 }
 
-export function drawMembers() {
+/** @param {object[]} rebooting the members that are down for a reboot */
+export function drawMembers(rebooting) {
   const leader = leaderNow();
   const columns = [["member", "text"], ["role", "text role"], ["kind", "word"], ["zone", "word"], ...Object.values(NUMBERS).map((name) => [name, "n"])];
-  return table("members", columns, inOrder().map((member) => row(member, leader)));
+  return table("members", columns, inOrder().map((member) => row(member, leader, rebooting.includes(member))));
 }

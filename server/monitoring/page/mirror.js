@@ -20,21 +20,26 @@ export class Mirror {
   /** @type {Map<string, import("./records.js").StoredRecord>} */
   #records = new Map();
   #ranges = [];  // those that are copied, each with the revision up to which it is complete
+  #covered = [];
   #prefixes;
   #derive;
+  #narrow;
   #derived = null;
   #partial = false;
   #cut = false;
+  #streams = 0;  // the stream of the next view begins before that of the last one has ended
   #stoppedAt = 0;
   #laggedAt = 0;
 
   /**
    * @param {string[]} prefixes
    * @param {(records: Iterable<import("./records.js").StoredRecord>, mirror: Mirror) => any} derive makes `model` of the records
+   * @param {(ranges: object[], signal: AbortSignal) => Promise<object[]>} [narrow] picks the parts of the readable ranges that are worth copying
    */
-  constructor(prefixes, derive) {
+  constructor(prefixes, derive, narrow = async (ranges) => ranges) {
     this.#prefixes = prefixes;
     this.#derive = derive;
+    this.#narrow = narrow;
   }
 
   get model() {
@@ -43,37 +48,55 @@ export class Mirror {
 
   /** False if keys of the range may be missing, because the user may not read them or there are too many. */
   covers(range) {
-    return covers(merge(this.#ranges), range);
+    return covers(this.#covered, range);
   }
 
-  notices() {
+  get isWhole() {
+    return !this.#partial && !this.#cut;
+  }
+
+  notices(partialNotice = PARTIAL_NOTICE) {
     return [
-      this.#partial && PARTIAL_NOTICE,
+      this.#partial && partialNotice,
       this.#cut && `This view is cut short: it reads only the first ${count(KEYS_MAX)} keys of a kind, in the order of their names.`,
       Date.now() - this.#laggedAt < LAG_SHOWN_MS && "This view is several seconds behind the cluster, and catching up.",
     ].filter(Boolean);
   }
 
   async follow(signal, report) {
-    if (this.#ranges.length === 0 || Date.now() - this.#stoppedAt > RESUME_WITHIN_MS) {
-      await this.#load(signal);
-      report("connecting…");
-    }
+    if (await this.prepare(signal)) report("connecting…");
+    await Mirror.watchAll([this], signal, report);
+  }
+
+  /** Reads the keys unless a watch can resume; true if it has read them. */
+  async prepare(signal) {
+    const canResume = this.#ranges.length > 0 && (this.#streams > 0 || Date.now() - this.#stoppedAt <= RESUME_WITHIN_MS);
+    if (!canResume) await this.#load(signal);
+    return !canResume;
+  }
+
+  /** Follows prepared mirrors in one stream, because a browser opens only six HTTP/1 connections to a member. */
+  static async watchAll(mirrors, signal, report) {
+    const watched = mirrors.flatMap((mirror) => mirror.#ranges.map((range) => ({ mirror, range })));
+    for (const mirror of mirrors) mirror.#streams += 1;
     try {
-      await watch(this.#ranges.map((range) => ({ ...toRequest(range), start_revision: range.revision + 1, progress_notify: true })), {
+      await watch(watched.map(({ range }) => ({ ...toRequest(range), start_revision: range.revision + 1, progress_notify: true })), {
         signal,
         created: () => report("live"),
         events: (events, index, revision) => {
-          this.#apply(events, this.#ranges[index], revision);
+          watched[index].mirror.#apply(events, watched[index].range, revision);
           if (events.length > 0) report("live");
         },
       });
     } catch (problem) {
-      if (isCompacted(problem) || isDenied(problem)) this.#ranges = [];
+      if (isCompacted(problem) || isDenied(problem)) mirrors.forEach((mirror) => (mirror.#ranges = []));
       // A role has lost a grant, but others may remain: the next load finds out.
       throw isDenied(problem) ? new Error("your roles have changed") : problem;
     } finally {
-      this.#stoppedAt = Date.now();
+      for (const mirror of mirrors) {
+        mirror.#streams -= 1;
+        mirror.#stoppedAt = Date.now();
+      }
     }
   }
 
@@ -93,11 +116,15 @@ export class Mirror {
   }
 
   async #load(signal) {
-    const { ranges, refused } = await readableParts(this.#prefixes.map(prefixRange), signal);
+    const { ranges: granted, refused } = await readableParts(this.#prefixes.map(prefixRange), signal);
+    const ranges = await this.#narrow(granted, signal);
+    if (ranges.length === 0) throw new Error("permission denied");
     const records = new Map();
     const copied = await Promise.all(ranges.map((range) => copy(range, records, signal)));
     this.#records = records;
     this.#ranges = copied;
+    this.#covered = merge(copied);
+    this.#stoppedAt = Date.now();
     this.#derived = null;
     this.#partial = refused.length > 0;
     this.#cut = copied.some(({ end }, i) => end !== ranges[i].end);

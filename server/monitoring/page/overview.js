@@ -1,11 +1,17 @@
-// The overview: alarms, members, zones, backup and load.
+// The overview: alarms, the fleet, members, zones, backup and load.
 
 import { drawCharts } from "./charts.js";
 import { el } from "./dom.js";
+import { feed } from "./feed.js";
+import { fleetSource } from "./fleet.js";
 import { clock, duration, moment, plural, size } from "./format.js";
 import { accessHint, answering, drawMembers, heardBy, inOrder, leaderNow, members, own } from "./members.js";
+import { rebootingMembers } from "./reboot_state.js";
 import { groupBy } from "./records.js";
-import { alarm, caution, good, joined, note, quiet, section, table } from "./widgets.js";
+import { health, outages } from "./registry.js";
+import { deadlineOf, hostLink, rollouts } from "./rollout.js";
+import { schedulerLinks } from "./schedulers.js";
+import { active, alarm, caution, good, joined, link, note, quiet, section, table } from "./widgets.js";
 
 const EVENTS_MAX = 30;
 
@@ -67,42 +73,75 @@ function leaderState() {
   return leader?.answers ? leader.state : null;
 }
 
-function alarms() {
+const isUp = (member) => member.answers || heardBy(member) !== null;
+
+/** `rebooting` maps the members that are down for a reboot to their machines. */
+function alarms(rebooting, fleetTrouble) {
   const raised = groupBy(answering().flatMap(({ name, state }) => state.alarms.map((kind) => ({ kind, name }))), ({ kind }) => kind);
-  const rows = [...raised].map(([kind, by]) =>
-    [alarm(kind), by.map(({ name }) => name).join(", "), ...(ALARMS.get(kind) ?? UNKNOWN_ALARM).map(withCode)]);
-  const silent = inOrder().filter((member) => !member.answers && (member.answers === false || !member.http)).map(({ name }) => name);
+  // The alarm names no member, so a reboot explains it only if no other member is down.
+  const isPlanned = rebooting.size > 0 && inOrder().every((member) => rebooting.has(member) || member.id === leaderNow()?.id || heardBy(member) !== null);
+  if (isPlanned) raised.delete("member-down");
+  const rows = [...raised].map(([kind, by]) => {
+    const [meaning, remedy] = ALARMS.get(kind) ?? UNKNOWN_ALARM;
+    const mayPass = isPlanned && ["zone-at-risk", "spare-missing"].includes(kind);
+    return [alarm(kind), by.map(({ name }) => name).join(", "), withCode(meaning), mayPass ? "Check again after the reboot." : withCode(remedy)];
+  });
+  const silent = inOrder().filter((member) => !member.answers && (member.answers === false || !member.http) && !rebooting.has(member)).map(({ name }) => name);
   const step = leaderState()?.step;
   return el("section", { id: "alarms" }, el("h3", {}, "Alarms"),
     answering().length > 0 && !leaderNow() && el("p", {}, alarm("No leader: the cluster accepts no writes. "),
       "If this lasts, start the members that are down, or check the network between them."),
     rows.length > 0 && table("raised", [["alarm", "word"], ["raised by", "word"], ["meaning", "text"], ["remedy", "text"]], rows),
-    rows.length === 0 && answering().length === members.size && leaderNow() && el("p", {}, good("No member raises an alarm.")),
+    fleetTrouble && el("p", {}, alarm(fleetTrouble)),
+    [...rebooting].map(([{ name }, machine]) => el("p", {}, active(`Member ${name} is rebooting`), " with machine ", hostLink(machine),
+      deadlineOf(machine) && [", whose deadline is ", deadlineOf(machine)], ".")),
+    rows.length === 0 && !fleetTrouble && answering().length === members.size && leaderNow() && el("p", {}, good("No member raises an alarm.")),
     silent.length > 0 && el("p", {}, caution(`The alarms of ${silent.join(", ")} are unknown, because this browser gets no response.`)),
     step && el("p", {}, quiet("The leader reports: "), step));
 }
 
-function membersSection() {
+/** Empty if no service is down and no rollout is stuck. */
+function troubleOf({ registry: { down }, groups }) {
+  const stuck = groups.filter(({ whole, isStuck }) => whole && isStuck);
+  return [down.length > 0 && `${plural(down.length, "service is", "services are")} down.`,
+    stuck.length > 0 && `${plural(stuck.length, "rollout is", "rollouts are")} stuck.`].filter(Boolean).join(" ");
+}
+
+function fleetSummary({ registry, schedulers, groups, machines }) {
+  return machines.length + schedulers.length > 0 && [
+    el("p", {}, link("machines", {}, plural(machines.length, "machine")), registry.services.size > 0
+      && [", ", link("services", {}, plural(registry.services.size, "service")), ". Instances: ", health(registry.instances)]),
+    schedulerLinks(schedulers), outages(registry), rollouts(groups),
+  ];
+}
+
+/** A cluster without a fleet has no such section. */
+function fleetSection(fleet, notices) {
+  const summary = fleet && fleetSummary(fleet);
+  return (summary || notices.length > 0) && el("section", { id: "fleet", class: feed.state === "stale" ? "stale" : "" }, el("h3", {}, "Fleet"), notices, summary);
+}
+
+function membersSection(rebooting) {
   const leader = leaderNow();
   const state = leaderState() ?? answering()[0]?.state;
   const leaderLine = leader ? `${leader.name} is the leader in term ${leader.term}` : state ? "The cluster has no leader" : "No member responds";
   const data = state && `The cluster stores ${plural(state.keys, "key")} in ${size(state.data_bytes)}${
     state.quota_bytes ? `, of a quota of ${size(state.quota_bytes)}` : ""}.`;
   return section("Members",
-    el("p", {}, el("span", { id: "leader-line" }, leaderLine), ". ", quiet(data)), drawMembers(), el("p", { id: "hint", class: "quiet" }, accessHint()));
+    el("p", {}, el("span", { id: "leader-line" }, leaderLine), ". ", quiet(data)), drawMembers([...rebooting.keys()]),
+    el("p", { id: "hint", class: "quiet" }, accessHint()));
 }
 
-function zones() {
+function zones(rebooting) {
   const all = inOrder();
   if (!all.some(({ zone }) => zone)) return note("The members have no zones. ", withCode("`--zone NAME` sets a member's failure domain."));
-  const isUp = (member) => member.answers || heardBy(member) !== null;
   const voters = all.filter(({ voter }) => voter);
   // Without the leader's word, a member that this browser cannot reach may well be up.
   const certain = leaderState() !== null || voters.every(isUp);
   const rows = [...groupBy(all, ({ zone }) => zone ?? "")].sort(([a], [b]) => a.localeCompare(b)).map(([zone, inZone]) => {
     const survives = 2 * voters.filter((voter) => isUp(voter) && !inZone.includes(voter)).length > voters.length;
     const local = inZone.filter(({ voter }) => voter);
-    return [zone || quiet("no zone"), joined(inZone.map((member) => (isUp(member) ? member.name : alarm(member.name)))),
+    return [zone || quiet("no zone"), joined(inZone.map((member) => (isUp(member) ? member.name : (rebooting.has(member) ? active : alarm)(member.name)))),
       `${local.filter(isUp).length} of ${local.length}`, survives ? "quorum would hold" : certain ? alarm("quorum would be lost") : "unknown"];
   });
   return table("zones", [["zone", "word"], ["members", "text"], ["voters up", "word"], ["if this zone fails", "text"]], rows);
@@ -126,16 +165,26 @@ function backup() {
   ];
 }
 
-/** @type {import("./app.js").View} */
-export const overviewView = {
-  title: () => "Overview",
-  draw: () => (own === null ? [note("Waiting for the member to respond.")] : [
-    alarms(),
-    membersSection(),
-    el("section", { class: "half" }, el("h3", {}, "Zones"), zones()),
+function draw(fleet, notices) {
+  const expected = rebootingMembers(fleet?.groups ?? [], members.size);
+  const rebooting = new Map(inOrder().filter((member) => !isUp(member) && expected.has(member.name)).map((member) => [member, expected.get(member.name)]));
+  return [
+    alarms(rebooting, fleet && troubleOf(fleet)),
+    fleetSection(fleet, notices),
+    membersSection(rebooting),
+    el("section", { class: "half" }, el("h3", {}, "Zones"), zones(rebooting)),
     el("section", { class: "half", id: "backup" }, el("h3", {}, "Backup"), backup()),
     section("Load in the last two minutes", drawCharts()),
     section("Events since this page was opened", el("ol", { id: "events", class: "rows", tabindex: "0", "aria-label": "events" },
       events.map(({ text, at }) => el("li", {}, el("span", {}, text), el("time", { class: "quiet" }, clock(at)))))),
-  ]),
+  ];
+}
+
+/** @type {import("./app.js").View} */
+export const overviewView = {
+  title: () => "Overview",
+  source: fleetSource,
+  sourceIsOptional: true,
+  needs: () => "reboots, services or jobs",
+  draw: (fleet, _, notices) => (own === null ? [note("Waiting for the member to respond.")] : draw(fleet, notices)),
 };

@@ -4,10 +4,10 @@ import { PARTIAL_NOTICE, readableParts } from "./access.js";
 import { call } from "./api.js";
 import { encode, readable } from "./bytes.js";
 import { el } from "./dom.js";
+import { dataMember } from "./failover.js";
 import { pause } from "./feed.js";
 import { count, moment } from "./format.js";
 import { listEntries } from "./listing.js";
-import { ownState } from "./members.js";
 import { covers, prefixRange, toRequest } from "./ranges.js";
 import { numberOf, recordOf, textOf } from "./records.js";
 import { alarm, caution, cursorPager, leaseLink, link, note, quiet, section, table } from "./widgets.js";
@@ -49,11 +49,11 @@ class Queues {
     const { ranges, refused } = await readableParts([prefixRange(name ? `${PREFIX}${name}//` : PREFIX)], signal);
     this.#partial = refused.length > 0;
     for (;;) {
-      const revision = ownState()?.revision;
+      const revision = dataMember()?.state.revision;
       await this.#read(ranges, signal);
       report(`refreshed every ${POLL_MS / 1000} s`);
       do await pause(POLL_MS, signal);
-      while (ownState()?.revision === revision);
+      while (dataMember()?.state.revision === revision);
     }
   }
 

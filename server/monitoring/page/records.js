@@ -59,9 +59,18 @@ export function groupBy(items, keyOf) {
   return groups;
 }
 
+/** Repeats the last result while the arguments stay the same. */
+export function memoized(compute) {
+  let last = null;
+  return (...inputs) => {
+    if (last === null || inputs.some((input, i) => input !== last.inputs[i])) last = { inputs, result: compute(...inputs) };
+    return last.result;
+  };
+}
+
 /** The records as objects of recipes: {kind, name, record, parts}, where each of `parts` is a StoredRecord with its `part`. */
 export function objectsOf(records) {
-  const split = [...records].map((record) => ({ ...record, ...splitKey(record.key) })).filter(({ kind }) => kind !== undefined);
+  const split = [...records].map((record) => Object.assign(splitKey(record.key) ?? {}, record)).filter(({ kind }) => kind !== undefined);
   return [...groupBy(split, ({ kind, name }) => `${kind}/${name}`).values()].map((own) => ({
     kind: own[0].kind, name: own[0].name, record: own.find(({ part }) => part === null), parts: own.filter(({ part }) => part !== null),
   }));

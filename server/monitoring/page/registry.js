@@ -4,20 +4,25 @@ import { encode, readable } from "./bytes.js";
 import { el } from "./dom.js";
 import { count, isTime, moment, plural } from "./format.js";
 import { Mirror } from "./mirror.js";
-import { compare } from "./ranges.js";
+import { compare, keyRange, prefixRange } from "./ranges.js";
 import { groupBy, isObject, splitKey, textOf } from "./records.js";
-import { alarm, caution, firstOf, good, joined, leaseLink, line, link, pagedTable, quiet, section, table } from "./widgets.js";
+import { active, alarm, caution, firstOf, good, joined, leaseLink, line, link, pagedTable, quiet, section, table } from "./widgets.js";
 
 const CLASHES_SHOWN = 10;
+const OUTAGES_SHOWN = 5;
+const STARTING_MS = 60000;
 const TAGS_SHOWN = 6;
 const UNKNOWN_MACHINE = "(unknown)";
+const ROSTER = "/conclave/service-roster/";
+const REBOOTS = "/conclave/service-reboot/";
 
 /**
  * @typedef {object} Instance
  * @property {string} service a byte string, like `id`
  * @property {string} id
  * @property {string} machine as text
- * @property {"up" | "draining" | "unhealthy"} state
+ * @property {"up" | "draining" | "unhealthy" | "rebooting" | "absent"} state
+ * @property {boolean} [isMissing] only its service's roster lists it, so it is rebooting or absent, and its record is empty
  * @property {string[]} tags
  * @property {object} meta
  * @property {boolean} hasAgent an agent registered it, not the program itself
@@ -39,7 +44,7 @@ function instanceOf(record) {
   const { owner, tags, meta } = record.fields;
   const host = typeof owner === "string" ? owner.replace(/:[^:]*$/, "") : "";
   const isRival = kind === "service-clash";
-  const instance = part === null ? null : {
+  const instance = part === null || !(isRival || kind === "service") ? null : {
     service: name, id: isRival ? part.split("/")[0] : part, machine: textOf(host) || UNKNOWN_MACHINE, state: stateOf(record),
     tags: Array.isArray(tags) ? tags.filter((tag) => typeof tag === "string") : [], meta: isObject(meta) ? meta : {},
     hasAgent: typeof owner === "string" && /:\d+\/\d+$/.test(owner), isRival, rivals: [], record,
@@ -48,14 +53,37 @@ function instanceOf(record) {
   return instance;
 }
 
-const neverPassed = (instance) => instance.state !== "up" && instance.meta.never_passed !== undefined;
+/** The roster outlives an agent's lease, so it names the instances of a machine that is down. */
+function missingInstances(records, mirror) {
+  const keys = new Set(records.map(({ key }) => key));
+  const missing = [];
+  for (const { key: rosterKey, fields: { ids } } of records) {
+    if (!rosterKey.startsWith(ROSTER) || !Array.isArray(ids)) continue;
+    const { name: service, part: host } = splitKey(rosterKey) ?? {};
+    for (const id of host ? ids.map(textOf).map((text) => (/^[ -~]*$/.test(text) ? text : encode(text))) : []) {
+      const key = `/conclave/service/${service}//${id}`;
+      if (keys.has(key) || !mirror.covers(keyRange(key))) continue;
+      keys.add(key);
+      missing.push({ service, id, machine: readable(host), state: keys.has(REBOOTS + host) ? "rebooting" : "absent", isMissing: true, tags: [], meta: {},
+        hasAgent: true, record: { key, valid: true, fields: {} } });
+    }
+  }
+  return missing;
+}
+
+const drainsForReboot = ({ meta }) => meta.reboot_reason !== undefined && meta.maintenance_reason === undefined;
+const takesTraffic = ({ state, record }) => state === "up" && record.fields.weight !== 0;
+
+/** After a reboot, the agent is often up before the service. */
+const isStarting = (instance) => drainsForReboot(instance) && Date.now() - Date.parse(textOf(instance.meta.never_passed)) < STARTING_MS;
+const neverPassed = (instance) => instance.state !== "up" && instance.meta.never_passed !== undefined && !isStarting(instance);
 
 /** Higher for what an operator should see first. */
-const trouble = (instance) => (instance.state === "unhealthy" ? 3 : instance.rivals.length > 0 ? 2 : instance.state === "draining" ? 1 : 0);
+const trouble = ({ state, rivals }) => (state === "unhealthy" || state === "absent" ? 3 : rivals.length > 0 ? 2 : state === "up" ? 0 : 1);
 
-/** {instances, rivals, services, machines}: lists and maps of Instances, each with those in trouble first. */
-function registryOf(records) {
-  const all = [...records].map(instanceOf).filter(Boolean);
+/** {instances, rivals, services, machines}: lists and maps of Instances, each with those in trouble first. `down`: the services without traffic. */
+export function registryOf([...records], mirror) {
+  const all = [...records.filter(({ key }) => !key.startsWith(ROSTER)).map(instanceOf).filter(Boolean), ...missingInstances(records, mirror)];
   const rivals = all.filter(({ isRival }) => isRival);
   const rivalsOf = groupBy(rivals, ({ service, id }) => `/conclave/service/${service}//${id}`);
   const instances = all.filter(({ isRival }) => !isRival);
@@ -63,10 +91,12 @@ function registryOf(records) {
   instances.sort((a, b) => trouble(b) - trouble(a) || compare(a.record.key, b.record.key));
   const machines = groupBy(instances, ({ machine }) => machine);
   for (const { machine } of rivals) machines.set(machine, machines.get(machine) ?? []);
-  return { instances, rivals, services: groupBy(instances, ({ service }) => service), machines };
+  const services = groupBy(instances, ({ service }) => service);
+  const down = [...services].filter(([name, own]) => !own.some(takesTraffic) && mirror.covers(prefixRange(`/conclave/service/${name}//`)));
+  return { instances, rivals, services, machines, down };
 }
 
-export const registrySource = () => ["registry", () => new Mirror(["/conclave/service/", "/conclave/service-clash/"], registryOf)];
+export const registrySource = () => ["registry", () => new Mirror(["/conclave/service/", "/conclave/service-clash/", ROSTER, REBOOTS], registryOf)];
 export const registryNeeds = () => "the prefix /conclave/service";
 
 /** A test of an instance against the parameters `tag` and `state`. */
@@ -79,8 +109,9 @@ export function instanceFilter({ tag = "", state = "" }) {
 /** "12 up, 1 unhealthy" and so on. */
 export function health(instances) {
   const number = (state) => instances.filter((instance) => instance.state === state && !neverPassed(instance)).length;
-  const parts = [[number("up"), "up", good], [number("draining"), "draining", caution], [number("unhealthy"), "unhealthy", alarm],
-    [instances.filter(neverPassed).length, "never passed", alarm]];
+  const isPlanned = instances.every((instance) => instance.state !== "draining" || drainsForReboot(instance));
+  const parts = [[number("up"), "up", good], [number("draining"), "draining", isPlanned ? active : caution], [number("unhealthy"), "unhealthy", alarm],
+    [number("rebooting"), "rebooting", active], [number("absent"), "absent", alarm], [instances.filter(neverPassed).length, "never passed", alarm]];
   return joined(parts.map(([n, name, style]) => n > 0 && el("span", { class: "count" }, style(`${count(n)} ${name}`))));
 }
 
@@ -102,7 +133,17 @@ export function firstProblem(instances) {
 const serviceLink = (service) => link("services", { name: service }, readable(service));
 const machineLink = (machine) => link("machines", { name: encode(machine) }, machine);
 
-export function endpoint({ record: { fields } }) {
+/** The services of which no instance takes traffic; false if there are none. */
+export function outages({ down }) {
+  // Balancers keep instances whose agents vanish together, so such a service may still work.
+  const verdict = (instances) => (instances.some(({ state }) => state === "absent") ? " is down, or its agents are cut off" : " is down");
+  return down.length > 0 && el("div", { id: "outages" }, firstOf(down, OUTAGES_SHOWN, ([name, instances]) =>
+    el("p", {}, alarm("Service ", serviceLink(name), verdict(instances)), ": ", health(instances),
+      instances.some(({ state }) => state === "up") && "; those that are up have weight 0", ". ", firstProblem(instances))));
+}
+
+export function endpoint({ isMissing, record: { fields } }) {
+  if (isMissing) return "";
   const address = textOf(fields.address) || "?";
   return `${address.includes(":") ? `[${address}]` : address}:${textOf(fields.port) || "?"}`;
 }
@@ -115,14 +156,15 @@ function checks(instance) {
     neverPassed(instance) && isTime(since) && line(quiet("first failed at ", moment(since))),
     failure(instance) === "" && meta.failed !== undefined && line(quiet("last failure: ", textOf(meta.failed))),
     rivals.length > 0 && line(alarm("id clash with "), joined(firstOf(rivals, 3, ({ machine }) => machineLink(machine)))),
+    instance.state === "absent" && line(quiet("Its machine or agent is down. ", el("code", {}, "conclave-discovery forget"), " removes a retired machine.")),
     record.fields.restarting === true && line(caution("not checked while its agent restarts")),
     meta.checks !== undefined && failure(instance) === "" && line(quiet("checks: ", textOf(meta.checks))),
   ];
 }
 
-function stateLabel(instance) {
+export function stateLabel(instance) {
   if (neverPassed(instance)) return alarm(instance.state === "draining" ? "draining, never passed" : "never passed");
-  return { up: good, draining: caution, unhealthy: alarm }[instance.state](instance.state);
+  return ({ up: good, draining: drainsForReboot(instance) ? active : caution, rebooting: active }[instance.state] ?? alarm)(instance.state);
 }
 
 /** A page of instances. `other` is the column that differs between them: "machine" or "service". */

@@ -36,7 +36,7 @@ function detailsSection(instances, parameters) {
   return instances.length > 0 && section("Versions, weights and metadata", pagedTable({
     id: "instance-details", items: instances, empty: "",
     columns: [["instance", "text"], ["version", "text"], ["weight", "n"], ["metadata", "text"]],
-    row: (instance) => [readable(instance.id), textOf(instance.record.fields.version), weight(numberOf(instance.record.fields.weight, 1)),
+    row: (instance) => [readable(instance.id), textOf(instance.record.fields.version), !instance.isMissing && weight(numberOf(instance.record.fields.weight, 1)),
       metadata(instance)],
   }, parameters));
 }

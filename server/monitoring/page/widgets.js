@@ -11,6 +11,8 @@ export const quiet = (...children) => el("span", { class: "quiet" }, children);
 export const alarm = (...children) => el("span", { class: "alarm" }, children);
 export const caution = (...children) => el("span", { class: "caution" }, children);
 export const good = (...children) => el("span", { class: "good" }, children);
+/** For planned work, which should stand out without looking like a warning. */
+export const active = (...children) => el("span", { class: "active" }, children);
 export const line = (...children) => el("div", {}, children);
 export const note = (...children) => el("p", { class: "quiet" }, children);
 export const link = (view, parameters, ...children) => el("a", { href: addressOf(view, parameters) }, children);

@@ -176,13 +176,16 @@ def kill_leader(browser, cluster, own):
 
 
 def lose_own_member(browser, cluster, own):
-    """It says so, goes on asking the others, and takes up everything again when the member is back."""
+    """A page with a login stays. It says so, links to the others and goes on asking them, and takes up everything again when the member is back."""
     cluster.kill(own)
     browser.until("that it says so", lambda: f"{cluster.names[own]} is unreachable" in browser.text("#link.down"))
     leader = cluster.await_leader()
     see_leader(browser, cluster)
     browser.go("#/keys?prefix=app/")
     browser.shows("#notices", "cannot be loaded")
+    links = [f"{cluster[i].url}/ui#/keys?prefix=app/" for i in range(3) if i != own]
+    browser.until("the links", lambda: browser.run("return [...document.querySelectorAll('#link a')].map((each) => each.href)") == links)
+    browser.until("a failover that the others refuse", lambda: any("/version" in text for text in browser.complaints()))
     put(cluster, leader, "app/meanwhile", "1")
     cluster.start(own)
     browser.until("that it is back", lambda: browser.text("#link") == "" and browser.is_live())
@@ -338,8 +341,6 @@ def main(arguments):
         assert not complaints, complaints
         cluster.start(kill_leader(browser, cluster, own))
         browser.until("that it is back", lambda: not browser.run("return document.querySelector('#members tr.gone') !== null"))
-        lose_own_member(browser, cluster, own)
-        hang_own_member(browser, cluster, own)
         lose_quorum(browser, cluster, own)
         check_narrow(browser)
         assert browser.run("return window.loadedOnce === true"), "the page was loaded again"
@@ -347,6 +348,13 @@ def main(arguments):
         assert not complaints, complaints
         check_other_address(browser, cluster, own)
         check_login(browser, cluster, own)
+        cluster.headers["Authorization"] = cluster.call(own, "/v3/auth/authenticate", {"name": "root", "password": "secret"})["token"]
+        browser.run("window.loadedOnce = true")
+        lose_own_member(browser, cluster, own)
+        hang_own_member(browser, cluster, own)
+        assert browser.run("return window.loadedOnce === true"), "the page was loaded again"
+        complaints = [text for text in complaints_of(browser) if "Failed to load resource" not in text and "CORS policy" not in text]
+        assert not complaints, complaints
         print("the page showed all of it without being loaded again")
     return 0
 

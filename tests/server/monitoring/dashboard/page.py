@@ -43,6 +43,9 @@ class Page(Browser):
                       control.dispatchEvent(new Event("input", {bubbles: true}));
                     }""", values)
 
+    def url(self):
+        return self._call("GET", "/url")
+
     def reload(self):
         self._post("/refresh")
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""The dashboard with 10,000 instances and 100,000 other keys: each view is drawn within a second, and an open page reads nothing twice.
+"""The dashboard with a rollout on 1,000 machines, and then with 10,000 instances and 100,000 other keys:
+each view is drawn within a second, and an open page reads nothing twice.
 
     scale.py CONCLAVED
 
@@ -30,6 +31,12 @@ VIEWS = [  # address, element, text in it
     ("#/key?key=flat/00007", "#history", "created"),
     ("#/leases", "#summary", "lease"),
 ]
+FLEET_VIEWS = [
+    ("#/", "#fleet", "500 of 1,000 machines done"),
+    ("#/machines", "#machines", "job-549"),
+    ("#/machines?name=host-999", "#view", "waits, 500th in line"),
+    ("#/reboot?name=fleet", "#view", "1 to 50 of 500"),
+]
 NO_TIMERS = "window.setTimeout = () => 1; AbortSignal.timeout = () => new AbortController().signal;"
 AWAIT_DRAWN = """
 const [selector, text] = arguments;
@@ -45,6 +52,20 @@ def instance(n, **fields):
     return f"/conclave/service/service-{n % 500}//i{n}", {
         "address": f"10.1.{n // 250}.{n % 250}", "port": 8080, "weight": 1, "state": "up", "tags": ["http", f"rack-{n % 7}"], "owner": f"host-{n // 5}:812/1",
         "meta": {"checks": "http://127.0.0.1:8080/health"}, "incarnation": f"{n:032x}", "at_ms": 1700000000000, **fields}
+
+
+def machine(n):
+    """The keys of a machine with two services and a job. The first 500 have rebooted."""
+    host, group, scheduler = f"host-{n}", "/conclave/reboot/fleet//", "/conclave/scheduler/default//"
+    claim = {"machine": host, "host": host, "at_ms": 1700000000000}
+    yield f"{group}known/{host}", {"host": host}
+    yield f"{group}alive/{host}", {"host": host, "healthy": True, "state": "idle" if n < 500 else "queueing"}
+    yield from [(f"{group}history/{n:04}{i}", {**claim, "deed": deed}) for i, deed in enumerate(("took", "released"))] if n < 500 else [(f"{group}queue/{n}", claim)]
+    for i in (5 * n, 5 * n + 1):
+        yield instance(i)
+        yield f"/conclave/service-roster/service-{i % 500}//{host}", {"ids": [f"i{i}"]}
+    yield f"{scheduler}agent/{host}", {"host": host}
+    yield f"{scheduler}assign/{host}/job-{n}", {"job": {"phase": "assigned"}}
 
 
 def fill(store):
@@ -72,17 +93,19 @@ def load_cost(page, member, address, selector, text):
     return in_page + in_member
 
 
-def measure(page, member):
+def measure(page, member, views):
     """The best of several loads counts, because the member's own upkeep, such as a checkpoint, may fall into one."""
     no_timers = page.command("Page.addScriptToEvaluateOnNewDocument", source=NO_TIMERS)
-    for view in VIEWS:
+    for view in views:
         assert any(load_cost(page, member, *view) < 1 for _ in range(5)), f"{view[0]} takes more than a second"
     page.command("Page.removeScriptToEvaluateOnNewDocument", **no_timers)
 
 
 def check_no_rereads(page, cluster, store):
     """Changes, filters, other views and a restart of the member do not make the page read the registry again."""
-    page.open(f"{cluster[0].url}/ui#/services")
+    page.open(f"{cluster[0].url}/ui#/machines")
+    page.until("the fleet", page.is_live)
+    page.go("#/services")
     page.until("the services", page.is_live)
     page.run("""const real = window.fetch;
                 window.calls = [];
@@ -105,11 +128,23 @@ def check_no_rereads(page, cluster, store):
     page.shows("#summary", "10,002 instances")
     assert set(page.run("return calls")) == {"v3/watch"}, page.run("return calls")
     # Only when the history that it needs is gone does it read again.
-    page.go("#/")
+    page.go("#/clients")
     store.put(*instance(10002))
     store.call("kv/compaction", revision=store.put("flat/00000"))
     page.go("#/services")
     page.shows("#summary", "10,003 instances")
+
+
+def check_backlog_is_not_read(page, store):
+    def loaded_bytes():
+        page.reload()
+        page.until("the fleet", page.is_live)
+        return page.run("return performance.getEntriesByType('resource').filter(({name}) => name.endsWith('/range')).reduce((sum, each) => sum + each.decodedBodySize, 0)")
+
+    page.go("#/machines")
+    before = loaded_bytes()
+    store.put_all([(f"/conclave/scheduler/default//{folder}/large", "x" * 100000) for folder in ("history", "job", "key", "schedule", "spec")])
+    assert 0 < loaded_bytes() < before + 100000
 
 
 def check_limits(page, store):
@@ -131,9 +166,14 @@ def check_limits(page, store):
 def main(conclaved):
     with Cluster(conclaved, members=1, flags=["--max-txn-ops", BATCH]) as cluster, Page() as page:
         store = Store(cluster)
-        fill(store)
+        store.put_all([pair for n in range(1000) for pair in machine(n)], BATCH)
         page.open(f"{cluster[0].url}/ui")
-        measure(page, cluster[0])
+        measure(page, cluster[0], FLEET_VIEWS)
+        check_backlog_is_not_read(page, store)
+        page.go("#/clients")
+        store.delete_prefix("/conclave/")
+        fill(store)
+        measure(page, cluster[0], VIEWS)
         check_no_rereads(page, cluster, store)
         check_limits(page, store)
 

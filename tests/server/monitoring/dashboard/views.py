@@ -49,8 +49,12 @@ def check_services(page, store):
 
 def check_machines(page):
     page.go("#/machines")
-    agents = {"web1": "alive", "web2": "alive", "web3": "restarting", "db1": "alive", "batch1": "none; self-registered"}
-    page.until("the agents", lambda: {row[0]: row[1] for row in page.rows("machines")} == agents)
+    page.lists("machines", ["web1", "db1", "web3", "web2", "batch1"])
+    assert "its agent is restarting" in page.rows("machines")[2][3]
+    for host, agent in (("web1", "alive"), ("web3", "restarting"), ("batch1", "none; self-registered")):
+        page.go(f"#/machines?name={host}")
+        page.shows("#summary", f"Agent: {agent}.")
+    page.go("#/machines")
     page.click("web2")
     page.lists("instances", ["shop", "metrics"], 2)
     page.shows("#clashes", "api-1")

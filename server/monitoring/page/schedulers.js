@@ -1,0 +1,60 @@
+// The agents of the schedulers, their jobs, and the addresses of the schedulers' own pages (examples/scheduler/internals.md).
+
+import { readable } from "./bytes.js";
+import { el } from "./dom.js";
+import { listEntries } from "./listing.js";
+import { Mirror } from "./mirror.js";
+import { compare, subtract } from "./ranges.js";
+import { groupBy, objectsOf, textOf } from "./records.js";
+import { firstOf, joined, note } from "./widgets.js";
+
+const PREFIX = "/conclave/scheduler/";
+const SCHEDULERS_MAX = 20;
+const PAGES_SHOWN = 3;
+
+/** Leaves out the history, jobs, schedules and specs, which can be huge. A scheduler that appears later is followed whole until the next load. */
+async function withoutBacklog(ranges, signal) {
+  const { entries } = await listEntries(ranges, { prefix: PREFIX, separator: "//", from: "", rows: SCHEDULERS_MAX }, signal);
+  return entries.filter(({ kv }) => !kv)
+    .flatMap(({ name }) => [{ begin: `${name}history/`, end: `${name}key0` }, { begin: `${name}schedule/`, end: `${name}spec0` }]).reduce(subtract, ranges);
+}
+
+function agentState({ live, reboot, drain, gone, jobs }) {
+  if (!live) return reboot && jobs.length === 0 ? "rebooting" : gone || jobs.length > 0 ? "gone" : null;
+  if (live.fields.reboots === true || live.fields.leaving === true || drain) return jobs.length > 0 ? "draining" : "drained";
+  return "ready";
+}
+
+/** `host` is empty for an agent that is gone, because only its own record names the host. */
+function agentOf(scheduler, name, records) {
+  const [live, reboot, drain, gone] = ["agent/", "reboot/", "drain/", "gone/"].map((folder) => records.find(({ part }) => part.startsWith(folder)));
+  const jobs = records.filter(({ part }) => part.startsWith("assign/")).map(({ part, fields }) => ({
+    name: readable(part.split("/")[2] ?? ""), assignedAt: fields.job?.changed_ms, stopping: fields.stop !== undefined,
+  })).sort((a, b) => compare(a.name, b.name));
+  return { scheduler, name: readable(name), host: textOf((live ?? reboot)?.fields.host), jobs, state: agentState({ live, reboot, drain, gone, jobs }) };
+}
+
+function schedulersOf(records) {
+  return objectsOf(records).map(({ name, parts }) => ({
+    name: readable(name),
+    agents: [...groupBy(parts, ({ part }) => part.split("/")[1] ?? "")].map(([agent, own]) => agentOf(readable(name), agent, own)).filter(({ state }) => state),
+    pages: parts.filter(({ part }) => part.startsWith("page/")).map(({ fields }) => fields),
+  }));
+}
+
+export const schedulersSource = () => ["schedulers", () => new Mirror([PREFIX], schedulersOf, withoutBacklog)];
+
+const isLoopback = ({ hostname }) => /^(localhost|127\.[\d.]+|\[::1\])$/.test(hostname);
+
+/** Any user of the scheduler can write the address, so only web addresses become links, and a link shows where it leads. */
+function pageLink({ url, host }) {
+  if (typeof url !== "string" || !/^https?:\/\//.test(url) || !URL.canParse(url)) return false;
+  const target = new URL(url);
+  return [el("a", { href: target.href, rel: "noreferrer" }, target.host), isLoopback(target) && !isLoopback(location) && ` (only from ${textOf(host)})`];
+}
+
+export const schedulerLinks = (schedulers) => el("div", { id: "schedulers" }, firstOf(schedulers, SCHEDULERS_MAX, ({ name, pages }) => {
+  const links = pages.map(pageLink).filter(Boolean).slice(0, PAGES_SHOWN);
+  return note(`All jobs and schedules of scheduler ${name}: `,
+    links.length > 0 ? joined(links) : [el("code", {}, "conclave-scheduler api"), " serves their page, but has published no address."]);
+}));

@@ -1,0 +1,38 @@
+#!/usr/bin/env python3
+"""Takes fleet.png for the documentation: the machines of the demo, while the second one reboots.
+
+    fleet_picture.py BIN_DIRECTORY DIRECTORY
+
+The machines reboot in any order. If the second one serves the page, the moment may be missed; run the script again then.
+"""
+import pathlib
+import re
+import sys
+
+from harness import wait_for
+from page import Page
+from reboot import take_picture
+
+DEMO_PATH = pathlib.Path(__file__).resolve().parents[4] / "dev.d"
+WIDTH = 1100
+TIMEOUT = 70
+# Replacing the view with a copy keeps the moment: the page goes on drawing into a hidden element.
+FREEZE = """const view = document.getElementById("view");
+            if (!arguments[0].every((text) => view.textContent.includes(text)) || document.getElementById("freshness").textContent !== "live") return false;
+            view.after(view.cloneNode(true));
+            return (view.hidden = true);"""
+
+
+def main(programs, directory):
+    with Page() as page:
+        demo = page.spawn("demo", ["env", f"PYTHONPATH={DEMO_PATH}", sys.executable, "-B", "-m", "demo", programs])
+        try:
+            page.open(wait_for("the dashboard", lambda: re.search(r"http://\S+/ui#/machines", demo.log()), TIMEOUT)[0])
+            wait_for("the second reboot", lambda: page.run(FREEZE, ["1 of 3 machines done", "web rebooting", "its turn"]), TIMEOUT)
+            take_picture(page, directory, "fleet", WIDTH)
+        finally:
+            demo.stop()
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])
