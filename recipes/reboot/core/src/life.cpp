@@ -529,6 +529,12 @@ void Life::on(const happened::Health& health, const Now& now, Effects& out) {
   }
   if (mutants::release_unhealthy) healthy_since_ = now.time - options_.health_hold;
   if (!health.ok && !mutants::release_unhealthy) {
+    const bool is_under_traffic = stage_ == Stage::verifying && health.cause == Cause::health;
+    // The regression holds the others back in place of the slot, and this machine gets the next one.
+    if (is_under_traffic && now.has_regressed && need_.wish > journal_.wish)
+      return release(Stage::releasing, "still failing; another reboot was requested", out);
+    // A service that has passed under traffic is not just slow to start.
+    if (is_under_traffic && healthy_since_) needs_operator_ = true;
     healthy_since_.reset();
     stall(health.cause, "unhealthy: " + health.detail, now);
     return wake_in(options_.health_pause, now);

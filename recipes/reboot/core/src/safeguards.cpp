@@ -23,7 +23,6 @@ Result<Safeguards> decode_safeguards(std::string_view text) {
 
 Safeguards Probation::begin(Safeguards state) {
   began_.reset();
-  passing_since_.reset();
   state.on_probation = !mutants::ignore_late_failure;
   return state;
 }
@@ -41,6 +40,7 @@ Safeguards Probation::record(Safeguards state, const std::string& failing, bool 
   }
   if (!passing_since_) passing_since_ = now;
   if (now - *passing_since_ < hold_) return state;
+  passing_since_.reset();
   state.regression.clear();
   return begin(std::move(state));
 }

@@ -329,7 +329,8 @@ void Agent::tell() {
   presence.since = at.wall;
   registrar_->tell(presence);
   std::string trouble;
-  for (const std::string& one : {trouble_, at.connection, at.identity, waits_for_, doubtful_slot_, failing_})
+  const std::string in_queue = status.cause == Cause::queue ? waits_for_ : "";
+  for (const std::string& one : {trouble_, at.connection, at.identity, in_queue, doubtful_slot_, failing_})
     if (trouble.empty()) trouble = one;
   if (status.detail.ends_with(trouble)) trouble.clear();
   Shown shown{life_.stage(),     status.detail,      life_.need(),         life_.is_healthy(), life_.slot(), at.window_open,

@@ -139,6 +139,7 @@ Now Agent::now() const {
   Now at{conditions_};
   at.time = group_.store().now();
   at.wall = host_.wall();
+  at.has_regressed = !safeguards_.regression.empty();
   if (uses_slot() && options_.life.strategy != Strategy::off) {
     if (!registrar_->is_settled() || !policy_is_known_) at.connection = not_connected;
     at.identity = registrar_->hindrance().empty() ? other_slot_ : registrar_->hindrance();

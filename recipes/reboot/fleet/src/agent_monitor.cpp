@@ -26,6 +26,11 @@ Detached Agent::monitor(Self self) {
     } else if (is_slow_due && self->is_at_rest()) {
       if (!self->conditions_.machine.service.empty()) self->poll_service_gate();
       if (self->safeguards_.on_probation || !self->failing_.empty()) self->poll_instances();
+    } else if (is_slow_due && self->life_.stage() == Stage::verifying) {
+      // Until then a failing instance may still be starting.
+      const bool is_stuck = self->life_.needs_person() || self->life_.need().wish > self->life_.journal().wish;
+      if (is_stuck && self->safeguards_.regression.empty()) self->set_safeguards(self->probation_.begin(self->safeguards_));
+      if (is_stuck || !self->safeguards_.regression.empty()) self->poll_instances();
     }
     auto resting = recipes::core::pause(store, interval, Call{Instant::max(), self->stop_});
     (void)co_await std::move(resting);
@@ -66,12 +71,13 @@ void Agent::poll_instances() {
 
 void Agent::record_instances(const std::string& failing, bool passed_before) {
   is_polling_instances_ = false;
-  if (!is_at_rest()) return;  // the drain may have stopped the services
+  if (!is_at_rest() && life_.stage() != Stage::verifying) return;  // the drain may have stopped the services
   failing_ = failing;
   const bool had_regressed = !safeguards_.regression.empty();
   set_safeguards(probation_.record(safeguards_, failing, passed_before, group_.store().now()));
   if (stop_->raised()) return;
-  if (!had_regressed && !safeguards_.regression.empty()) host_.notify({"failure", "since the reboot: " + failing});
+  if (!had_regressed && !safeguards_.regression.empty() && is_at_rest())
+    host_.notify({"failure", "since the reboot: " + failing});
   tell();
 }
 

@@ -86,6 +86,22 @@ class Interruptions(FleetTest):
         first.reboot()
         self.await_drain(second)
 
+    def test_a_machine_that_fails_under_traffic_says_so_at_once_and_is_drained_for_its_fix(self):
+        self.locksmithctl("set-max", "2")
+        first = self.machine("a")
+        first.start_daemon().await_reboot_request()
+        first.flags = ["--health-hold", "4s", "--failure-pause", "10m"]
+        first.reboot()
+        first.await_state("healthy for", stage="verifying")
+        first.touch("sick")
+        first.await_state(stage="verifying", needs_person=True, regressed=True)
+        wait_for("the group knows", lambda: "regressed" in self.locksmithctl("machines").stdout)
+        self.machine("b").start_daemon().await_state(blocked_by="frozen")
+        self.locksmithctl("need-reboot", "a")
+        first.await_reboot_request()
+        self.assertTrue(first.has("drained"))
+        self.assertNotIn(("b", "drain"), self.events())
+
     def test_a_mask_with_the_old_name_of_the_schedulers_step_holds(self):
         machine = self.machine("a")
         machine.add_step("10-scheduler", "exit 1")

@@ -57,6 +57,7 @@ struct Now : Conditions {
   Instant time{};  ///< of a clock that is never set
   WallMillis wall = 0;
   WallMillis window_changes = 0;  ///< when the window opens or closes next; zero: not foreseen
+  bool has_regressed = false;     ///< the machine has told its group that its reboot broke a service instance
 };
 
 namespace happened {
