@@ -23,7 +23,8 @@ class FakeMachine final : public fleet::Host {
     options.machine.machine = std::string(26, 'a') + std::to_string(100'000 + number_);
     options.machine.host = "web-" + std::to_string(number_);
     options.machine.boot = std::string(35, 'b') + std::to_string(++boots_);
-    options.life.health_hold = options.life.health_pause = milliseconds(100);
+    // Only after a reboot: a thousand agents that poll this often would overload the test's machine.
+    if (boots_ > 1) options.life.health_hold = options.life.health_pause = milliseconds(100);
     options.safeguards = safeguards_;
     need_ = {};
     wants_reboot_ = false;

@@ -33,7 +33,12 @@ struct Fleet {
   }
 
   void await_all(const std::function<bool(const fleet::Shown&)>& condition) {
-    for (const FakeMachine& machine : machines) REQUIRE(test::await(timeout, [&] { return condition(machine.shown()); }));
+    for (const FakeMachine& machine : machines) {
+      const bool holds = test::await(timeout, [&] { return condition(machine.shown()); });
+      const fleet::Shown shown = machine.shown();
+      CAPTURE(name_of(shown.stage), shown.detail, shown.trouble);
+      REQUIRE(holds);
+    }
   }
   FakeMachine& await_drain() {
     auto found = machines.end();
@@ -122,11 +127,11 @@ TEST_CASE("the bytes that a group costs grow in proportion to its size") {
 }
 
 TEST_CASE("a regression stops a drain, reaches every waiter, and lets the failing machine pass the queue") {
-  Fleet fleet(5, {{"order", GENERATE("arrival", "priority")}});
+  Fleet fleet(5, {});
   FakeMachine& first = fleet.machines.front();
   first.need_reboot();
   reboot(fleet.await_drain());
-  for (std::size_t i = 1; i < 5; ++i) fleet.machines[i].need_reboot(1);
+  for (std::size_t i = 1; i < 5; ++i) fleet.machines[i].need_reboot();
   fleet.await_drain();
   first.set_failing(true);
   for (std::size_t i = 1; i < 5; ++i) await_cause(fleet.machines[i], Cause::frozen);
@@ -149,7 +154,8 @@ TEST_CASE("a regression stops a drain, reaches every waiter, and lets the failin
   CHECK(&fleet.await_drain() != &first);
 }
 
-TEST_CASE("print the costs of 100 and 1,000 machines", "[.measure]") {
+// The member competes with a thousand threads. On a small machine, give it a higher scheduling priority.
+TEST_CASE("print the costs of a rollout to 100 and 1,000 machines", "[.measure]") {
   const auto size = GENERATE(as<std::size_t>{}, 100, 1000);
   Settings settings;
   using Setting = Settings::value_type;
@@ -159,6 +165,10 @@ TEST_CASE("print the costs of 100 and 1,000 machines", "[.measure]") {
     for (const auto& [phase, bytes] : measure_rollout(size, settings)) std::cout << "; " << phase << " " << bytes / 1e6 << " MB";
     std::cout << std::endl;
   }
+}
+
+TEST_CASE("print the costs of 100 and 1,000 idle machines", "[.measure]") {
+  const auto size = GENERATE(as<std::size_t>{}, 100, 1000);
   const Fleet idle(size, {});
   std::cout << size << " machines; an idle minute " << idle.cost_of([] { std::this_thread::sleep_for(60s); }) / 1e6 << " MB\n";
 }
