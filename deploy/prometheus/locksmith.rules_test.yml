@@ -176,6 +176,12 @@ tests:
       - {series: 'locksmith_machine_blocked{instance="a",group="web",machine="id-g4",host="g4",cause="restore"}', values: "1x70"}
       - {series: 'locksmith_machine_needs_operator{instance="a",group="web",machine="id-g4",host="g4"}', values: "1x70"}
     alert_rule_test:
+      - eval_time: 0m
+        alertname: LocksmithMachineRegressed
+        exp_alerts: []
+      - eval_time: 0m
+        alertname: LocksmithStoppedAfterRestore
+        exp_alerts: []
       - eval_time: 2m
         alertname: LocksmithMachineRegressed
         exp_alerts:
