@@ -46,9 +46,9 @@ class Fleet:
         backends = self._balancer.backends()
         return [machine for machine in self.machines if machine.web_address in backends]
 
-    def exit_code(self, *command: str) -> int:
+    def run(self, *command: str) -> subprocess.CompletedProcess[str]:
         """Runs an operator's command, which has a request timeout of its own."""
-        return subprocess.run(command, env=self.site.environment(), capture_output=True, start_new_session=True, check=False).returncode
+        return subprocess.run(command, env=self.site.environment(), capture_output=True, text=True, start_new_session=True, check=False)
 
     def close(self) -> None:
         self._processes.kill_all()

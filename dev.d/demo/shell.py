@@ -28,12 +28,10 @@ def suggestions(fleet: Fleet, broken: Machine) -> str:
         "locksmithctl machines": "what each machine waits for",
         "conclave-discovery show web": "the instances, and the check that fails",
         "conclave-scheduler agents": "where the jobs run",
-        "locksmithctl pause --reason incident": "holds the rollout, and undoes a drain",
         "demo-update 4": "installs a fix everywhere; 4-bad would be another bad update",
-        f"conclave-scheduler drain {broken.name} --wait": "lets its jobs end",
-        f'touch "$DEMO/{broken.name}/reboot-now"': f"reboots {broken.name} by hand, into the fix",
-        f"conclave-scheduler undrain {broken.name}": "lets it take jobs again",
-        "locksmithctl resume": "the other machines follow",
+        f"locksmithctl need-reboot {broken.name}": f"reboots {broken.name} into the fix, and the others follow",
+        "locksmithctl pause --reason incident": "holds the rollout, and undoes a drain",
+        "locksmithctl resume": "lets it go on",
         f'touch "$DEMO/{other.name}/sick"': f"fails the health check of {other.name} until you remove the file",
     }
     width = max(map(len, commands))

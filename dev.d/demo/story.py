@@ -29,6 +29,7 @@ class Story:
         print(f"Starting three pretend machines in {fleet.site.folder}", flush=True)
         fleet.start()
         self._wait("the machines to start", self._is_settled)
+        self._wait("the scheduler's agents", lambda: fleet.run("conclave-scheduler", "agents").stdout.split().count("ready") == len(fleet.machines))
         fleet.requests.start()
         self._wait("the first requests and jobs", lambda: len(fleet.requests.versions) == len(fleet.machines) and fleet.jobs.ran_once(1) == 1)
         print(f"Requests and jobs are flowing. The dashboard is at {fleet.dashboard}", flush=True)
@@ -68,7 +69,7 @@ class Story:
         self._wait("the other machines to stay up", lambda: reached() and time.monotonic() >= watch_until)
         if fleet.in_balancer() != others or any(machine.status().get("slot") for machine in others):
             raise DemoError(f"the bad update was not stopped: another machine drains after {broken.name}")
-        if (code := fleet.exit_code("locksmithctl", "status", "--check")) != 3:
+        if (code := fleet.run("locksmithctl", "status", "--check").returncode) != 3:
             raise DemoError(f"`locksmithctl status --check` exited with code {code}, although {broken.name} is broken")
         print(f"The bad update stopped at {broken.name}; {names(others)} did not reboot.\n{counts}", flush=True)
         return broken

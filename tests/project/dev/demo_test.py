@@ -69,9 +69,12 @@ class Story(DemoTest):
         self.assertFalse((self.folder / "host-hook").exists())
 
         self.assertEqual([http_get(url)[0] for url in re.findall(r"^  the .* (http\S+)$", output, re.M)], [200] * 3)
-        printed = "".join(self.type(command) for command in re.findall(r"^  (.*?) +# ", output, re.M))
-        self.assertIn("low on memory", printed)
-        self.await_line(r"(?s)serves version 4.*releases the slot.*takes the reboot slot")
+        *repair, make_sick = re.findall(r"^  (.*?) +# ", output, re.M)
+        self.assertIn("low on memory", "".join(map(self.type, repair)))
+        self.await_line(re.search(r"stopped at (m\d)", output)[1] + " serves version 4")
+        self.type(make_sick)
+        self.await_line(r"(?s)serves version 4.*is out of the load balancer")
+        self.assertNotIn("that failed", self.demo.output())
         self.demo.process.send_signal(signal.SIGINT)
         self.check_exit(0)
 
