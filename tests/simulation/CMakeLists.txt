@@ -1,15 +1,16 @@
 # The simulated worlds, the program that runs their seeds, and the test that runs some of them.
 file(GLOB simulation_sources CONFIGURE_DEPENDS scenarios.cpp core/*.cpp raft/*.cpp engine/*.cpp recipes/*.cpp scheduler/*.cpp locksmith/*.cpp members/*.cpp)
-file(GLOB later_sources CONFIGURE_DEPENDS site/*.cpp founding/*.cpp zones/*.cpp disasters/*.cpp leases/*.cpp)
+file(GLOB later_sources CONFIGURE_DEPENDS site/*.cpp founding/*.cpp zones/*.cpp disasters/*.cpp leases/*.cpp rollout/*.cpp)
 add_library(conclave_simulation STATIC ${simulation_sources} ${later_sources})
 target_include_directories(conclave_simulation PUBLIC "${CMAKE_CURRENT_SOURCE_DIR}")
 target_link_libraries(conclave_simulation PUBLIC conclave_base conclave_raft conclave_mvcc conclave_engine
-  conclave_codec conclave_peering conclave_lifecycle_core conclave_restore conclave_session_core conclave_recipes_core conclave_locksmith_fleet conclave_scheduler_core conclave_scheduler conclave_test_support)
+  conclave_codec conclave_peering conclave_lifecycle_core conclave_restore conclave_session_core conclave_recipes_core conclave_locksmith_fleet conclave_scheduler_core conclave_scheduler
+  conclave_discovery_fleet conclave_test_support)
 conclave_warnings(conclave_simulation)
 conclave_optimise(conclave_simulation -O2)
 # Several batches, because it is built last and by both processors. Those folders share one that change together.
 set_target_properties(conclave_simulation PROPERTIES UNITY_BUILD_MODE GROUP)
-foreach(folders "core|raft|engine|members" "recipes|scheduler|locksmith" "site|founding|disasters" "zones|leases")
+foreach(folders "core|raft|engine|members" "recipes|scheduler|locksmith" "site|founding|disasters" "zones|leases" "rollout")
   set(batch ${simulation_sources} ${later_sources})
   list(FILTER batch INCLUDE REGEX "/(${folders})/[^/]+$")
   string(REPLACE "|" "_" group ${folders})

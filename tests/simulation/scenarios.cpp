@@ -19,6 +19,7 @@
 #include "recipes/queue_world.hpp"
 #include "recipes/recipes_world.hpp"
 #include "recipes/served_world.hpp"
+#include "rollout/rollout_world.hpp"
 #include "scheduler/schedule_world.hpp"
 #include "scheduler/scheduler_world.hpp"
 #include "zones/zones_world.hpp"
@@ -37,7 +38,7 @@ const std::vector<NamedScenario>& scenarios() {
                                               {"disasters", run_disasters_world}, {"rollbacks", run_rollbacks_world},
                                               {"damage", run_damage_world},       {"served", run_served_world},
                                               {"removals", run_removals_world},   {"returns", run_returns_world},
-                                              {"leases", run_leases_world}};
+                                              {"leases", run_leases_world},       {"rollout", rollout::run_world}};
   return all;
 }
 

@@ -4,6 +4,7 @@
 #include "disasters/rollbacks_world.hpp"
 #include "founding/founding_world.hpp"
 #include "locksmith/locksmith_world.hpp"
+#include "rollout/rollout_world.hpp"
 #include "scenarios.hpp"
 #include "scheduler/schedule_ledger.hpp"
 #include "scheduler/schedule_world.hpp"
@@ -27,7 +28,7 @@ void check_schedules_were_changed(const ScheduleReport& report) {
 
 void check_every_world(std::uint64_t first_seed, std::uint64_t last_seed) {
   for (const auto& scenario : scenarios()) {
-    if (scenario.name == "zones" || scenario.name == "schedules" || scenario.name == "reboots")
+    if (scenario.name == "zones" || scenario.name == "schedules" || scenario.name == "reboots" || scenario.name == "rollout")
       continue;  // their seeds take longer, so they have their own cases
     for (std::uint64_t seed = first_seed; seed <= last_seed; ++seed) {
       INFO(scenario.name << " seed " << seed);
@@ -101,6 +102,32 @@ TEST_CASE("in the reboots world voters go down one at a time, and a member that 
   CHECK(report.failed_starts >= 5);
   CHECK(report.held_for_cluster >= 50);
   CHECK(report.held_for_member >= 5);
+}
+
+TEST_CASE("the rollout world keeps its rules, and really meets the cases that they are about", "[later]") {
+  rollout::Report report;
+  const Scenario counted = [&](World& world, const RunOptions& options) { rollout::run_counted(world, options, report); };
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    CAPTURE(seed);
+    REQUIRE(run_once(counted, seed, RunOptions{}).violation.value_or("") == "");
+  }
+  CHECK(report.reboots >= 80);
+  CHECK(report.crashes_while_drained >= 2);
+  CHECK(report.partitions_while_drained >= 5);
+  CHECK(report.drains_to_minimum >= 40);
+  CHECK(report.refused_claims >= 5);
+  CHECK(report.waits_for_service >= 40);
+  CHECK(report.sick_reboots >= 4);
+  CHECK(report.failures_in_hold >= 5);
+  CHECK(report.failures_after_hold >= 10);
+  CHECK(report.stopped_rollouts >= 5);
+  CHECK(report.waits_for_job >= 5);
+  CHECK(report.placements_with_choice >= 30);
+  CHECK(report.runs_due_while_down >= 5);
+  CHECK(report.undone_for_pause >= 1);
+  CHECK(report.undone_for_eviction >= 5);
+  CHECK(report.undone_for_need >= 3);
+  CHECK(report.undone_for_service >= 10);
 }
 
 // It takes half a minute, so it runs only when it is named.

@@ -1,0 +1,102 @@
+#include "rollout/discovery_process.hpp"
+
+#include "conclave/discovery_core/maintenance.hpp"
+#include "rollout/unit.hpp"
+
+namespace conclave::sim::rollout {
+
+namespace {
+// The agent's defaults.
+constexpr milliseconds instance_ttl = seconds(10);
+constexpr milliseconds drain_time = seconds(15);
+constexpr Duration check_interval = seconds(5);
+constexpr Duration guard_timeout = seconds(5);
+}  // namespace
+
+DiscoveryProcess::DiscoveryProcess(recipes::core::HubPtr hub, World& world, MachineState& machine)
+    : hub_(std::move(hub)),
+      world_(world),
+      machine_(machine),
+      owner_(machine.name + ":" + std::to_string(world.steps()) + "/1"),
+      guard_(std::make_shared<discovery::RebootGuard>(hub_->store(), machine.name)) {
+  for (Instance& instance : machine.instances) {
+    const auto view = std::make_shared<recipes::core::View>(hub_->store(), discovery::key_of(machine.name_of(instance)));
+    view->start();
+    served_.push_back({&instance, view, discovery::InstanceHealth()});
+    served_.back().health.set_checks({discovery::Thresholds{}});
+  }
+}
+
+void DiscoveryProcess::tick() {
+  if (world_.now() < next_check_) return;
+  has_started_ = std::ranges::all_of(served_, [](const Served& served) { return served.view->confirmed_at().has_value(); });
+  if (!has_started_) return;
+  next_check_ = world_.now() + check_interval;
+  for (Served& served : served_) {
+    Instance& instance = *served.instance;
+    instance.passes = !instance.is_broken && world_.now() >= instance.sick_until;
+    served.health.note(0, instance.passes ? "" : "status 500", hub_->store().now(), "now");
+  }
+  refresh();
+}
+
+void DiscoveryProcess::refresh() {
+  if (!has_started_) return;
+  discovery::LocalMachine local{.wants_claim = machine_.discovery_file.wants_claim()};
+  for (Served& served : served_) {
+    publish(served);
+    local.instances.push_back(
+        {machine_.name_of(*served.instance), served.instance->service.minimum, served.health.report().is_healthy != false});
+  }
+  discovery::RebootGuard::update(guard_, std::move(local));
+}
+
+void DiscoveryProcess::publish(Served& served) {
+  using namespace recipes::core;
+  const std::optional<bool> is_healthy = served.health.report().is_healthy;
+  if (!is_healthy.has_value()) return;
+  const std::optional<std::string>& drain = machine_.discovery_file.reason;
+  ServiceRecord record;
+  record.address = machine_.name;
+  record.owner = owner_;
+  record.state = drain ? ServiceState::draining : *is_healthy ? ServiceState::up : ServiceState::unhealthy;
+  discovery::store_maintenance({.for_reboot = drain}, record.meta);
+  // A delayed write of the previous process can replace the registration.
+  const bool is_new = !served.registration || served.registration->state() == Registered::replaced;
+  if (std::exchange(served.wanted, record) == record && !is_new) return;
+  if (is_new) {
+    const std::string key = discovery::key_of(machine_.name_of(*served.instance));
+    const RegistrationRequest request{.key = key, .keeper = {instance_ttl, owner_}, .record = record, .healthy = false};
+    served.registration = std::make_shared<Registration>(hub_, request);
+    served.registration->report(true);  // it writes nothing before one good report
+  }
+  // Each call may cause a write, and none of these may show as up an instance that is not.
+  if (drain) served.registration->set_draining(true);
+  served.registration->report(*is_healthy);
+  served.registration->set_record(record);
+  if (!drain) served.registration->set_draining(false);
+  if (is_new) served.registration->start();
+}
+
+DiscoveryProcess::Answer DiscoveryProcess::ask(Question question) {
+  if (!has_started_) return nullptr;
+  auto answer = std::make_shared<Answer::element_type>();
+  spawn(question(guard_, {hub_->store().now() + guard_timeout}), [answer](const auto& result) { answer->emplace(result); });
+  return answer;
+}
+
+discovery::AgentStatus DiscoveryProcess::status() const {
+  discovery::AgentStatus status{has_started_, machine_.discovery_file.reason.has_value(), drain_time};
+  if (!has_started_) return status;
+  for (const Served& served : served_) {
+    const discovery::InstanceName name = machine_.name_of(*served.instance);
+    const auto row = served.view->mirror().get(discovery::key_of(name));
+    const auto stored = row ? recipes::core::service_from_json(row->value) : std::nullopt;
+    const bool is_published = stored && stored->owner == owner_ && stored->state == served.wanted.state;
+    const discovery::HealthReport& report = served.health.report();
+    status.instances.push_back({name.service, name, report.is_healthy, served.health.has_passed(), is_published, report.failing});
+  }
+  return status;
+}
+
+}  // namespace conclave::sim::rollout

@@ -1,0 +1,59 @@
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "rollout/oracle.hpp"
+#include "rollout/steps.hpp"
+
+namespace conclave::sim::rollout {
+
+/// A locksmithd: the real agent with its default options, and its view of a simulated machine.
+class LocksmithProcess final : public locksmith::fleet::Host {
+ public:
+  using Done = locksmith::fleet::Done;
+  LocksmithProcess(const recipes::core::HubPtr& hub, Steps& steps, Oracle& oracle);
+
+  void tick();
+  void look_now() { agent_->look_now(); }
+  /// Call it before the process is killed, or the agent would react to the failure of its requests.
+  void stop() { agent_->stop(); }
+
+  [[nodiscard]] locksmith::WallMillis wall() const override;
+  Result<void> save(const std::string& journal) override;
+  Result<void> save_safeguards(const locksmith::Safeguards& safeguards) override;
+  void check_need(std::function<void(locksmith::Need)> done) override;
+  void check_shutdown(bool or_scheduled, std::function<void(bool)> done) override;
+  void check_machine(std::function<void(locksmith::MachineChecks)> done) override;
+  void check_members(std::vector<std::string> claimed, std::function<void(locksmith::MemberChecks)> done) override;
+  void run_hooks(bool before, std::function<void(Done)> done) override;
+  void stop_drain() override { is_drain_killed_ = true; }
+  [[nodiscard]] std::string drain_progress() const override { return steps_.last_line; }
+  void check_services(locksmith::fleet::ServiceCheck what, std::function<void(Done)> done) override;
+  void warn_users(std::function<void(bool)> done) override;
+  void reboot(std::function<void(locksmith::fleet::NoReboot)> failed) override;
+  void check_health(bool undrained, std::function<void(Done)> done) override;
+  void notify(const locksmith::todo::Notify&) override {}
+  [[nodiscard]] Result<locksmith::OffsetAt> zone(const std::string&) override { return locksmith::fixed_offset(0); }
+  void show(const locksmith::fleet::Shown& shown) override;
+  void give_up(const Error& why) override { throw Violation("locksmithd of " + machine_.name + " gives up: " + why.message()); }
+
+ private:
+  struct Child {
+    Command command;
+    std::function<void(Done)> done;
+  };
+  void run(Command command, std::function<void(Done)> done) { children_.push_back({std::move(command), std::move(done)}); }
+  void soon(std::function<void()> work);
+
+  Steps& steps_;
+  MachineState& machine_;
+  Oracle& oracle_;
+  Prng prng_;
+  std::vector<Child> children_;
+  bool is_drain_killed_ = false;
+  std::shared_ptr<locksmith::fleet::Agent> agent_;
+};
+
+}  // namespace conclave::sim::rollout

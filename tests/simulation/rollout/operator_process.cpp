@@ -1,0 +1,62 @@
+#include "rollout/operator_process.hpp"
+
+#include "rollout/scheduler_process.hpp"
+#include "rollout/unit.hpp"
+
+namespace conclave::sim::rollout {
+
+namespace {
+
+/// The oracle goes by what the cluster has stored, not by what the operator was told.
+constexpr auto ignore_result = [](const auto&) {};
+
+scheduler::Spec sleep_job(seconds length) {
+  scheduler::Spec spec;
+  spec.command = {"sleep", std::to_string(length.count())};
+  return spec;
+}
+
+}  // namespace
+
+OperatorProcess::OperatorProcess(recipes::core::HubPtr hub, SchedulerOracle& jobs)
+    : hub_(std::move(hub)), jobs_(jobs), board_(hub_, scheduler_keys()) {}
+
+void OperatorProcess::set_policy(const std::string& group, const locksmith::Policy& policy) {
+  spawn(group_named(group).change([policy](const locksmith::Policy&) { return policy; }, {}, call()), ignore_result);
+}
+
+void OperatorProcess::set_paused(const std::string& group, bool is_paused) {
+  const auto edit = [is_paused](locksmith::Policy policy) {
+    policy.paused = is_paused;
+    return policy;
+  };
+  locksmith::Entry entry;
+  entry.deed = is_paused ? locksmith::Deed::paused : locksmith::Deed::resumed;
+  spawn(group_named(group).change(edit, entry, call()), ignore_result);
+}
+
+void OperatorProcess::evict(const MachineState& machine) {
+  locksmith::fleet::ReleaseRequest request;
+  request.machine = machine.name;
+  request.deed = locksmith::Deed::evicted;
+  spawn(group_named(machine.group).release(std::move(request), call()), ignore_result);
+}
+
+void OperatorProcess::submit_job(seconds length) {
+  scheduler::Submission submission;
+  submission.specs = {sleep_job(length)};
+  spawn(board_.submit(std::move(submission), call()), [this](const auto& submitted) {
+    if (submitted) jobs_.submitted(submitted->specs);
+  });
+}
+
+void OperatorProcess::add_schedule(const MachineState& machine) {
+  scheduler::AddSchedule add;
+  add.record.cron = "*/2 * * * *";
+  add.record.job = sleep_job(seconds(2));
+  add.record.job.labels["host"] = machine.name;
+  add.record.job.timeout_ms = 30'000;
+  spawn(board_.change_schedule(machine.name, add, utc_zone, call()), ignore_result);
+}
+
+}  // namespace conclave::sim::rollout

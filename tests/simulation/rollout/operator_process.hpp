@@ -1,0 +1,35 @@
+#pragma once
+
+#include <string>
+
+#include "conclave/scheduler/board.hpp"
+#include "rollout/machine_state.hpp"
+#include "scheduler/scheduler_oracle.hpp"
+
+namespace conclave::sim::rollout {
+
+/// The commands of an operator, through the code behind locksmithctl and conclave-scheduler. They run in the background, and may
+/// fail while the cluster has faults.
+class OperatorProcess {
+ public:
+  OperatorProcess(recipes::core::HubPtr hub, SchedulerOracle& jobs);
+
+  void set_policy(const std::string& group, const locksmith::Policy& policy);
+  void set_paused(const std::string& group, bool is_paused);
+  void evict(const MachineState& machine);
+  void submit_job(seconds length);
+  /// A job that is due on this machine every two minutes, with a time limit that is shorter than a reboot.
+  void add_schedule(const MachineState& machine);
+
+ private:
+  [[nodiscard]] locksmith::fleet::Group group_named(const std::string& name) const {
+    return {hub_, {seconds(10), "operator"}, name};
+  }
+  [[nodiscard]] recipes::core::Call call() const { return {hub_->store().now() + seconds(10)}; }
+
+  recipes::core::HubPtr hub_;
+  SchedulerOracle& jobs_;
+  scheduler::Board board_;
+};
+
+}  // namespace conclave::sim::rollout

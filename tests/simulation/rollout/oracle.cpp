@@ -1,0 +1,227 @@
+#include "rollout/oracle.hpp"
+
+#include "conclave/scheduler_core/schedule.hpp"
+#include "rollout/scheduler_process.hpp"
+
+namespace conclave::sim::rollout {
+
+namespace {
+
+/// The documented default of `health-hold`.
+constexpr Duration hold_under_traffic = seconds(30);
+/// An instance is unhealthy after two checks, 5 s apart.
+constexpr Duration detection_max = seconds(12);
+/// "Within seconds": the slowest poll is 5 s, and the steps take a few ticks.
+constexpr Duration reaction_max = seconds(10);
+/// The age of the facts behind a reboot: the gate's request may take 5 s, and the read of the group 10 s.
+constexpr Duration staleness_max = seconds(18);
+/// A machine at rest runs its gate once a minute.
+constexpr Duration idle_reaction_max = seconds(60) + reaction_max;
+
+bool mentions(const std::string& text, const std::string& part) { return text.find(part) != std::string::npos; }
+
+}  // namespace
+
+Oracle::Oracle(EngineWorld& shared, const std::vector<MachineState>& machines, Report& report)
+    : shared_(shared), machines_(machines), report_(report), keys_(scheduler_keys()), jobs_(keys_) {
+  for (const MachineState& machine : machines) observed_.emplace(machine.name, Observed());
+}
+
+void Oracle::tick() {
+  for (const auto& batches = shared_.store.reference(); batches_seen_ < batches.size(); ++batches_seen_)
+    for (const test::WatchedEvent& event : batches[batches_seen_].events) apply(event);
+  for (const MachineState& machine : machines_) {
+    Observed& observed = observed_.at(machine.name);
+    watch_services(machine, observed);
+    watch_update(machine, observed);
+    watch_jobs(machine, observed);
+    watch_obstacle(machine, "its group is paused", stored_.paused.contains(machine.group), report_.undone_for_pause);
+    watch_obstacle(machine, "it has no slot", !stored_.slot_holders.contains(machine.name), report_.undone_for_eviction);
+    watch_obstacle(machine, "it needs no reboot", !machine.pending, report_.undone_for_need);
+    watch_obstacle(machine, "a service needs it", observed.needed_by_service.length > Duration::zero(), report_.undone_for_service);
+  }
+}
+
+void Oracle::apply(const test::WatchedEvent& event) {
+  const auto instance = discovery::instance_name(event.key);
+  const bool took_traffic = instance && stored_.takes_traffic(*instance);
+  stored_.apply(event);
+  if (instance && took_traffic != stored_.takes_traffic(*instance)) {
+    note(shared_.world, instance->id, instance->service + (took_traffic ? " loses its traffic" : " gets traffic"));
+    if (stored_.has_state(*instance, recipes::core::ServiceState::draining))
+      check_drain(*instance);
+    else
+      (took_traffic ? lost_at_ : returned_at_)[*instance] = now();
+  }
+  const scheduler::AnyKey key = keys_.parse(event.key);
+  if (const auto* assignment = std::get_if<scheduler::AssignKey>(&key); assignment != nullptr && event.is_create())
+    check_placement(machine_named(assignment->agent), assignment->job);
+  if (const auto* job = std::get_if<scheduler::JobKey>(&key); job != nullptr && !event.deleted) check_job(job->job, event);
+}
+
+/// A drain leaves a service its minimum. The record follows the transaction, so an instance that failed between the two still
+/// counts. An instance that another reboot has drained never does.
+void Oracle::check_drain(const discovery::InstanceName& name) {
+  const MachineState& machine = machine_named(name.id);
+  if (returned_at_.at(name) > machine.claim_began) return;  // it was sick when its machine asked
+  const auto service_of = [](const Instance& instance) { return instance.service.name; };
+  const std::size_t required = std::ranges::find(machine.instances, name.service, service_of)->service.required;
+  std::size_t left = stored_.serving_beside(name);
+  if (required > 0 && left == required) ++report_.drains_to_minimum;
+  for (const auto& [other, at] : lost_at_)
+    if (other.service == name.service && at >= machine.claim_began && other != name && !stored_.takes_traffic(other)) ++left;
+  require(left >= required, [&] {
+    return "the drain of " + machine.name + " leaves " + name.service + " " + std::to_string(left) + " instances; its minimum is " +
+           std::to_string(required);
+  });
+}
+
+/// A machine that a service needs names the service, and no other machine waits for one.
+void Oracle::watch_services(const MachineState& machine, Observed& observed) {
+  bool is_needed = false;
+  bool is_named = false;
+  for (const Instance& instance : machine.instances) {
+    if (!instance.passes || !is_short(machine, instance)) continue;
+    is_needed = true;
+    is_named = is_named || mentions(stored_.details[machine.name], "service " + instance.service.name);
+  }
+  observed.needed_by_service.update(is_needed);
+  const locksmith::Cause cause = machine.status.blocked_by;
+  const bool waits = machine.pending && machine.is_at_rest() && is_settled(machine);
+  const bool has_other_reason = stored_.paused.contains(machine.group) || cause == locksmith::Cause::frozen;
+  require(observed.service_unnamed.update(waits && is_needed && !is_named && !has_other_reason) <= idle_reaction_max,
+          [&] { return machine.name + " does not name the service that needs it: " + machine.status.detail; });
+  if (observed.service_named.update(waits && is_named) == tick_interval) ++report_.waits_for_service;
+  const bool is_in_vain = waits && !is_needed && cause == locksmith::Cause::service && are_all_settled();
+  require(observed.blocked_in_vain.update(is_in_vain) <= detection_max + reaction_max,
+          [&] { return "the services can spare " + machine.name + ", but it waits: " + machine.status.detail; });
+}
+
+/// Once a machine could report a bad update, its group stays stopped until the instance works, whatever fails meanwhile.
+void Oracle::watch_update(const MachineState& machine, Observed& observed) {
+  const Instance& instance = machine.instances.front();
+  const bool is_broken = instance.is_broken && instance.passed_before;
+  const bool rests = machine.is_at_rest() && is_settled(machine);
+  observed.broken.update(is_broken);
+  // An instance that the daemon has not seen pass may be slow to start, and then only the slot holds the others back.
+  const bool was_seen_passing = machine.running.breaks_after > reaction_max && machine.settled_at < machine.serving_since &&
+                                instance.sick_until + reaction_max < machine.serving_since;
+  const bool is_in_hold = machine.status.stage == locksmith::Stage::verifying && was_seen_passing;
+  if (observed.broken_in_service.update(is_broken && (rests || is_in_hold)) > detection_max + reaction_max + staleness_max)
+    observed.stops_group = true;
+  if (!instance.is_broken) observed.stops_group = false;
+  const bool has_failed = now() - machine.check_failed_at <= tick_interval;
+  if (has_failed) observed.may_get_fix = true;
+  if (observed.well_at_rest.update(rests && !has_failed) > hold_under_traffic + 2 * reaction_max) observed.may_get_fix = false;
+  const bool is_held_back = machine.pending && !observed.may_get_fix && stopper_of(machine) != nullptr;
+  if (observed.held_back.update(is_held_back) == tick_interval) ++report_.stopped_rollouts;
+}
+
+/// While a machine waits for a job, it serves and names the job.
+void Oracle::watch_jobs(const MachineState& machine, Observed& observed) {
+  const std::vector<std::string>& jobs = machine.running_jobs;
+  require(jobs.empty() || !machine.discovery_file.reason,
+          [&] { return machine.name + " takes no traffic while job " + jobs.front() + " runs"; });
+  const bool waits = machine.drains_jobs && !jobs.empty() && is_settled(machine);
+  const auto is_named = [&](const std::string& job) { return mentions(stored_.details[machine.name], job); };
+  require(observed.job_unnamed.update(waits && std::ranges::none_of(jobs, is_named)) <= reaction_max,
+          [&] { return machine.name + " does not say that it waits for job " + jobs.front(); });
+  if (observed.waiting_for_job.update(waits) == reaction_max) ++report_.waits_for_job;
+  const bool takes_jobs = machine.is_up && !machine.drains_jobs && are_all_settled();
+  observed.needs_reboot.update(takes_jobs && machine.pending && machine.status.need.needed);
+  const bool is_healthy = machine.status.healthy && !machine.status.regressed;
+  observed.needs_none.update(takes_jobs && is_healthy && !machine.pending && !machine.status.need.needed);
+}
+
+/// New jobs prefer healthy machines that need no reboot.
+void Oracle::check_placement(const MachineState& chosen, const std::string& job) {
+  if (!scheduler::schedule_in_name(job).empty()) return;  // it has only one machine
+  const auto any = [this](Streak Observed::*streak) {
+    return std::ranges::any_of(observed_, [&](const auto& entry) { return (entry.second.*streak).length > reaction_max; });
+  };
+  if (!any(&Observed::needs_none) || !any(&Observed::needs_reboot)) return;
+  ++report_.placements_with_choice;
+  require(observed_.at(chosen.name).needs_reboot.length <= reaction_max,
+          [&] { return "job " + job + " goes to " + chosen.name + ", which needs a reboot, although another machine needs none"; });
+}
+
+/// A scheduled run waits for its rebooting machine. Each schedule has the name of its machine.
+void Oracle::check_job(const std::string& job, const test::WatchedEvent& event) {
+  const scheduler::JobRecord record = scheduler::job_from_json(event.row.value).value();
+  open_jobs_.insert(job);
+  if (is_final(record.phase)) open_jobs_.erase(job);
+  if (scheduler::schedule_in_name(job).empty()) return;
+  const MachineState& machine = machine_named(scheduler::schedule_in_name(job));
+  if (machine.settled_at > machine.drain_began) return;  // its agent may have been unable to announce the reboot
+  if (event.is_create() && !machine.is_up) ++report_.runs_due_while_down;
+  require(record.phase != scheduler::Phase::dead, [&] { return "the scheduled run " + job + " is given up: " + record.reason; });
+}
+
+/// A drain that cannot lead to a reboot is undone within seconds, on the machine and in the cluster.
+void Oracle::watch_obstacle(const MachineState& machine, std::string_view what, bool is_present, std::uint64_t& undone) {
+  Obstacle& obstacle = observed_.at(machine.name).obstacles[what];
+  obstacle.present.update(is_present);
+  const bool applies = is_present && machine.is_before_reboot();
+  if (std::exchange(obstacle.met_drain, applies && machine.is_drained()) && !machine.is_drained()) ++undone;
+  const bool is_ignored = applies && is_settled(machine) && (machine.is_drained() || stored_.shows_drain(machine));
+  require(obstacle.ignored.update(is_ignored) <= reaction_max,
+          [&] { return machine.name + " stays drained although " + std::string(what); });
+}
+
+void Oracle::check_reboot(const MachineState& machine) {
+  ++report_.reboots;
+  const std::string reboots = machine.name + " reboots although ";
+  const Observed& observed = observed_.at(machine.name);
+  for (const auto& obstacle : observed.obstacles)
+    require(obstacle.second.present.length <= staleness_max, [&] { return reboots + std::string(obstacle.first); });
+  for (const Instance& instance : machine.instances) {
+    require(!stored_.takes_traffic(machine.name_of(instance)),
+            [&] { return reboots + instance.service.name + " sends it traffic"; });
+    if (!instance.passes && is_short(machine, instance)) ++report_.sick_reboots;
+  }
+  require(machine.running_jobs.empty(), [&] { return reboots + "job " + machine.running_jobs.front() + " runs"; });
+  const MachineState* const stopper = stopper_of(machine);
+  require(stopper == nullptr || observed.may_get_fix, [&] { return reboots + "an update has broken " + stopper->name; });
+}
+
+void Oracle::check_release(const MachineState& machine) {
+  require(!machine.is_drained() && now() - machine.serving_since >= hold_under_traffic,
+          [&] { return machine.name + " releases its slot before it has served for the whole hold"; });
+  require(observed_.at(machine.name).broken.length <= detection_max,
+          [&] { return machine.name + " releases its slot although its update has broken an instance"; });
+}
+
+std::string Oracle::unfinished() const {
+  std::string text;
+  for (const MachineState& machine : machines_) {
+    const auto serves = [&](const Instance& instance) { return stored_.takes_traffic(machine.name_of(instance)); };
+    const bool is_done = !machine.pending && machine.is_at_rest() && !machine.is_drained() && !machine.status.regressed;
+    const bool has_keys = stored_.shows_drain(machine) || stored_.slot_holders.contains(machine.name);
+    if (is_done && !has_keys && std::ranges::all_of(machine.instances, serves)) continue;
+    text += "\n  " + machine.name + " is " + std::string(name_of(machine.status.stage)) + ": " + machine.status.detail;
+  }
+  for (const std::string& job : open_jobs_) text += "\n  job " + job + " has not ended";
+  return text;
+}
+
+bool Oracle::is_short(const MachineState& machine, const Instance& instance) const {
+  return stored_.serving_beside(machine.name_of(instance)) < instance.service.required;
+}
+
+const MachineState* Oracle::stopper_of(const MachineState& machine) const {
+  for (const MachineState& other : machines_)
+    if (&other != &machine && other.group == machine.group && observed_.at(other.name).stops_group) return &other;
+  return nullptr;
+}
+
+const MachineState& Oracle::machine_named(std::string_view name) const {
+  const auto found = std::ranges::find(machines_, name, &MachineState::name);
+  require(found != machines_.end(), [&] { return "there is no machine " + std::string(name); });
+  return *found;
+}
+
+bool Oracle::are_all_settled() const {
+  return std::ranges::all_of(machines_, [this](const MachineState& machine) { return is_settled(machine); });
+}
+
+}  // namespace conclave::sim::rollout

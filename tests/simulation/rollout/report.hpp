@@ -1,0 +1,32 @@
+#pragma once
+
+#include <cstdint>
+
+namespace conclave::sim::rollout {
+
+/// How often the cases occurred that the rules are about.
+struct Report {
+  std::uint64_t reboots = 0;
+  std::uint64_t crashes_while_drained = 0;
+  std::uint64_t partitions_while_drained = 0;
+
+  std::uint64_t drains_to_minimum = 0;  ///< that left a service exactly its minimum
+  std::uint64_t refused_claims = 0;     ///< the gate had been open, but the transaction refused
+  std::uint64_t waits_for_service = 0;
+  std::uint64_t sick_reboots = 0;  ///< of a machine with a sick instance of a service that was below its minimum
+
+  std::uint64_t failures_in_hold = 0;
+  std::uint64_t failures_after_hold = 0;
+  std::uint64_t stopped_rollouts = 0;  ///< a machine needed a reboot while an update had broken another of its group
+
+  std::uint64_t waits_for_job = 0;
+  std::uint64_t placements_with_choice = 0;  ///< between machines that needed a reboot and machines that did not
+  std::uint64_t runs_due_while_down = 0;
+
+  std::uint64_t undone_for_pause = 0;
+  std::uint64_t undone_for_eviction = 0;
+  std::uint64_t undone_for_need = 0;
+  std::uint64_t undone_for_service = 0;
+};
+
+}  // namespace conclave::sim::rollout

@@ -1,0 +1,51 @@
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "rollout/discovery_process.hpp"
+#include "rollout/report.hpp"
+#include "rollout/scheduler_process.hpp"
+#include "rollout/unit.hpp"
+
+namespace conclave::sim::rollout {
+
+/// Nothing while the command still runs.
+using Exit = std::optional<locksmith::fleet::Done>;
+/// A child process of locksmithd. It is polled until it exits, and it can be killed between any two polls.
+using Command = std::function<Exit()>;
+/// Runs the commands in order until one fails.
+[[nodiscard]] Command in_sequence(std::vector<Command> commands);
+
+/// Executes the packaged steps 10-scheduler and 20-discovery. The product makes the decisions; this class stands in for the files,
+/// sockets and sleeps of the two `reboot-step` verbs, and must keep their order.
+struct Steps {
+  World& world;
+  MachineState& machine;
+  const Unit<DiscoveryProcess>& discovery_unit;
+  const Unit<SchedulerProcess>& scheduler_unit;
+  const scheduler::Executor& executor;
+  Report& report;
+  std::string last_line{};  ///< of the drain
+
+  [[nodiscard]] Command gate();
+  [[nodiscard]] Command drain();
+  [[nodiscard]] Command undrain();
+  [[nodiscard]] Command check();
+  [[nodiscard]] Command discovery_health();
+  [[nodiscard]] Command scheduler_health();
+
+ private:
+  [[nodiscard]] Exit drain_jobs();
+  [[nodiscard]] Command drain_instances();
+  [[nodiscard]] Command claim();
+  /// Retries after errors. With a `timeout`, the lack of an answer ends as a refusal.
+  [[nodiscard]] Command ask(DiscoveryProcess::Question question, std::optional<Duration> timeout);
+  [[nodiscard]] Exit wait_for(std::string awaited);
+  [[nodiscard]] discovery::AgentStatus agent_status() const;
+  void write(discovery::RebootState state);
+};
+
+}  // namespace conclave::sim::rollout
