@@ -66,6 +66,15 @@ std::optional<std::string> failing_instance(const AgentStatus& status) {
   return std::nullopt;
 }
 
+std::optional<std::string> lost_by_reboot(const AgentStatus& status) {
+  for (const InstanceStatus& instance : status.instances) {
+    const auto invalid = status.invalid_files.find(instance.file);
+    if (instance.is_healthy == true && invalid != status.invalid_files.end())
+      return instance_title(instance.name) + " would not come back, because " + instance.file + " is invalid: " + invalid->second;
+  }
+  return std::nullopt;
+}
+
 RebootState begin_drain(RebootState state, const AgentStatus& status, std::string reason) {
   CONCLAVE_ASSERT(!awaited_before_drain(status));
   if (!state.reason) {

@@ -31,6 +31,11 @@ class AvailabilityTest(MachinesTest):
     def await_keys(self, prefix, *names):
         wait_for(f"{prefix} has {names}", lambda: self.keys(prefix) == list(names), details=lambda: self.keys(prefix))
 
+    def await_step(self, host, action, code):
+        def run():
+            return subprocess.run([STEP, action], env=self.step_environment(host), capture_output=True, timeout=150, check=False)
+        wait_for(f"{action} exits with {code}", lambda: run().returncode == code)
+
     def register(self, host, **more):
         record = json.dumps({"address": "127.0.0.9", "port": 81, "owner": f"{host}:7/1", **more})
         self.cluster.call(0, "/v3/kv/put", {"key": encode(f"/conclave/service/web//{host}:web"), "value": encode(record)}, timeout=60)
@@ -107,6 +112,18 @@ class AvailabilityTest(MachinesTest):
         self.step("a", "gate", code=75)
         (self.folder / "b/services/web.toml").unlink()
         self.await_keys(ROSTER, "db//b", "web//a")
+        self.step("a", "gate")
+
+    def test_an_agent_that_is_down_or_an_invalid_file_closes_the_gate(self):
+        self.start_web("a")
+        self.world["a"].stop(signal.SIGTERM)
+        self.assertIn("agent is not running", self.step("a", "gate", code=75))
+        self.world["a"].start()
+        self.await_step("a", "gate", 0)
+        self.write("a", "web", "min_available = 50%")
+        self.await_step("a", "gate", 75)
+        self.assertIn("would not come back", self.step("a", "drain", code=75))
+        self.world["a"].stop(signal.SIGINT)
         self.step("a", "gate")
 
     def test_the_roster_returns_to_a_cluster_that_was_replaced(self):

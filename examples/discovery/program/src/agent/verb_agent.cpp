@@ -2,6 +2,7 @@
 #include <asio/signal_set.hpp>
 #include <csignal>
 #include <cstdlib>
+#include <fstream>
 
 #include "agent.hpp"
 #include "command_line.hpp"
@@ -67,6 +68,7 @@ void serve_reboot_step(Agent& agent, const std::string& request, const ControlSe
   if (request == status_request) return respond(agent_status_json(agent.status()));
   if (request != gate_request && request != claim_request)
     return respond(fail(Errc::invalid_argument, "the agent does not know the request '" + request + "'"));
+  if (const auto lost = lost_by_reboot(agent.status())) return respond(*lost);
   agent.ask_guard(request == gate_request ? RebootGuard::check : RebootGuard::claim, [respond](const Result<Refusal>& answer) {
     respond(answer ? Result<std::string>(answer->value_or("")) : fail(answer.error().code, answer.error().message()));
   });
@@ -102,6 +104,8 @@ int run_agent(const GlobalFlags& global, const AgentFlags& flags) {
     serve_reboot_step(agent, request, respond);
   });
   if (!control) return report(control.error());
+  if (*control && !std::ofstream(in_use_marker(state_directory())))
+    return report(Error{Errc::io_error, "cannot create " + in_use_marker(state_directory()).string()});
   // After the socket is open, so that no change by the step is missed, and before io.run() publishes anything.
   apply_reboot_state(agent);
   log_line("watching service files in " + flags.directory);
@@ -111,7 +115,11 @@ int run_agent(const GlobalFlags& global, const AgentFlags& flags) {
     if (failed) return;
     is_restart = number == SIGTERM && restart_within.count() != 0;
     if (is_restart) return io.stop();
-    agent.leave([&] { io.stop(); });
+    agent.leave([&] {
+      std::error_code ignored;  // a marker that stays only holds reboots back, and the step names it
+      if (*control) std::filesystem::remove(in_use_marker(state_directory()), ignored);
+      io.stop();
+    });
     signals.async_wait([&](std::error_code, int) { io.stop(); });  // a second signal exits immediately
   });
   notify_ready();

@@ -19,4 +19,7 @@ namespace conclave::discovery {
 [[nodiscard]] std::string agent_status_json(const AgentStatus& status);
 [[nodiscard]] Result<AgentStatus> agent_status_from(std::string_view text);
 
+/// Exists from an agent's start until it has deregistered its instances, so also while it has crashed or restarts.
+[[nodiscard]] inline std::filesystem::path in_use_marker(const std::filesystem::path& directory) { return directory / "in-use"; }
+
 }  // namespace conclave::discovery

@@ -139,9 +139,9 @@ class RebootStep {
 
  private:
   /// Only systemd can tell an agent that was stopped on purpose from one that did not come back. Any other agent is expected if it
-  /// had instances at the last drain.
+  /// has not deregistered, or had instances at the last drain.
   [[nodiscard]] Result<void> accept_stopped_agent() const {
-    if (!is_unit_ && read_reboot_state(directory_).value_or(RebootState()).passing.empty()) return {};
+    if (!is_unit_ && !has_marker() && read_reboot_state(directory_).value_or(RebootState()).passing.empty()) return {};
     const auto unit = is_unit_ ? agent_unit_state() : Result<AgentUnit>(AgentUnit::failed);
     if (!unit) return fail(unit.error());
     return *unit == AgentUnit::stopped ? Result<void>() : fail(Errc::io_error, agent_is_down);
@@ -163,6 +163,7 @@ class RebootStep {
     const auto response = control_call(control_socket_path(directory_, "agent"), request, step_call_timeout);
     if (response && *response) return (*response)->empty() ? Refusal() : *response;
     std::string cause = response ? agent_is_down : response.error().context;
+    if (response && !is_unit_) cause = "the discovery agent is not running; start it, or remove " + in_use_marker(directory_).string();
     if (cause.starts_with("the agent does not know")) cause = "the discovery agent is older than this step; restart it";
     return fail(Errc::io_error, "cannot tell whether the services can spare this machine: " + cause);
   }
@@ -177,14 +178,19 @@ class RebootStep {
     return std::optional(std::move(*parsed));
   }
 
-  /// The instances of an agent that is being restarted still get traffic.
+  /// The instances of an agent that has crashed or is being restarted may still get traffic.
   [[nodiscard]] Result<bool> is_in_use() const {
     const auto current = status();
     if (!current || *current) return true;
-    if (!is_unit_) return false;
+    if (!is_unit_) return has_marker();
     const auto unit = agent_unit_state();
     if (!unit) return fail(unit.error());
-    return *unit == AgentUnit::in_use;
+    return *unit == AgentUnit::in_use || (*unit == AgentUnit::failed && has_marker());
+  }
+
+  [[nodiscard]] bool has_marker() const {
+    std::error_code error;
+    return std::filesystem::exists(in_use_marker(directory_), error) || error;
   }
 
   [[nodiscard]] Result<AgentStatus> await(std::optional<std::string> (*awaited_in)(const AgentStatus&)) const {

@@ -60,6 +60,9 @@ struct RebootState {
 /// The answer to `check`: names an instance that fails its checks now, unless an operator has drained it.
 [[nodiscard]] std::optional<std::string> failing_instance(const AgentStatus& status);
 
+/// Names a healthy instance that would not come back, because only the running agent remembers a valid version of its file.
+[[nodiscard]] std::optional<std::string> lost_by_reboot(const AgentStatus& status);
+
 /// A repeated drain keeps the instances of the first: a hook may have stopped the services since.
 [[nodiscard]] RebootState begin_drain(RebootState state, const AgentStatus& status, std::string reason);
 
