@@ -11,8 +11,8 @@
 namespace conclave::locksmith {
 namespace {
 
-constexpr std::array<std::string_view, 18> cause_names{"",       "identity", "connection", "policy", "window", "inhibitor",
-                                                       "gate",   "cluster",  "paused",     "frozen", "queue",  "drain",
+constexpr std::array<std::string_view, 18> cause_names{"",       "identity", "connection", "policy", "window",  "inhibitor",
+                                                       "gate",   "cluster",  "paused",     "frozen", "queue",   "drain",
                                                        "reboot", "health",   "undrain",    "need",   "service", "restore"};
 static_assert(cause_names.size() == static_cast<std::size_t>(Cause::restore) + 1);
 

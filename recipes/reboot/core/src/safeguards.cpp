@@ -8,7 +8,8 @@
 namespace conclave::locksmith {
 
 std::string encode(const Safeguards& safeguards) {
-  const Json json{{"cluster", safeguards.cluster.value()}, {"on_probation", safeguards.on_probation}, {"regression", safeguards.regression}};
+  const Json json{
+      {"cluster", safeguards.cluster.value()}, {"on_probation", safeguards.on_probation}, {"regression", safeguards.regression}};
   return text_of(json) + "\n";
 }
 

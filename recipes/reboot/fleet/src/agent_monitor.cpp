@@ -63,9 +63,10 @@ void Agent::poll_instances() {
   host_.check_services(ServiceCheck::check, if_running<Done>([](Agent& self, const Done& check) {
                          if (check.ok) return self.record_instances({}, false);
                          if (!self.safeguards_.on_probation) return self.record_instances(check.detail, false);
-                         self.host_.check_services(ServiceCheck::health, self.if_running<Done>([check](Agent& agent, const Done& health) {
-                           agent.record_instances(check.detail, !health.ok);
-                         }));
+                         self.host_.check_services(ServiceCheck::health,
+                                                   self.if_running<Done>([check](Agent& agent, const Done& health) {
+                                                     agent.record_instances(check.detail, !health.ok);
+                                                   }));
                        }));
 }
 
@@ -76,8 +77,7 @@ void Agent::record_instances(const std::string& failing, bool passed_before) {
   const bool had_regressed = !safeguards_.regression.empty();
   set_safeguards(probation_.record(safeguards_, failing, passed_before, group_.store().now()));
   if (stop_->raised()) return;
-  if (!had_regressed && !safeguards_.regression.empty() && is_at_rest())
-    host_.notify({"failure", "since the reboot: " + failing});
+  if (!had_regressed && !safeguards_.regression.empty() && is_at_rest()) host_.notify({"failure", "since the reboot: " + failing});
   tell();
 }
 
@@ -103,8 +103,10 @@ void Agent::check_cluster_id(const GroupView& view) {
   }
   conditions_.restore.clear();
   if (safeguards_.cluster != view.cluster && options_.life.strategy != Strategy::off)
-    conditions_.restore = "the cluster was restored or replaced, and may have lost pauses and slots; check them with `locksmithctl "
-                          "groups`, then run `locksmithctl --group " + group_.name() + " resume`";
+    conditions_.restore =
+        "the cluster was restored or replaced, and may have lost pauses and slots; check them with `locksmithctl "
+        "groups`, then run `locksmithctl --group " +
+        group_.name() + " resume`";
 }
 
 }  // namespace conclave::locksmith::fleet

@@ -28,7 +28,8 @@ TEST_CASE("a regression outlasts the probation, another reboot and a brief recov
 TEST_CASE("safeguards are read as they were written, and damage is an error") {
   const Safeguards state{ClusterId(~std::uint64_t{0}), true, "web \"fails\""};
   CHECK(decode_safeguards(encode(state)).value() == state);
-  for (const char* const text : {"", "[]", "{}", R"({"cluster":-1,"on_probation":true,"regression":""})"}) CHECK(!decode_safeguards(text));
+  for (const char* const text : {"", "[]", "{}", R"({"cluster":-1,"on_probation":true,"regression":""})"})
+    CHECK(!decode_safeguards(text));
 }
 
 }  // namespace conclave::locksmith::test

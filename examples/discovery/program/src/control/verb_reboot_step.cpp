@@ -163,7 +163,8 @@ class RebootStep {
     const auto response = control_call(control_socket_path(directory_, "agent"), request, step_call_timeout);
     if (response && *response) return (*response)->empty() ? Refusal() : *response;
     std::string cause = response ? agent_is_down : response.error().context;
-    if (response && !is_unit_) cause = "the discovery agent is not running; start it, or remove " + in_use_marker(directory_).string();
+    if (response && !is_unit_)
+      cause = "the discovery agent is not running; start it, or remove " + in_use_marker(directory_).string();
     if (cause.starts_with("the agent does not know")) cause = "the discovery agent is older than this step; restart it";
     return fail(Errc::io_error, "cannot tell whether the services can spare this machine: " + cause);
   }

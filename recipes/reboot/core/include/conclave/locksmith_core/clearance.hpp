@@ -30,7 +30,7 @@ enum class Cause : std::uint8_t {
   reboot,  ///< the reboot is refused, or does not happen
   health,
   undrain,
-  need,  ///< the need cannot be determined, or a reboot did not remove it
+  need,     ///< the need cannot be determined, or a reboot did not remove it
   service,  ///< a service would fall below its minimum without this machine
   restore,  ///< the cluster was replaced, and no operator has resumed the group since
 };
