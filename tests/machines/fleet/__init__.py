@@ -5,6 +5,7 @@
     guest      one machine: boot, commands, files, reboot
     packages   the Debian packages under test
     case       the base class of the tests, with the settings that they share
+    web_fleet  the base class of the tests with a web service behind a balancer
     recorder   collects what jobs and hooks report
     load       requests, writes and jobs that go on during a rollout
 """

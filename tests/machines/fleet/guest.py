@@ -21,6 +21,8 @@ BOOT_SECONDS = 1200
 AGENT_PORT = 7000  # plus the guest's number, on the test's loopback interface
 # With random addresses qemu translates a program anew at each start.
 KERNEL_OPTIONS = "root=/dev/nvme0n1 rootwait rw console=ttyS0 quiet norandmaps mitigations=off tsc=reliable no_timer_check cryptomgr.notests"
+# An overloaded host can stall the disk for longer than the 30 s after which the guest would give it up.
+KERNEL_OPTIONS += f" nvme_core.io_timeout={BOOT_SECONDS}"
 
 
 class Result(NamedTuple):
@@ -97,6 +99,8 @@ class Guest(Process):
         """Waits until the guest responds under a boot id other than `old`, and returns that id."""
         def new_id() -> str | None:
             self.check_runs()
+            if "Kernel panic" in self.output():
+                raise Failure(f"the kernel of {self.name} has panicked; see {self.log_file}")
             code, boot_id = self.attempt("cat /proc/sys/kernel/random/boot_id", 10)
             return boot_id if code == 0 and boot_id != old else None
 
