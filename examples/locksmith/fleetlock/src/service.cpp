@@ -30,6 +30,7 @@ std::string kind_of(GroupState state) {
 }
 
 std::string kind_of(Cause cause) {
+  if (cause == Cause::queue) return "failed_lock_cluster";  // another voter has its turn; clients know that by this kind
   return cause == Cause::window ? "failed_lock_window_closed" : "failed_lock_" + std::string(name_of(cause));
 }
 

@@ -112,6 +112,10 @@ Task<Result<Taken>> Group::take_slot(Group self, Claim claim, bool wait, OnWait 
     if (taken && !taken->slot) taken->why_not = "another machine took the slot first, or the group changed";
     co_return taken;
   }
+  if (claim.by == "locksmithd") {  // other programs may wait several times for one machine
+    auto replacing = replace_earlier_entry(self, entered->place, claim.machine, call);
+    (void)co_await std::move(replacing);  // if it fails, the lease removes the entry
+  }
   auto waiting = wait_for_slot(self, entered->place, std::move(claim), std::move(on_wait), call);
   Result<Taken> taken = co_await std::move(waiting);
   co_return taken;

@@ -58,6 +58,22 @@ bool is_head(const Group& group, const GroupView& view, const std::string& key) 
   return false;
 }
 
+Task<Result<bool>> replace_earlier_entry(Group group, PlacePtr place, std::string machine, Call call) {
+  const std::string pointer = group.key("queued", machine);
+  std::vector<RangeOp> query(1, row_of(pointer));
+  auto reading = read_ranges(group.store(), std::move(query), call);
+  Result<Ranges> read = co_await std::move(reading);
+  if (!read) co_return fail(std::move(read.error()));
+  Txn txn;
+  txn.when(Compare::exists(place->key())).then(put(pointer, place->key(), place->lease()->id()));
+  for (const KeyValue& earlier : read->parts[0].kvs)
+    if (earlier.mod_revision < place->token() && earlier.value.starts_with(ranked_prefix(group))) txn.then(erase(earlier.value));
+  auto writing = execute(group.store(), write_of(std::move(txn)), call);
+  Result<Reply> reply = co_await std::move(writing);
+  if (!reply) co_return fail(std::move(reply.error()));
+  co_return succeeded(*reply);
+}
+
 Task<Result<bool>> await_head(Group group, PlacePtr place, Claim claim, OnWait on_wait, Call call) {
   Store& store = group.store();
   std::string predecessor;

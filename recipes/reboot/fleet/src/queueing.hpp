@@ -12,6 +12,9 @@ namespace conclave::locksmith::fleet {
 [[nodiscard]] std::string queue_prefix(const Group& group, std::int64_t priority);
 /// Whether this waiter is the first of those with a queue_prefix(). Other programs in the queue read the group themselves.
 [[nodiscard]] bool is_head(const Group& group, const GroupView& view, const std::string& key);
+/// Removes the entry that an earlier daemon of this machine has left in the queue. It would hold up all behind it until its lease
+/// ends.
+[[nodiscard]] Task<Result<bool>> replace_earlier_entry(Group group, PlacePtr place, std::string machine, Call call);
 /// Waits until the waiter has a reason to read the whole group: it is the head, is exempt from a freeze, or its machine has a slot.
 [[nodiscard]] Task<Result<bool>> await_head(Group group, PlacePtr place, Claim claim, OnWait on_wait, Call call);
 /// Brings the stored FreezeNotice up to date, if this waiter is the head.
