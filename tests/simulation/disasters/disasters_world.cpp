@@ -23,6 +23,10 @@ class DisastersWorld final : public SiteWorld {
 
   void run(Duration duration) {
     for (const auto& machine : site_.machines) machine->boot();
+    // The network loses messages from the start, and Raft promises no stable leader while it does.
+    const Instant lossy_until = world_.now() + seconds(60);
+    await([&] { return world_.now() < lossy_until ? trouble() : ""; });
+    if (!trouble().empty()) network_.heal();
     await([&] { return trouble(); });
     pass(seconds(2));
     Nemesis nemesis(world_, network_, *this, swarm_);
@@ -242,6 +246,7 @@ class DisastersWorld final : public SiteWorld {
     if (!has_any_copy())
       for (const auto& machine : site_.machines) machine->lose_disk();
     heal();
+    operator_.allow_one_more_choice();
     const int before = operator_.commands();
     std::string problem;
     for (const Instant bound = world_.now() + seconds(200); world_.now() < bound; pass(seconds(2))) {

@@ -34,7 +34,7 @@ bool ObedientOperator::submit(ListedMachine& target, const std::string& plan) {
 
 std::string ObedientOperator::consult(ListedMachine& machine) {
   auto findings = diagnose(machine);
-  if (findings && !findings->diagnosis.choices.empty() && prng_.chance(1, 3)) {
+  if (findings && !findings->diagnosis.choices.empty() && prng_.chance(1, 3) && site_.report.choices != choices_max_) {
     const std::string& chosen = findings->diagnosis.choices.front().member;
     keep_ = std::ranges::find(findings->diagnosis.copies, chosen, &StateCopy::holder)->cluster;
     ++site_.report.choices;

@@ -15,6 +15,8 @@ class ObedientOperator {
   std::string consult(ListedMachine& machine);
   /// Those of `conclavectl recover` that a member has accepted.
   [[nodiscard]] int commands() const { return commands_; }
+  /// From now on it overrules the doctor once at most. Each change of mind costs commands that the doctor did not advise.
+  void allow_one_more_choice() { choices_max_ = site_.report.choices + 1; }
 
  private:
   [[nodiscard]] std::optional<lifecycle::Findings> diagnose(ListedMachine& machine);
@@ -24,6 +26,7 @@ class ObedientOperator {
   Prng prng_;
   ClusterId keep_;
   int commands_ = 0;
+  std::optional<std::uint64_t> choices_max_;
 };
 
 }  // namespace conclave::sim
