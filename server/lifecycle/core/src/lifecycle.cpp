@@ -15,8 +15,12 @@ Result<Order> order_for(const Findings& findings, const std::string& plan, const
   if (!is_asked || std::ranges::count(diagnosis.targets, self.name) == 0 || plan_of(findings.survey, diagnosis) != plan)
     return fail(Errc::invalid_argument,
                 "the copies that " + self.name + " sees are not those that you accepted; run the command again");
+  // A damaged member keeps exiting, so it may be silent at the next survey. The loss of its writes is a part of this order.
+  std::vector<std::string> accepted = diagnosis.unseen;
+  for (const PeerAnswer& answer : findings.survey.answers)
+    if (answer.report && answer.report->state == MemberState::damaged) accepted.push_back(answer.name);
   return Order{diagnosis.step == Advice::recover ? Order::Kind::recover : Order::Kind::set_aside,
-               {RecoveryOrder::Origin::command, diagnosis.unseen, diagnosis.newest->cluster, findings.survey.keep},
+               {RecoveryOrder::Origin::command, std::move(accepted), diagnosis.newest->cluster, findings.survey.keep},
                "conclavectl recover" + (user.empty() ? "" : " by " + user) + " accepts the loss of " +
                    (diagnosis.loses.empty() ? "nothing" : diagnosis.loses),
                diagnosis.step == Advice::evict ? data_in(self)->cluster : ClusterId()};
