@@ -52,7 +52,7 @@ std::string ObedientOperator::consult(ListedMachine& machine) {
     if (diagnosis.step >= Advice::recover && submit(site_.machine_named(name), plan_of(findings->survey, diagnosis)))
       is_accepted = true;
   }
-  commands_ += is_accepted ? 1 : 0;
+  commands_ += is_accepted && keep_.is_zero() ? 1 : 0;
   if (diagnosis.step != Advice::evict || !diagnosis.leader.empty()) keep_ = {};
   // conclavectl waits until the members have acted.
   if (is_accepted) site_.world.run_until(site_.world.now() + seconds(3));

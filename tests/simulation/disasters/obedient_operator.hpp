@@ -13,7 +13,7 @@ class ObedientOperator {
 
   /// Asks the doctor at `machine`, and takes its step or one of its choices. Returns the problem; empty: the doctor is content.
   std::string consult(ListedMachine& machine);
-  /// Those of `conclavectl recover` that a member has accepted.
+  /// Those of `conclavectl recover` that a member has accepted, apart from the operator's own `--keep`.
   [[nodiscard]] int commands() const { return commands_; }
   /// From now on it overrules the doctor once at most. Each change of mind costs commands that the doctor did not advise.
   void allow_one_more_choice() { choices_max_ = site_.report.choices + 1; }
