@@ -100,8 +100,13 @@ TEST_CASE("of two clusters that start at an empty place together, one gets it") 
     one.start();
     other.start();
     one.await([&](const auto&) { return files_in(place.path()).has_data(); });
-    other.await([&](const auto&) { return files_in(place.path()).claims.size() == 1; });
-    const bool first_won = files_in(place.path()).claims.front().timeline == timeline;
+    // The loser's claim may appear for a moment, so the winner is taken from the listing that has only one.
+    bool first_won = false;
+    other.await([&](const auto&) {
+      const auto claims = files_in(place.path()).claims;
+      if (claims.size() == 1) first_won = claims.front().timeline == timeline;
+      return claims.size() == 1;
+    });
     (first_won ? one : other).await_healthy();
     (first_won ? other : one).await_failing();
     check_newest(first_won ? one_log : other_log, place.path());
