@@ -107,6 +107,7 @@ def follow_fleet_page(members, balancer):
 
     # With one instance out, the page's minimum must hold the reboot back.
     n1.run(login + "conclave-discovery maintenance start n1")
+    n1.run(login + "conclavectl move-leader n2")  # locksmithd has more to do on the leader's machine
     n3.run(reboot)
     await_listing(r"n2.*service web")
     n1.run(login + "conclave-discovery maintenance end n1")
@@ -116,7 +117,8 @@ def follow_fleet_page(members, balancer):
     await_serving(*members)
     n1.run(login + "conclavectl health; curl --fail --cacert $CONCLAVE_CACERT https://10.0.0.1:7402/ui")
     for machine in (*members, balancer):
-        assert "permission denied" not in machine.init.log(), f"a role lacks a grant on {machine.name}"
+        denied = re.findall(r".*permission denied.*", machine.init.log())
+        assert not denied, f"a role lacks a grant on {machine.name}: {denied}"
 
 
 def main(directory):

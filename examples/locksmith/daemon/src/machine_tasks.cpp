@@ -165,6 +165,9 @@ void MachineTasks::transfer_leadership(const std::stop_token& stop) {
   const auto leader = std::ranges::find(list->members, status->leader, &Member::id);
   if (leader == list->members.end() || !contains(cluster.local, leader->name)) return;
   const auto moved = client_.move_leader({}, {.stop = stop});
+  // The smallest role that works may not move the leadership, and that is no reason to widen it.
+  if (!moved && moved.error().code == Errc::permission_denied)
+    return program::print_error("locksmithd", "member " + leader->name + " will transfer its leadership when it stops");
   program::print_error("locksmithd", moved ? "member " + leader->name + " has transferred its leadership"
                                            : "member " + leader->name + " will transfer its leadership when it stops, not now: " +
                                                  moved.error().message());
