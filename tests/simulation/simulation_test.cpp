@@ -201,7 +201,7 @@ TEST_CASE("seeds that found bugs stay good", "[long]") {
   // founding: a member that rejoined elected itself with the vote of its lost directory; one that had not applied the timeline yet
   // refused a leader whose directory had been replaced.
   // disasters: the doctor repeated a command for ever, beside an older fork of the backup and beside three histories;
-  // a damaged member that kept restarting made each recovery fail.
+  // a damaged member that kept restarting made each recovery fail; outdated disks were counted as voters.
   // zones: a new leader took a voter's vote before it had heard from the others, of which some had failed with the last leader;
   // a member that had only connected was promoted.
   for (const auto& found :
@@ -211,7 +211,7 @@ TEST_CASE("seeds that found bugs stay good", "[long]") {
         Found{"scheduler", 3}, Found{"scheduler", 1012}, Found{"members", 69}, Found{"founding", 61},
         Found{"founding", 224}, Found{"founding", 782}, Found{"founding", 936}, Found{"founding", 946}, Found{"founding", 1097},
         Found{"zones", 15}, Found{"zones", 109}, Found{"members", 1011}, Found{"members", 700177},
-        Found{"disasters", 36}, Found{"disasters", 927}, Found{"disasters", 910263}}) {
+        Found{"disasters", 36}, Found{"disasters", 927}, Found{"disasters", 910263}, Found{"disasters", 931843}}) {
     for (const auto& scenario : scenarios()) {
       if (scenario.name != found.world) continue;
       const auto failure = check_seed(scenario.run, found.seed, RunOptions{});

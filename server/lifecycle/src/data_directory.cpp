@@ -102,8 +102,10 @@ Result<restore::Survivor> read_closed_directory(const Options& options, const st
 }
 
 OwnView view_of(const Identity& self, const restore::Survivor& survivor) {
-  return {self, restore::report_of(survivor), survivor.membership,
-          administrators_in(survivor.state).value_or(Administrators{true})};
+  OwnView view{self, restore::report_of(survivor), survivor.membership,
+               administrators_in(survivor.state).value_or(Administrators{true})};
+  view.self.incarnation = survivor.incarnation;
+  return view;
 }
 
 }  // namespace conclave::lifecycle

@@ -121,6 +121,7 @@ Result<Survivor> open_survivor(const std::filesystem::path& directory, LogSink& 
   Survivor survivor;
   survivor.name = member->owner.name;
   survivor.token = member->owner.cluster_token;
+  survivor.incarnation = member->incarnation;
   survivor.membership = std::move(member->membership);
   survivor.state = state_of_machine(std::move(member->machine), member->owner.cluster);
   survivor.state.timeline = survivor.membership.timeline.id;

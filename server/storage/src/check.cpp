@@ -98,22 +98,20 @@ Result<StoppedMember> read_log_and_state(const std::filesystem::path& root, Repl
   return member;
 }
 
-Result<Owner> owner_in(const std::filesystem::path& directory) {
+Result<Identity> identity_in(const std::filesystem::path& directory) {
   const auto path = directory / "IDENTITY";
   const auto there = is_there(path);
   if (!there.has_value()) return fail(there.error());
   if (!*there)
     return fail(Errc::wrong_member, directory.string() + " is not a data directory: it has no IDENTITY file; check the path");
-  auto identity = read_file(path).and_then([&](const std::string& text) { return decode_identity(text, path); });
-  if (!identity.has_value()) return fail(identity.error());
-  return std::move(identity->owner);
+  return read_file(path).and_then([&](const std::string& text) { return decode_identity(text, path); });
 }
 
 }  // namespace
 
 Result<void> check_directory(const std::filesystem::path& directory, const engine::BatchCodec& batches, LogSink& log,
                              const std::function<void(const std::string&)>& say) {
-  const auto owner = owner_in(directory);
+  const auto owner = identity_in(directory).map([](const Identity& identity) { return identity.owner; });
   if (!owner.has_value()) return fail(owner.error());
   const auto copy = ScratchCopy::of(directory);
   if (!copy.has_value()) return fail(copy.error());
@@ -131,13 +129,14 @@ Result<void> check_directory(const std::filesystem::path& directory, const engin
 
 Result<StoppedMember> read_stopped_member(const std::filesystem::path& directory, const engine::BatchCodec& batches, LogSink& log,
                                           const std::filesystem::path& scratch) {
-  auto owner = owner_in(directory);
-  if (!owner.has_value()) return fail(owner.error());
+  auto identity = identity_in(directory);
+  if (!identity.has_value()) return fail(identity.error());
   const auto copy = ScratchCopy::of(directory, scratch);
   if (!copy.has_value()) return fail(copy.error());
   auto member = read_log_and_state(copy->path(), ReplayTo::end, batches, log, {});
   if (!member.has_value()) return fail(copy->in_terms_of_original(member.error()));
-  member->owner = std::move(*owner);
+  member->owner = std::move(identity->owner);
+  member->incarnation = identity->incarnation;
   member->last_write_millis = last_write_millis(directory);
   return member;
 }

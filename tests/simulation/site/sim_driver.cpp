@@ -115,7 +115,9 @@ void SimDriver::execute(const action::ReadData&) {
   finish<action::ReadData>(directory_operation_max, [this]() -> action::ReadData::Outcome {
     if (machine_.directory()->damaged) return damaged_data();
     const restore::Survivor data = read_state(*machine_.directory(), site_.batches).data;
-    return lifecycle::OwnView{lifecycle_->identity(), restore::report_of(data), data.membership};
+    lifecycle::OwnView view{lifecycle_->identity(), restore::report_of(data), data.membership};
+    view.self.incarnation = machine_.directory()->incarnation;
+    return view;
   });
 }
 

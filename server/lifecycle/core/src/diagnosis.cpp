@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "conclave/lifecycle_core/identity.hpp"
 #include "mutants.hpp"
 
 namespace conclave::lifecycle {
@@ -116,13 +117,11 @@ VoterCensus Examination::count_voters() const {
     if (answer == nullptr || !answer->failure.empty()) {
       const bool may_run = answer != nullptr && answer->may_run;
       (may_run ? census.unknown : census.silent).push_back(voter.name + (may_run ? " (" + answer->failure + ")" : ""));
-    } else if (has_newest_history(voter.name) && !data_of(voter.name)->open) {
-      census.stopped.push_back(voter.name);
     } else if (has_newest_history(voter.name)) {
-      // A member that has joined again with another directory does not have that voter's vote.
-      const bool is_other =
-          !voter.incarnation.is_zero() && !answer->incarnation.is_zero() && voter.incarnation != answer->incarnation;
-      if (!is_other) census.running.push_back(voter.name);
+      // Another directory than the membership names does not have that voter's vote, be it a newer or an outdated one.
+      const bool is_known = !voter.incarnation.is_zero() && !answer->incarnation.is_zero() && answer->incarnation != unknown_incarnation;
+      if (!is_known || voter.incarnation == answer->incarnation)
+        (data_of(voter.name)->open ? census.running : census.stopped).push_back(voter.name);
     }
   }
   return census;

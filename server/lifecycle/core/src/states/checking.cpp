@@ -37,6 +37,7 @@ Step Checking::decide(Context& member) const {
 
 Step Checking::on(Context& member, const Done<action::ReadData>& event) {
   if (!event.outcome) return after_failure(member, event.outcome.error());
+  if (*event.outcome) member.self.incarnation = (*event.outcome)->self.incarnation;
   view_ = member.closed_view(*event.outcome);
   if (member.learn(view_.report.copies.front(), others_)) return member.remember();
   return on(member, Done<action::Remember>{});

@@ -20,6 +20,7 @@ struct Survivor {
   std::string token;  ///< of its cluster
   raft::Membership membership;
   RestoredState state;  ///< with every entry of its log, even uncommitted ones
+  Incarnation incarnation{};  ///< of its directory
 };
 /// Reads the directory and changes nothing in it. `log` is thread-safe. Errors: those of storage::read_stopped_member(), and
 /// invalid_argument (the member never held anything). `scratch`, unless empty, is used in the place of $TMPDIR.

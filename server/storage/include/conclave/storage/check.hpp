@@ -31,6 +31,7 @@ namespace conclave::storage {
 /// Everything that a stopped member knows.
 struct StoppedMember {
   Owner owner;
+  Incarnation incarnation;
   bool fresh = false;                      ///< nothing was ever written to its log
   raft::Membership membership;             ///< as of the end of its log
   std::unique_ptr<mvcc::Machine> machine;  ///< with the whole log applied, including entries that may not be committed
