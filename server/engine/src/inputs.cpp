@@ -284,6 +284,7 @@ bool Engine::Parts::has_room_for_entries() const {
 void Engine::Parts::handle_peer(PeerSaid& said) {
   std::visit(Overload{
                  [&](raft::Message& message) {
+                   if (stewardship.is_ignored(said.from)) return;
                    const auto* append = std::get_if<raft::AppendRequest>(&message);
                    if (append != nullptr && !append->entries.empty() && !has_room_for_entries()) return;
                    const bool from_leader = append != nullptr || std::holds_alternative<raft::Heartbeat>(message);

@@ -18,18 +18,24 @@ constexpr Duration quiet_after_change = std::chrono::minutes(10);
 
 void LeaderLatency::on_probe(MemberId from, const LatencyProbe& probe) {
   if (!probe.is_echo) {
-    if (context_.core.is_leader() && probe.slow_leader == context_.core.term()) reported_[from] = context_.now;
+    if (!probe.slow_leader.is_zero() && probe.slow_leader == context_.core.term()) reported_[from] = context_.now;
     return context_.ports.peers.send(from, LatencyProbe{probe.number, true});
   }
+  if (from == judged_) unanswered_.erase(unanswered_.begin(), unanswered_.upper_bound(probe.number));
   const auto asked = round_trips_.find(from);
   if (probe.number == round_ && asked != round_trips_.end()) asked->second = context_.now - round_began_;
 }
 
 void LeaderLatency::on_leader_changed() {
-  if (std::exchange(reports_, false)) quiet_until_ = context_.now + quiet_after_change;
+  // A leader behind a lossy link is lost and found again, and may even win the next term. It keeps its record.
+  const auto leader = context_.core.leader();
+  if (!leader || *leader == std::exchange(judged_, *leader)) return;
+  if (std::exchange(reports_, false) || context_.now < ignored_until_) quiet_until_ = context_.now + quiet_after_change;
   slow_rounds_.reset();
   round_trips_.clear();
   reported_.clear();
+  unanswered_.clear();
+  late_until_ = ignored_until_ = {};
 }
 
 bool LeaderLatency::was_slow(MemberId leader) const {
@@ -49,26 +55,48 @@ void LeaderLatency::probe(std::span<const MemberId> peers) {
   const Duration timeout = context_.config.election_timeout;
   next_round_ = context_.now + prng_.between(timeout * 3 / 10, timeout * 7 / 10);
   const raft::Membership& membership = context_.core.membership();
-  const auto leader = context_.other_leader();
-  if (!leader || membership.voters.size() < 3 || !raft::is_voter(membership, context_.config.self)) return round_trips_.clear();
+  const bool judges_other = !judged_.is_zero() && judged_ != context_.config.self;
+  if (!judges_other || membership.voters.size() < 3 || !raft::is_voter(membership, context_.config.self)) return round_trips_.clear();
   slow_rounds_ <<= 1U;
-  slow_rounds_[0] = was_slow(*leader);
+  slow_rounds_[0] = was_slow(judged_);
   reports_ = slow_rounds_.count() >= slow_rounds_min && context_.now >= quiet_until_;
+  // Two rounds, so that a pause of this member itself is not held against the leader.
+  const bool is_late = slow_rounds_[0] && slow_rounds_[1] && !unanswered_.empty() && context_.now - unanswered_.begin()->second >= timeout;
+  if (is_late && context_.now >= quiet_until_) late_until_ = context_.now + 3 * timeout;
   round_trips_.clear();
   round_began_ = context_.now;
   ++round_;
   for (const MemberId peer : peers) {
     if (!raft::is_voter(membership, peer)) continue;
     round_trips_[peer] = std::nullopt;
-    context_.ports.peers.send(peer, LatencyProbe{round_, false, reports_ ? context_.core.term() : Term()});
+    if (peer == judged_ && unanswered_.size() < slow_rounds_.size()) unanswered_[round_] = context_.now;
+    // The leader hears that it is slow. The other followers hear only that it is late, because they would act against its will.
+    const bool reports = peer == judged_ ? reports_ : context_.now < late_until_;
+    context_.ports.peers.send(peer, LatencyProbe{round_, false, reports ? context_.core.term() : Term()});
   }
 }
 
+void LeaderLatency::replace_late_leader() {
+  const Duration timeout = context_.config.election_timeout;
+  if (context_.now >= late_until_ || context_.now < next_replacement_) return;
+  const raft::Membership& membership = context_.core.membership();
+  const auto agrees = [&](MemberId voter) { return voter == context_.config.self || has_reported(voter); };
+  const auto could_lead = [&](const raft::Member& member) { return agrees(member.id) && !member.never_leads; };
+  if (!raft::is_quorum(membership, agrees) || std::ranges::none_of(membership.members, could_lead)) return;
+  context_.log.warning("electing another leader", {{"why", "the leader responds later than the election timeout, and the others do not"}});
+  ignored_until_ = context_.now + 2 * timeout;
+  next_replacement_ = context_.now + 10 * timeout;
+  context_.core.on_link_closed(judged_);
+}
+
+bool LeaderLatency::has_reported(MemberId voter) const {
+  const auto report = reported_.find(voter);
+  return report != reported_.end() && context_.now - report->second < 2 * context_.config.election_timeout;
+}
+
 bool LeaderLatency::is_reported() const {
-  return !reported_.empty() && raft::is_quorum(context_.core.membership(), [&](MemberId voter) {
-    const auto report = reported_.find(voter);
-    return report != reported_.end() && context_.now - report->second < 2 * context_.config.election_timeout;
-  });
+  return !reported_.empty() && context_.core.is_leader() &&
+         raft::is_quorum(context_.core.membership(), [&](MemberId voter) { return has_reported(voter); });
 }
 
 }  // namespace conclave::engine

@@ -24,11 +24,19 @@ class LeaderLatency {
   /// This member leads, and followers that are a quorum without it find it slow.
   [[nodiscard]] bool is_reported() const;
 
+  /// Begins an election if followers that are a quorum find the leader late: it takes more than an election timeout to respond.
+  /// Such a leader cannot hand over in time, while its delayed heartbeats would prevent an ordinary election.
+  void replace_late_leader();
+  /// The Raft messages of this peer are to be dropped.
+  [[nodiscard]] bool is_ignored(MemberId peer) const { return peer == judged_ && context_.now < ignored_until_; }
+
  private:
+  [[nodiscard]] bool has_reported(MemberId voter) const;
   [[nodiscard]] bool was_slow(MemberId leader) const;
 
   Context& context_;
   Prng prng_;
+  MemberId judged_{};  // the leader, or the last one
   std::uint64_t round_ = 0;
   Instant round_began_{};
   Instant next_round_{};
@@ -36,7 +44,11 @@ class LeaderLatency {
   std::bitset<10> slow_rounds_;
   bool reports_ = false;
   Instant quiet_until_{};
-  std::map<MemberId, Instant> reported_;  // as a leader: when by whom
+  std::map<MemberId, Instant> reported_;  // when by whom
+  std::map<std::uint64_t, Instant> unanswered_;  // the rounds that the leader has not echoed, and when they began
+  Instant late_until_{};
+  Instant ignored_until_{};
+  Instant next_replacement_{};
 };
 
 }  // namespace conclave::engine

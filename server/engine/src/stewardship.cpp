@@ -242,8 +242,9 @@ void Stewardship::probe_peers() {
 
 /// The leadership would come straight back from a member that the operator has ranked lower.
 bool Stewardship::is_slow_alone() {
-  if (proposals_.has_backlog() || commit_stalled_) busy_until_ = context_.now + 10 * context_.config.election_timeout;
-  if (!latency_.is_reported() || context_.now < busy_until_) return false;
+  if (proposals_.has_backlog()) busy_until_ = context_.now + 10 * context_.config.election_timeout;
+  // An election needs the disks that a stalled commit may be waiting for. A lossy link stalls commits too, but lets some through.
+  if (!latency_.is_reported() || commit_stalled_ || context_.now < busy_until_) return false;
   const raft::Membership& membership = context_.core.membership();
   const Config& own = context_.config;
   const auto to = std::ranges::find(membership.members, best_successor().value_or(MemberId()), &raft::Member::id);
@@ -276,6 +277,7 @@ void Stewardship::tick() {
   look_at_clients();
   note_stalls();
   probe_peers();
+  if (!proposals_.disk_stalled()) latency_.replace_late_leader();  // a vote needs the disk
   hand_over();
   depart();
   backup_record_.tick();

@@ -34,6 +34,7 @@ class Stewardship {
   [[nodiscard]] bool serves_clients() const { return serves_clients_; }
   void on_index_answer(MemberId from, std::uint64_t question) { departure_.on_index_answer(from, question); }
   void on_probe(MemberId from, const LatencyProbe& probe) { latency_.on_probe(from, probe); }
+  [[nodiscard]] bool is_ignored(MemberId peer) const { return latency_.is_ignored(peer); }
   void set_commit_stalled(bool stalled);
   /// As this member or its leader finds.
   [[nodiscard]] bool commit_stalled() const;

@@ -1,4 +1,6 @@
 #include <algorithm>
+#include <deque>
+#include <tuple>
 
 #include "bench.hpp"
 #include "conclave/test/catch.hpp"
@@ -103,6 +105,24 @@ TEST_CASE_METHOD(HeldLease, "a leader that alone is slow hands over, but not aga
   CHECK(throttle(leader) == 1);
   REQUIRE(bench.leader() != leader);
   CHECK(throttle(bench.leader()) == 0);
+}
+
+TEST_CASE_METHOD(HeldLease, "followers replace a leader whose messages arrive later and later, and only a leader") {
+  const std::size_t late = GENERATE(0U, 1U) == 0 ? leader : follower;
+  const Term before = bench[leader].engine->core().term();
+  // The link passes a fifth of what is sent, in order and without a gap as long as an election timeout.
+  std::deque<std::tuple<Instant, MemberId, PeerMessage>> link;
+  const Instant began = bench.now;
+  while (bench.now < began + seconds(3)) {
+    for (auto& [to, message] : std::exchange(bench[late].peers.sent, {}))
+      link.emplace_back(began + 5 * (bench.now - began), to, std::move(message));
+    for (; !link.empty() && std::get<Instant>(link.front()) <= bench.now; link.pop_front())
+      bench[late].peers.sent.emplace_back(std::get<MemberId>(link.front()), std::move(std::get<PeerMessage>(link.front())));
+    bench.now += milliseconds(1);
+    bench.step();
+  }
+  CHECK(bench.leader() != late);
+  CHECK(bench[bench.leader()].engine->core().term().minus(before) == (late == leader ? 1 : 0));
 }
 
 }  // namespace conclave::engine::test
