@@ -27,7 +27,9 @@ Result<std::unique_ptr<net::TlsContext>> open_certificates(const TlsFiles& files
     ++counters.certificates_failed;
     log.error("HTTP certificates not reloaded, the old ones stay in force", {{"why", outcome.error().context}});
   };
-  return net::TlsContext::open(std::move(settings));
+  auto context = net::TlsContext::open(std::move(settings));
+  if (context) (*context)->require_approval(files.is_approved);
+  return context;
 }
 
 }  // namespace conclave::http

@@ -202,7 +202,7 @@ void Server::Parts::sweep() {
   shared->now += std::min(now - swept, step_max);
   swept = now;
   shared->date = date_now();
-  if (certificates != nullptr) certificates->look_for_revocations();
+  if (certificates != nullptr) certificates->sweep();
   const auto connections = shared->connections;  // some close and leave the set
   for (const auto& connection : connections) connection->sweep();
   if (shared->stopping) stopped_when_empty();
@@ -260,6 +260,12 @@ Server::Server(std::shared_ptr<Parts> parts) : parts_(std::move(parts)) {
 }
 
 Server::~Server() { parts_->close(); }
+
+bool Server::is_at_limit() const {
+  std::size_t all = parts_->shared->assigned;
+  for (const auto& other : parts_->others) all += other->shared->assigned;
+  return all >= parts_->shared->options.limits.connections_max;
+}
 
 std::uint16_t Server::port() const {
   if (parts_->sockets.empty() || parts_->shared->options.host.starts_with(unix_prefix)) return 0;

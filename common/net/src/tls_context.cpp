@@ -18,6 +18,7 @@
 #include <utility>
 
 #include "certificate_rules.hpp"
+#include "conclave/net/certificate_text.hpp"
 #include "handshake_rules.hpp"
 #include "latest_rules.hpp"
 
@@ -61,6 +62,8 @@ Unexpected cannot_use(const char* what, const std::string& file, const std::stri
   return fail(Errc::io_error, std::string("cannot use the ") + what + " " + file + ": " + why);
 }
 
+Unexpected changed_meanwhile() { return fail(Errc::io_error, "the TLS files changed while they were being loaded"); }
+
 /// The system's own reason, which OpenSSL does not report. A pipe can be read only once, so only regular files are opened.
 Result<void> check_readable(const char* what, const std::string& file) {
   struct stat info {};
@@ -100,70 +103,6 @@ SslPtr connection_of(SSL_CTX* context) {
   SslPtr ssl(SSL_new(context));
   if (ssl == nullptr) throw std::bad_alloc();  // without it a connection would go on in plain text
   return ssl;
-}
-
-/// The names in a certificate are untrusted input, so a message quotes at most this many bytes of them.
-constexpr std::size_t name_bytes_max = 200;
-
-using BioPtr = std::unique_ptr<BIO, decltype(&BIO_free)>;
-
-std::string text_of(BIO* bio) {
-  char* data = nullptr;
-  const long size = BIO_get_mem_data(bio, &data);
-  std::string text(data, static_cast<std::size_t>(std::max(size, 0L)));
-  if (text.size() > name_bytes_max) text = text.substr(0, name_bytes_max) + "...";
-  std::replace_if(
-      text.begin(), text.end(), [](char byte) { return static_cast<unsigned char>(byte) < ' ' || byte == '\x7f'; }, ' ');
-  return text;
-}
-
-std::string name_text(const X509_NAME* name) {
-  const BioPtr bio(BIO_new(BIO_s_mem()), BIO_free);
-  if (bio == nullptr) return {};
-  X509_NAME_print_ex(bio.get(), name, 0, XN_FLAG_RFC2253);
-  return text_of(bio.get());
-}
-
-std::string time_text(const ASN1_TIME* time) {
-  const BioPtr bio(BIO_new(BIO_s_mem()), BIO_free);
-  if (bio == nullptr) return {};
-  ASN1_TIME_print_ex(bio.get(), time, ASN1_DTFLGS_ISO8601);
-  return text_of(bio.get());
-}
-
-/// The hosts that a certificate is for: "DNS:localhost, IP Address:127.0.0.1".
-std::string hosts_text(X509* certificate) {
-  const int at = X509_get_ext_by_NID(certificate, NID_subject_alt_name, -1);
-  const BioPtr bio(BIO_new(BIO_s_mem()), BIO_free);
-  if (at < 0 || bio == nullptr || X509V3_EXT_print(bio.get(), X509_get_ext(certificate, at), 0, 0) != 1)
-    return "(no subject alternative name)";
-  return text_of(bio.get());
-}
-
-std::string why_refused(X509_STORE_CTX* store) {
-  X509* certificate = X509_STORE_CTX_get_current_cert(store);
-  const int verdict = X509_STORE_CTX_get_error(store);
-  if (certificate == nullptr) return X509_verify_cert_error_string(verdict);
-  const std::string whose = "the certificate of " + name_text(X509_get_subject_name(certificate)) + " ";
-  switch (verdict) {
-    case X509_V_ERR_CERT_HAS_EXPIRED: return whose + "expired on " + time_text(X509_get0_notAfter(certificate));
-    case X509_V_ERR_CERT_NOT_YET_VALID:
-      return whose + "is not valid before " + time_text(X509_get0_notBefore(certificate)) + ", according to this machine's clock";
-    case X509_V_ERR_INVALID_PURPOSE:
-      return whose + "has an unsuitable purpose: its extended key usage lacks " +
-             (has_purpose(certificate, false) ? "serverAuth" : "clientAuth");
-    case X509_V_ERR_HOSTNAME_MISMATCH:
-    case X509_V_ERR_IP_ADDRESS_MISMATCH: return whose + "is for another host: " + hosts_text(certificate);
-    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
-    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
-    case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
-    case X509_V_ERR_CERT_SIGNATURE_FAILURE:
-    case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
-    case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
-      return "the certificate of " + name_text(X509_get_subject_name(X509_STORE_CTX_get0_cert(store))) +
-             " is signed by an untrusted certificate authority: " + name_text(X509_get_issuer_name(certificate));
-    default: return whose + "was rejected: " + X509_verify_cert_error_string(verdict);
-  }
 }
 
 void free_text(void*, void* text, CRYPTO_EX_DATA*, int, long, void*) { delete static_cast<std::string*>(text); }
@@ -254,10 +193,13 @@ int judge_certificate(int accepted, X509_STORE_CTX* store) {
   }
   std::string why;
   if (accepted == 1) {
-    const auto violation = rules_of(ssl).check(certificate, X509_STORE_CTX_get_error_depth(store));
+    const int depth = X509_STORE_CTX_get_error_depth(store);
+    auto violation = rules_of(ssl).check(certificate, depth);
+    if (const auto latest = rules_in(SSL_get_SSL_CTX(ssl)).latest->get(); !violation && latest != nullptr)
+      violation = latest->check(certificate, depth);
     if (!violation) return 1;
     X509_STORE_CTX_set_error(store, violation->verify_error);
-    why = "the certificate of " + name_text(X509_get_subject_name(certificate)) + " " + violation->why;
+    why = certificate_text(certificate) + " " + violation->why;
   } else {
     why = why_refused(store);
   }
@@ -276,11 +218,11 @@ std::optional<std::string> revocation_above(X509_STORE_CTX* store, const Certifi
     above.emplace_back(next, X509_free);
   for (int at = 0; at < sk_X509_num(sent); ++at) {
     if (const auto violation = rules.check_sent(sk_X509_value(sent, at), by_client))
-      return "the certificate of " + name_text(X509_get_subject_name(sk_X509_value(sent, at))) + " " + violation->why;
+      return certificate_text(sk_X509_value(sent, at)) + " " + violation->why;
   }
   for (const auto& certificate : above) {
     if (const auto violation = rules.check(certificate.get(), 1))
-      return "the certificate of " + name_text(X509_get_subject_name(certificate.get())) + " " + violation->why;
+      return certificate_text(certificate.get()) + " " + violation->why;
   }
   return std::nullopt;
 }
@@ -311,7 +253,8 @@ Result<std::unique_ptr<TlsContext>> TlsContext::open(TlsSettings settings) {
   made->latest_rules_ = std::make_shared<LatestRules>();
   made->stamp_ = made->stamp();
   made->crl_stamp_ = stamp_of(made->settings_.rules.crl_file.c_str());
-  made->digest_ = made->digest();
+  made->digest_ = made->digest_on_disk();
+  made->crl_digest_ = digest_of(made->settings_.rules.crl_file);
   auto context = made->load(true);
   if (!context.has_value()) return fail(context.error());
   made->context_ = std::move(*context);
@@ -330,9 +273,31 @@ std::string TlsContext::stamp() const {
   return stamp;
 }
 
-std::string TlsContext::digest() const {
-  return digest_of(settings_.cert_file) + digest_of(settings_.key_file) + digest_of(settings_.ca_file) +
-         digest_of(settings_.rules.crl_file);
+std::string TlsContext::digest_on_disk() const {
+  return digest_of(settings_.cert_file) + digest_of(settings_.key_file) + digest_of(settings_.ca_file);
+}
+
+Result<std::unique_ptr<TlsContext>> TlsContext::candidate() const {
+  std::unique_ptr<TlsContext> made(new TlsContext(settings_));
+  made->is_frozen_ = true;
+  made->digest_ = digest_on_disk();
+  auto context = load_successor(made->digest_);
+  if (!context.has_value()) return fail(context.error());
+  made->context_ = std::move(*context);
+  return made;
+}
+
+/// `digest`: of the files that the caller means to load.
+Result<SslContextPtr> TlsContext::load_successor(const std::string& digest) const {
+  auto context = load(false);
+  if (!context.has_value()) return context;
+  if (digest_on_disk() != digest) return changed_meanwhile();
+  const X509* const next = SSL_CTX_get0_certificate(context->get());
+  const bool is_new = next != nullptr && X509_cmp(next, SSL_CTX_get0_certificate(context_.get())) != 0;
+  if (is_new && X509_cmp_current_time(X509_get0_notAfter(next)) <= 0)
+    return cannot_use("certificate file", settings_.cert_file,
+                      certificate_text(next) + " expired on " + time_text(X509_get0_notAfter(next)));
+  return context;
 }
 
 /// `may_prompt`: OpenSSL asks at the terminal for the pass phrase of a key. Only when the program starts.
@@ -404,30 +369,48 @@ SslPtr TlsContext::connecting(const std::string& host) {
 }
 
 void TlsContext::look_for_changes() {
-  if (stamp() != stamp_) report(replace());
+  if (is_frozen_ || stamp() == stamp_) return;
+  const std::string digest = digest_on_disk();
+  if (may_load(digest)) return report(replace(digest));
+  if (stamp_of(settings_.rules.crl_file.c_str()) != crl_stamp_) add_revocations();
 }
 
-void TlsContext::look_for_revocations() {
-  if (stamp_of(settings_.rules.crl_file.c_str()) != crl_stamp_) report(replace());
+void TlsContext::sweep() {
+  if (is_approved_ || stamp_of(settings_.rules.crl_file.c_str()) != crl_stamp_) look_for_changes();
 }
 
 Result<bool> TlsContext::reload() {
-  auto changed = replace();
+  const std::string digest = digest_on_disk();
+  auto changed = may_load(digest) ? replace(digest) : Result<bool>(changed_meanwhile());
   if (!changed.has_value() || *changed) report(changed);
   return changed;
 }
 
+bool TlsContext::may_load(const std::string& digest) const { return digest == digest_ || !is_approved_ || is_approved_(digest); }
+
+/// A revocation must not wait for other files to be corrected. The lists that were loaded with the certificates stay in force too.
+void TlsContext::add_revocations() {
+  if (settings_.rules.crl_file.empty()) return;
+  crl_stamp_ = stamp_of(settings_.rules.crl_file.c_str());
+  if (auto rules = CertificateRules::load(settings_.rules)) latest_rules_->set(std::make_shared<CertificateRules>(std::move(*rules)));
+}
+
 /// Returns whether the contents differ from those that were in force. The stamps are taken first, so that a file which changes
 /// during the load is loaded again.
-Result<bool> TlsContext::replace() {
+Result<bool> TlsContext::replace(const std::string& digest) {
   stamp_ = stamp();
   crl_stamp_ = stamp_of(settings_.rules.crl_file.c_str());
-  const std::string contents = digest();
-  auto context = load(false);
-  if (!context.has_value()) return fail(context.error());
+  const std::string crl_digest = digest_of(settings_.rules.crl_file);
+  auto context = load_successor(digest);
+  if (!context.has_value()) {
+    if (digest_on_disk() != digest) stamp_.clear();  // the change may have come before the stamp
+    add_revocations();
+    return fail(context.error());
+  }
   context_ = std::move(*context);
   if (!settings_.rules.crl_file.empty()) latest_rules_->set(rules_in(context_.get()).own);
-  return std::exchange(digest_, contents) != contents;
+  const bool has_new_lists = std::exchange(crl_digest_, crl_digest) != crl_digest;
+  return std::exchange(digest_, digest) != digest || has_new_lists;
 }
 
 void TlsContext::report(const Result<bool>& outcome) const {
@@ -462,7 +445,7 @@ std::optional<std::string> revocation_of(SSL* ssl) {
   for (int depth = 0; depth < sk_X509_num(chain); ++depth) {
     X509* certificate = sk_X509_value(chain, depth);
     if (const auto violation = rules->check(certificate, depth))
-      return "the certificate of " + name_text(X509_get_subject_name(certificate)) + " " + violation->why;
+      return certificate_text(certificate) + " " + violation->why;
   }
   if (chain == nullptr) return std::nullopt;
   const std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)> store(X509_STORE_CTX_new(), X509_STORE_CTX_free);

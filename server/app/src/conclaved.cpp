@@ -9,7 +9,9 @@
 #include <random>
 
 #include "apply_worker.hpp"
+#include "conclave/app/log.hpp"
 #include "conclave/app/password_worker.hpp"
+#include "conclave/backup/times.hpp"
 #include "conclave/codec/batch_codec.hpp"
 #include "conclave/codec/event_codec.hpp"
 #include "conclave/credentials.hpp"
@@ -148,6 +150,7 @@ class Member final : public lifecycle::RunningMember {
   [[nodiscard]] const lifecycle::Identity& identity() const override { return self_; }
   [[nodiscard]] const engine::Engine& engine() const override { return *engine_; }
   [[nodiscard]] transport::Transport& transport() override { return *transport_; }
+  [[nodiscard]] bool is_http_at_limit() const override { return gateway_ != nullptr && gateway_->is_at_limit(); }
   lifecycle::action::Stop::Outcome run() override;
   void leave(const Error& outcome) override;
 
@@ -236,7 +239,8 @@ Result<void> Member::open(const raft::Membership& bootstrap, const std::optional
                             events_,
                             *passwords_,
                             &worker_,
-                            &storage_->scrub()};
+                            &storage_->scrub(),
+                            [] { return backup::time_now().time_since_epoch().count(); }};
   engine_ = std::make_unique<engine::Engine>(config, std::move(opened->recovered), ports, log_, Prng(random_seed()),
                                              transport::Transport::clock());
   log_.info("memory limit", {{"bytes", config.memory_max}});
@@ -244,6 +248,8 @@ Result<void> Member::open(const raft::Membership& bootstrap, const std::optional
     if (metrics_port_ != nullptr) take_over_metrics_port();
     tell_ready();
   });
+  // etcd's test harness and many scripts wait for these words.
+  if (options_.as_etcd) driver_->when_serving([this] { log_.info("ready to serve client requests"); });
   if (audit_ != nullptr) driver_->audit(*audit_);
   if (gateway_ != nullptr) {
     add_pages();
@@ -271,6 +277,7 @@ Result<void> Member::open_http(std::uint64_t memory_max) {
   if (options_.listen_http.empty()) return {};
   gateway::Config config = http_settings(options_, version_, descriptors_);
   config.cluster = self_.cluster;
+  config.http.tls.is_approved = [&links = *transport_](const std::string& digest) { return links.has_approved_client_tls(digest); };
   if (memory_max != 0) config.memory_share = [memory_max] { return static_cast<double>(own_memory()) / static_cast<double>(memory_max); };
   auto opened = gateway::Gateway::open(
       transport_->io(), std::move(config), [this](std::vector<engine::Event> events) { transport_->post(std::move(events)); }, log_);
@@ -379,9 +386,14 @@ void Member::tell_ready() const {
   };
   std::string http = gateway_ == nullptr ? "" : " http " + with_port(options_.listen_http, gateway_->port());
   if (metrics_port_ != nullptr) http += " metrics " + with_port(options_.listen_metrics, metrics_port_->port());
-  std::printf("conclaved ready: %s clients %s peers %s%s data %s\n", self_.name.c_str(),
-              with_port(options_.listen_client, transport_->client_port()).c_str(),
-              with_port(options_.listen_peer, transport_->peer_port()).c_str(), http.c_str(), options_.data_dir.c_str());
+  const std::string line = "conclaved ready: " + self_.name + " clients " + with_port(options_.listen_client, transport_->client_port()) +
+                           " peers " + with_port(options_.listen_peer, transport_->peer_port()) + http + " data " + options_.data_dir;
+  if (options_.as_etcd && options_.log_format == LogFormat::json) {
+    // Programs that run etcd parse every line of its output.
+    StreamLog(stdout, LogLevel::info, LogFormat::json, self_.name).info("listening", {{"what", line}});
+  } else {
+    std::puts(line.c_str());
+  }
   std::fflush(stdout);
   notify_ready(running_status);
 }

@@ -7,7 +7,10 @@
 namespace conclave::app {
 
 void Reloader::reload(transport::Transport& transport) {
-  const Result<bool> changed = transport.reload_certificates();
+  transport.reload_certificates([this](const Result<bool>& changed) { report(changed); });
+}
+
+void Reloader::report(const Result<bool>& changed) {
   const Result<void> settings = check_settings();
   if (!settings) log_.error("reload failed", {{"why", settings.error().context}});
   std::string outcome;

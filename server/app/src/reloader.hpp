@@ -23,6 +23,7 @@ class Reloader {
   void reload(transport::Transport& transport);
 
  private:
+  void report(const Result<bool>& changed);
   [[nodiscard]] Result<void> check_settings() const;
 
   const Options& options_;

@@ -67,6 +67,7 @@ engine::Config engine_settings(const Options& options, const lifecycle::Identity
   config.quota_bytes = options.quota_bytes;
   config.client_address = options.advertise_client;
   config.http_address = options.advertise_http;
+  config.certificates_replace_passwords = options.client_cert_auth;
   config.never_lead = options.never_lead;
   config.snapshot_entries = options.snapshot_entries;
   config.bookmark_interval = options.watch_progress_interval;

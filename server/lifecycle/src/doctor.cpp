@@ -4,7 +4,6 @@
 #include <pthread.h>
 
 #include <algorithm>
-#include <charconv>
 #include <nlohmann/json.hpp>
 #include <utility>
 
@@ -85,7 +84,9 @@ Result<void> Doctor::authorize(const Task& task, const std::optional<Administrat
   if (request.user == options_.join_user && is_password_in(options_.join_password_file, request.password)) return {};
   if (administrators) {
     const auto& verifiers = administrators->verifiers;
-    if (verifiers.contains(call.certificate_name) && (request.user.empty() || request.user == call.certificate_name)) return {};
+    const auto named = verifiers.find(call.certificate_name);
+    const bool logs_in = named != verifiers.end() && (options_.client_cert_auth || named->second.empty());
+    if (logs_in && (request.user.empty() || request.user == call.certificate_name)) return {};
     const auto user = verifiers.find(request.user);
     if (!request.user.empty() && program_.is_password_of(user == verifiers.end() ? "" : user->second, request.password)) return {};
   }
@@ -141,9 +142,12 @@ Result<std::string> Doctor::answer(const Task& task) {
   if (!view.status) return fail(Errc::no_leader, view.self.name + " is waiting to start: " + view.report.waits_for);
   if (action == OperatorAction::clients) return task.clients.as_json<nlohmann::ordered_json>();
   if (action == OperatorAction::scrub) return follow_scrub(task);
-  if (action == OperatorAction::rehearse)
-    return nlohmann::json{{"problems", rehearse(options_, view)}, {"scrub", scrub_json(view.scrub)}}.dump(
+  if (action == OperatorAction::rehearse) {
+    std::vector<std::string> problems = rehearse(options_, view);
+    problems.insert(problems.begin(), task.call.tls_problems.begin(), task.call.tls_problems.end());
+    return nlohmann::json{{"problems", problems}, {"scrub", scrub_json(view.scrub)}}.dump(
         -1, ' ', false, nlohmann::json::error_handler_t::replace);
+  }
   const std::scoped_lock lock(mutex_);
   if (!view.report.leads || !post_) return fail(Errc::not_leader, view.self.name + " no longer leads; retry");
   post_(engine::LossAcknowledged{});
@@ -153,22 +157,27 @@ Result<std::string> Doctor::answer(const Task& task) {
 Result<std::string> Doctor::follow_scrub(const Task& task) {
   const OwnView& view = task.view;
   const std::string& plan = task.call.request.plan;
-  const std::int64_t now = backup::time_now().time_since_epoch().count();
-  std::int64_t since = now;
-  std::from_chars(plan.data(), plan.data() + plan.size(), since);
+  // The client repeats this: the number of the first pass that begins after its first request, and the data directory at that time.
+  const nlohmann::json since = plan.empty() ? nlohmann::json::array({view.scrub.begun_pass + 1, view.self.incarnation.value()})
+                                            : nlohmann::json::parse(plan, nullptr, false);
+  const bool is_pair = since.is_array() && since.size() == 2 && since[0].is_number_unsigned() && since[1].is_number_unsigned();
+  const std::uint64_t pass = is_pair ? since[0].get<std::uint64_t>() : 0;
+  constexpr std::uint64_t pass_max = std::uint64_t{1} << 53U;  // so that the numbers cannot wrap
+  if (pass == 0 || pass > pass_max)
+    return fail(Errc::invalid_argument, "the request names no scrub of " + view.self.name + "; run `conclavectl scrub` again");
   // A member that has rejoined is whole only when it has its data and its vote back.
-  const bool rejoined = view.scrub.rejoined_millis >= since;
+  const bool rejoined = since[1].get<std::uint64_t>() != view.self.incarnation.value();
   const auto own = std::ranges::find(view.membership.members, view.self.incarnation, &raft::Member::incarnation);
   const bool joins =
       rejoined && (own == view.membership.members.end() || view.status->step.starts_with(view.self.name + " is joining") ||
                    (!own->standby && !own->replica && !raft::is_voter(view.membership, own->id)));
   nlohmann::json status = scrub_json(view.scrub);
   status.update({{"since", since},
-                 {"done", !joins && view.scrub.began_millis >= since},
+                 {"done", !joins && view.scrub.ended_pass >= pass},
                  {"rejoined", rejoined},
                  {"waits_for", joins ? "it is rejoining" : ""}});
   const std::scoped_lock lock(mutex_);
-  if (post_ && !joins) post_(engine::ScrubAsked{std::min(since, now)});
+  if (post_ && !joins) post_(engine::ScrubAsked{pass});
   return status.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 

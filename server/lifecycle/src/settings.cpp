@@ -45,6 +45,7 @@ transport::Config transport_settings(const Options& options, const Identity& sel
   config.listen_client = options.listen_client;
   config.listen_peer = options.listen_peer;
   config.more_listen_peer = options.more_peer;
+  config.client_addresses = {options.advertise_client, options.advertise_http};
   config.client_tls = tls_files(options.client_tls);
   config.client_cert_auth = options.client_cert_auth;
   config.peer_tls = tls_files(options.peer_tls);

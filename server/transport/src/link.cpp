@@ -39,13 +39,12 @@ void Link::secure() {
     std::array<char, 2> peeked{};
     const ssize_t count = ::recv(stream_.socket().native_handle(), peeked.data(), peeked.size(), MSG_PEEK);
     if (count > 0 && speaks_other_language(ByteView(peeked.data(), static_cast<std::size_t>(count)))) return;
-    if (net::has_hung_up(stream_.socket().native_handle())) {
-      hub_.count(Refusal::tls_failed);  // a line in the log for each would add to the overload
-      return finish(true, "closed before the TLS handshake");
-    }
+    if (net::has_hung_up(stream_.socket().native_handle())) return finish(true, "closed before the TLS handshake");
   }
   const IoResult result = stream_.handshake();
   if (result.state == IoState::wait_read || result.state == IoState::wait_write) return wait_for(result.state);
+  // A client dials several members at once and drops the slower connections. One that objects to a certificate sends an alert.
+  if (result.state == IoState::ended && options_.accepted) return finish(true, "closed during the TLS handshake");
   if (result.state != IoState::done) {
     const std::string what = result.state == IoState::ended ? "the remote side aborted the TLS handshake: " : "";
     return refuse(Refusal::tls_failed, what + result.why);

@@ -90,6 +90,7 @@ void PeerProbe::start() {
 void PeerProbe::connect(const std::string& host, const net::Lookups::Endpoints& found) {
   asio::async_connect(socket_, found, [self = shared_from_this(), host](std::error_code failed, const auto&) {
     if (failed) return self->failed(failed.message());
+    if (!self->socket_.is_open()) return;  // after stop() the TLS context may be gone
     if (!self->ended_) self->answer_.may_run = true;
     SslPtr ssl = self->tls_ == nullptr ? nullptr : self->tls_->connecting(host);
     self->link_ = std::make_shared<ProbeLink>(self->hub_, Stream(std::move(self->socket_), std::move(ssl)), self);

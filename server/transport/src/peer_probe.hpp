@@ -19,6 +19,7 @@ class PeerProbe : public std::enable_shared_from_this<PeerProbe> {
   void stop();
   [[nodiscard]] const peering::PeerAnswer& answer() const { return answer_; }
   [[nodiscard]] const ProbeTarget& target() const { return target_; }
+  [[nodiscard]] bool has_ended() const { return ended_; }
   void answered(const protocol::PeerWelcome& welcome);
   /// Only the first answer or failure counts.
   void failed(const std::string& why);

@@ -79,6 +79,13 @@ void PeerTable::send(MemberId to, engine::PeerMessage message) {
   lane.send(hub_.peer_encoder.encode(message), {.urgent = is_urgent(message), .order = order_of(message)});
 }
 
+std::vector<ProbeTarget> PeerTable::probe_targets() const {
+  std::vector<ProbeTarget> targets;
+  targets.reserve(peers_.size());
+  for (const auto& [id, peer] : peers_) targets.push_back({id, peer.record.name, peer.main->address()});
+  return targets;
+}
+
 void PeerTable::set_members(const raft::Membership& membership) {
   if (membership == rules_.membership()) return;
   rules_.set_members(membership);

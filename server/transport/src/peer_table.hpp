@@ -7,6 +7,7 @@
 
 #include "conclave/engine/ports.hpp"
 #include "conclave/peering/peers.hpp"
+#include "conclave/transport/probe.hpp"
 #include "hub.hpp"
 #include "peer_in_link.hpp"
 #include "peer_lane.hpp"
@@ -29,6 +30,8 @@ class PeerTable final : public engine::PeerLinks {
   void set_members(const raft::Membership& membership) override;
   /// Hub::member is up to date.
   void pass_ended();
+  /// The other members, at the addresses that are dialled.
+  [[nodiscard]] std::vector<ProbeTarget> probe_targets() const;
 
   // --- For the links
   // ----------------------------------------------------------------------------------------------------------------

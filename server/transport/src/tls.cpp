@@ -31,13 +31,18 @@ Result<std::unique_ptr<net::TlsContext>> open_tls(const TlsFiles& files, TlsPoli
   settings.host_name_rules = host_name_rules;
   settings.rules = files.rules;
   settings.reloaded = [file = files.cert_file, &log, &counters](const Result<void>& outcome) {
-    ++(outcome ? counters.certificates_loaded : counters.certificates_failed);
-    if (outcome) return log.info("certificates reloaded", {{"file", file}});
-    log.error("certificates not reloaded, the old ones stay in force", {{"why", outcome.error().context}});
+    if (!outcome) return report_failed_reload(outcome.error(), log, counters);
+    ++counters.certificates_loaded;
+    log.info("certificates reloaded", {{"file", file}});
   };
   auto context = net::TlsContext::open(std::move(settings));
   if (context) ++counters.certificates_loaded;
   return context;
+}
+
+void report_failed_reload(const Error& why, LogSink& log, Counters& counters) {
+  ++counters.certificates_failed;
+  log.error("certificates not reloaded, the old ones stay in force", {{"why", why.context}});
 }
 
 std::string verified_common_name(SSL* ssl) {
@@ -53,6 +58,10 @@ bool may_be_peer_at(SSL* ssl, const std::string& host, const TlsFiles& own) {
   X509* certificate = SSL_get0_peer_certificate(ssl);
   if (certificate == nullptr) return false;
   if (!own.client_cert_file.empty() && X509_get_ext_by_NID(certificate, NID_subject_alt_name, -1) < 0) return true;
+  return names_host(certificate, host);
+}
+
+bool names_host(X509* certificate, const std::string& host) {
   if (net::is_address(host)) return X509_check_ip_asc(certificate, host.c_str(), 0) == 1;
   return X509_check_host(certificate, host.c_str(), host.size(), host_name_rules, nullptr) == 1;
 }

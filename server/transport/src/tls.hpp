@@ -25,6 +25,10 @@ enum class TlsPolicy {
 [[nodiscard]] Result<std::unique_ptr<net::TlsContext>> open_tls(const TlsFiles& files, TlsPolicy policy, LogSink& log,
                                                                 Counters& counters);
 
+void report_failed_reload(const Error& why, LogSink& log, Counters& counters);
+
+/// Whether a certificate is valid for `host`, a name or an address.
+[[nodiscard]] bool names_host(X509* certificate, const std::string& host);
 /// The common name of the certificate the other side showed and that was verified; else empty.
 [[nodiscard]] std::string verified_common_name(SSL* ssl);
 /// Whether the side that connected may be the member at `host` (a name or an address): its certificate names that host. Where

@@ -12,6 +12,7 @@
 #include "listener.hpp"
 #include "loaded_certificates.hpp"
 #include "mailbox.hpp"
+#include "member_tls.hpp"
 #include "peer_table.hpp"
 #include "tls.hpp"
 
@@ -51,9 +52,7 @@ struct Transport::Parts {
   Hub hub;
   asio::executor_work_guard<asio::io_context::executor_type> work;
   Mailbox mailbox;
-  std::unique_ptr<net::TlsContext> client_tls;
-  std::unique_ptr<net::TlsContext> peer_tls;
-  std::unique_ptr<net::TlsContext> peer_client_tls;  // null: `peer_tls` serves both directions
+  MemberTls tls{hub, [this] { return peers->probe_targets(); }};
   std::unique_ptr<ClientTable> clients;
   std::unique_ptr<PeerTable> peers;
   std::unique_ptr<Listener> client_listener;
@@ -65,24 +64,9 @@ struct Transport::Parts {
 };
 
 Result<void> Transport::Parts::open() {
-  if (config.client_tls.enabled()) {
-    auto side =
-        open_tls(config.client_tls, config.client_cert_auth ? TlsPolicy::clients_verified : TlsPolicy::clients, log, counters);
-    if (!side.has_value()) return fail(side.error());
-    client_tls = std::move(*side);
-  }
-  if (config.peer_tls.enabled()) {
-    auto side = open_tls(config.peer_tls, TlsPolicy::peers, log, counters);
-    if (!side.has_value()) return fail(side.error());
-    peer_tls = std::move(*side);
-  }
-  if (!config.peer_tls.client_cert_file.empty()) {
-    auto side = open_tls(config.peer_tls.for_connecting(), TlsPolicy::peers, log, counters);
-    if (!side.has_value()) return fail(side.error());
-    peer_client_tls = std::move(*side);
-  }
-  clients = std::make_unique<ClientTable>(hub, client_tls.get());
-  peers = std::make_unique<PeerTable>(hub, peer_tls.get(), (peer_client_tls != nullptr ? peer_client_tls : peer_tls).get());
+  if (auto opened = tls.open(); !opened.has_value()) return opened;
+  clients = std::make_unique<ClientTable>(hub, tls.for_clients());
+  peers = std::make_unique<PeerTable>(hub, tls.for_accepting_peers(), tls.for_connecting_to_peers());
   auto for_clients = Listener::open(hub.io, config.listen_client, log,
                                     [this](asio::ip::tcp::socket socket) { clients->accept(std::move(socket)); });
   if (!for_clients.has_value()) return fail(for_clients.error());
@@ -117,9 +101,7 @@ void Transport::Parts::stop() {
 }
 
 void Transport::Parts::sweep() {
-  if (client_tls != nullptr) client_tls->look_for_revocations();
-  if (peer_tls != nullptr) peer_tls->look_for_revocations();
-  if (peer_client_tls != nullptr) peer_client_tls->look_for_revocations();
+  tls.sweep();
   hub.sweep();
   sweeper.expires_after(sweep_interval);
   sweeper.async_wait([this](std::error_code cancelled) {
@@ -187,30 +169,26 @@ void Transport::on_disowned(std::function<void(Disowned, const Error&)> handler)
 
 void Transport::set_waiting(Waiting waiting) { parts_->hub.waiting = std::move(waiting); }
 
-void Transport::set_examiner(Examiner examiner) { parts_->hub.examiner = std::move(examiner); }
-
-Result<bool> Transport::reload_certificates() {
-  const auto reload = [this](net::TlsContext* tls, const TlsFiles& files) {
-    if (tls == nullptr) return Result<bool>(false);
-    auto changed = tls->reload();
-    if (changed.has_value() && !*changed) parts_->log.info("certificates unchanged", {{"file", files.cert_file}});
-    return changed;
+void Transport::set_examiner(Examiner examiner) {
+  examiner.take = [this, take = std::move(examiner.take)](OperatorCall call) {
+    if (call.request.action == protocol::OperatorRequest::Action::rehearse) call.tls_problems = parts_->tls.problems();
+    take(std::move(call));
   };
-  const auto clients = reload(parts_->client_tls.get(), parts_->config.client_tls);
-  const auto peers = reload(parts_->peer_tls.get(), parts_->config.peer_tls);
-  const auto outgoing = reload(parts_->peer_client_tls.get(), parts_->config.peer_tls.for_connecting());
-  if (!clients.has_value()) return clients;
-  if (!peers.has_value()) return peers;
-  return outgoing.map([&](bool changed) { return changed || *clients || *peers; });
+  parts_->hub.examiner = std::move(examiner);
 }
 
+void Transport::reload_certificates(std::function<void(const Result<bool>&)> done) { parts_->tls.reload(std::move(done)); }
+
+bool Transport::has_approved_client_tls(const std::string& digest) const { return parts_->tls.is_approved_for_clients(digest); }
+
 std::vector<CertificateExpiry> Transport::certificates() {
+  const MemberTls& tls = parts_->tls;
   std::vector<CertificateExpiry> all;
-  if (parts_->client_tls != nullptr) all = loaded_certificates(*parts_->client_tls, "client");
-  if (parts_->peer_tls == nullptr) return all;
-  for (CertificateExpiry& one : loaded_certificates(*parts_->peer_tls, "peer")) all.push_back(std::move(one));
-  if (parts_->peer_client_tls == nullptr) return all;
-  for (CertificateExpiry& one : loaded_certificates(*parts_->peer_client_tls, "peer"))
+  if (tls.for_clients() != nullptr) all = loaded_certificates(*tls.for_clients(), "client");
+  if (tls.for_accepting_peers() == nullptr) return all;
+  for (CertificateExpiry& one : loaded_certificates(*tls.for_accepting_peers(), "peer")) all.push_back(std::move(one));
+  if (tls.for_connecting_to_peers() == tls.for_accepting_peers()) return all;
+  for (CertificateExpiry& one : loaded_certificates(*tls.for_connecting_to_peers(), "peer"))
     if (std::ranges::count(all, one) == 0) all.push_back(std::move(one));
   return all;
 }

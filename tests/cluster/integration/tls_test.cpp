@@ -1,5 +1,6 @@
 #include <csignal>
 #include <filesystem>
+#include <fstream>
 
 #include "cluster.hpp"
 #include "conclave/test/catch.hpp"
@@ -51,9 +52,12 @@ TEST_CASE("with TLS everywhere the cluster serves who has a certificate and refu
   CHECK(log.find("reason=plain_on_tls") != std::string::npos);
 
   // The members' certificates change to another authority's, which clients are told to trust; nobody restarts.
+  std::ofstream(files.cert("ca"), std::ios::app) << std::ifstream(files.cert("other-ca")).rdbuf();
+  for (std::size_t i = 0; i < cluster.size(); ++i)
+    REQUIRE(await(seconds(30), [&] { return cluster.log_of(i).find("certificates reloaded") != std::string::npos; }));
   files.make("member", "other-ca", "member", "IP:127.0.0.1,DNS:localhost");
   for (std::size_t i = 0; i < cluster.size(); ++i) cluster.process(i).signal(SIGHUP);
-  CHECK(await(seconds(10), [&] {
+  CHECK(await(seconds(30), [&] {
     return ctl_as(cluster, files, "other-ca", "alice", {"get", "a", "--print-value-only"}).out == "1\n";
   }));
 }

@@ -1,6 +1,7 @@
 #include <ctime>
 #include <filesystem>
 #include <fstream>
+#include <future>
 
 #include "conclave/test/catch.hpp"
 #include "conclave/test/certificates.hpp"
@@ -63,6 +64,17 @@ transport::Config peer_config(std::uint64_t id, const std::string& certificate) 
   auto config = config_of(id);
   config.peer_tls = files().files(certificate, "ca");
   return config;
+}
+
+/// Why the reload failed; empty if it succeeded.
+std::string reload_failure(Node& node) {
+  const auto outcome = std::make_shared<std::promise<std::string>>();
+  auto failure = outcome->get_future();
+  node.on_loop([&] {
+    node.transport().reload_certificates([outcome](const Result<bool>& done) { outcome->set_value(done ? "" : done.error().context); });
+  });
+  REQUIRE(failure.wait_for(seconds(60)) == std::future_status::ready);
+  return failure.get();
 }
 
 }  // namespace
@@ -163,14 +175,43 @@ TEST_CASE("certificates that change are used without a restart, and unusable one
   };
   REQUIRE(served_by("ca"));
   own.make("server", "other-ca", "server", here);
-  node.on_loop([&] { node.transport().reload_certificates(); });
+  CHECK(reload_failure(node).empty());
   CHECK(served_by("other-ca"));
   CHECK_FALSE(served_by("ca"));
-  std::filesystem::resize_file(own.cert("server"), 10);
-  node.on_loop([&] { node.transport().reload_certificates(); });
+  const auto failed_before = node.counters().certificates_failed;  // the key was written before its certificate
+  node.on_loop([&] { std::filesystem::resize_file(own.cert("server"), 10); });
+  CHECK_FALSE(reload_failure(node).empty());
   CHECK(served_by("other-ca"));
-  CHECK(node.counters().certificates_failed == 1);
+  CHECK(node.counters().certificates_failed == failed_before + 1);
   CHECK(node.log().has({"certificates not reloaded", "server.pem"}));
+}
+
+TEST_CASE("a reload refuses a certificate that cannot work, and the old one keeps serving") {
+  Certificates own;
+  own.make_authority("other-ca");
+  own.make("server", "ca", "server", here);
+  auto config = config_of(1);
+  config.client_tls = {own.cert("server"), own.key("server"), own.cert("trusted")};
+  config.client_addresses = {"127.0.0.1:7400"};
+  std::filesystem::copy_file(own.cert("ca"), own.cert("trusted"));
+  Node node(config);
+  const auto is_refused = [&](const std::string& why) {
+    const std::string failure = reload_failure(node);
+    UNSCOPED_INFO(failure);
+    RawTls tls;
+    tls.ca_file = own.cert("ca");
+    return failure.find(why) != std::string::npos && is_served(node, tls);
+  };
+  own.make("server", "ca", "server", here, 0);
+  CHECK(is_refused("CN=server expired on"));
+  own.make("server", "ca", "server", "IP:127.0.0.2,DNS:localhost");
+  CHECK(is_refused("is not valid for 127.0.0.1"));
+  own.make("server", "ca", "server", "IP:127.0.0.1\nextendedKeyUsage=clientAuth");
+  CHECK(is_refused("lacks the extended key usage serverAuth"));
+  own.make("server", "other-ca", "server", here);
+  CHECK(is_refused("untrusted certificate authority: CN=other-ca"));
+  std::filesystem::rename(own.cert("other-ca"), own.cert("trusted"));
+  CHECK(is_refused("lacks the authority of the certificate in use"));
 }
 
 TEST_CASE("changed certificate files are noticed at a handshake, without being told") {

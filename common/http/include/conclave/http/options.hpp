@@ -21,6 +21,8 @@ struct TlsFiles {
   std::string trusted_ca_file;       ///< for client certificates; may be empty
   bool require_client_cert = false;  ///< refuse who shows no certificate that trusted_ca_file vouches for
   TlsRules rules{};
+  /// Decides by their digest whether changed files are loaded (net::TlsContext::require_approval). May be empty.
+  std::function<bool(const std::string&)> is_approved{};
   [[nodiscard]] bool enabled() const { return !cert_file.empty(); }
 };
 

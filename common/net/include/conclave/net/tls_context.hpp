@@ -38,8 +38,8 @@ struct TlsSettings {
 
 /// TLS 1.2 or later, without resumption, so that every handshake is judged by the certificates in force. The files are checked
 /// for each connection and read again when they have changed; a connection keeps what it was opened with, but see
-/// revocation_of(). Files that are half-written, missing or do not fit together leave the old ones in force, and `reloaded` reports
-/// that once for each change. Not thread-safe.
+/// revocation_of(). Files that are half-written, missing, expired or do not fit together leave the old ones in force, and
+/// `reloaded` reports that once for each change. New revocations take effect even then. Not thread-safe.
 class TlsContext {
  public:
   /// Errors: io_error, which names the file and what is wrong with it; invalid_argument for rules that cannot be enforced.
@@ -52,9 +52,18 @@ class TlsContext {
   /// Reads the files again whether they seem to have changed or not. Returns false, without calling `reloaded`, if their contents
   /// are those in force. Errors: as for open().
   Result<bool> reload();
-  /// Reloads the files if that of the revocation lists has changed. A server calls it often, so that a revocation does not wait for
-  /// the next connection.
-  void look_for_revocations();
+  /// Loads changed revocation lists and approved files. A server calls it often, so that these do not wait for the next connection.
+  void sweep();
+
+  /// From now on a changed certificate, key or CA file is loaded only once `is_approved` accepts digest_on_disk().
+  void require_approval(std::function<bool(const std::string&)> is_approved) { is_approved_ = std::move(is_approved); }
+  /// A context for trying out the files as they are now. It never reads them again. Errors: as for reload().
+  [[nodiscard]] Result<std::unique_ptr<TlsContext>> candidate() const;
+  /// Of the certificate, the key and the CA file.
+  [[nodiscard]] std::string digest_on_disk() const;
+  [[nodiscard]] const std::string& digest_in_force() const { return digest_; }
+  /// Valid until the files are loaded again.
+  [[nodiscard]] SSL_CTX* native_handle() const { return context_.get(); }
 
  private:
   explicit TlsContext(TlsSettings settings) : settings_(std::move(settings)) {}
@@ -62,8 +71,10 @@ class TlsContext {
   [[nodiscard]] Result<SslContextPtr> load(bool may_prompt) const;
   [[nodiscard]] Result<void> read_files(SSL_CTX* context) const;
   void look_for_changes();
-  [[nodiscard]] std::string digest() const;
-  Result<bool> replace();
+  [[nodiscard]] Result<SslContextPtr> load_successor(const std::string& digest) const;
+  [[nodiscard]] bool may_load(const std::string& digest) const;
+  void add_revocations();
+  Result<bool> replace(const std::string& digest);
   void report(const Result<bool>& outcome) const;
 
   TlsSettings settings_;
@@ -72,6 +83,9 @@ class TlsContext {
   std::string stamp_;      ///< of the files as loaded, or as last failed
   std::string crl_stamp_;  ///< the same for the revocation lists alone
   std::string digest_;     ///< of the contents in force
+  std::string crl_digest_;
+  std::function<bool(const std::string&)> is_approved_;
+  bool is_frozen_ = false;
 };
 
 /// True if `host` is a literal address and no name.

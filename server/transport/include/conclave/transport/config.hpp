@@ -66,6 +66,7 @@ struct Config {
   std::string listen_client;  ///< HOST:PORT; port 0: the system chooses
   std::string listen_peer;
   std::vector<std::string> more_listen_peer;  ///< further addresses for members
+  std::vector<std::string> client_addresses;  ///< HOST:PORT as advertised; a renewed certificate must stay valid for them
   TlsFiles client_tls;
   bool client_cert_auth = false;  ///< refuse clients without a certificate that client_tls.trusted_ca_file vouches for
   TlsFiles peer_tls;              ///< mutual

@@ -43,6 +43,7 @@ struct OperatorCall {
   std::string certificate_name{};    ///< the user in the caller's verified certificate; empty: none
   bool has_own_certificate = false;  ///< the caller presents this member's own certificate
   std::promise<Result<protocol::OperatorReply>> reply{};  ///< any thread sets it, exactly once
+  std::vector<std::string> tls_problems{};  ///< for a rehearsal: expiring certificates and refused files of this member
 };
 /// Both are called on the loop thread.
 struct Examiner {
@@ -96,9 +97,11 @@ class Transport {
   void set_waiting(Waiting waiting);
   /// Without one, operators' requests are refused. Before run().
   void set_examiner(Examiner examiner);
-  /// Reads the certificate files again now, not only when they changed. Returns whether any had new contents. Errors name a file
-  /// that cannot be used; the old files of its port stay in force.
-  Result<bool> reload_certificates();
+  /// Reads the certificate files again now, and tries changed ones on the other members. Calls `done` on the loop thread with
+  /// whether anything new was loaded since the previous reload, or with why the old certificates stay in force.
+  void reload_certificates(std::function<void(const Result<bool>&)> done);
+  /// Whether the client port's files with this digest have passed the checks, so that the HTTP port may load them. For any thread.
+  [[nodiscard]] bool has_approved_client_tls(const std::string& digest) const;
   /// The certificates in force on both ports. Like a new connection, it reloads files that have changed.
   [[nodiscard]] std::vector<CertificateExpiry> certificates();
 
