@@ -1,6 +1,6 @@
 #!/bin/bash
 # reload-hook.sh UNIT: ExecReload of conclaved.service, as root. Renews the member's credentials, sends SIGHUP, and fails unless the
-# member has loaded them. systemd sets MAINPID and CREDENTIALS_DIRECTORY.
+# member has loaded them. systemd sets MAINPID.
 set -euo pipefail
 shopt -s nullglob
 readonly unit=${1:?usage: reload-hook UNIT}
@@ -89,9 +89,13 @@ reload() {
   # A rotated audit log must be reopened even if the rest fails.
   trap 'kill -HUP "$MAINPID"' EXIT
   [[ -z $status || $status == running* ]] || fail "the member cannot reload yet ($status); restart it instead"
-  if [ -n "${CREDENTIALS_DIRECTORY:-}" ]; then
-    find_sources
+  # systemd 257 does not give this variable to ExecReload, so it is taken from the member.
+  CREDENTIALS_DIRECTORY=$(sed -zn 's/^CREDENTIALS_DIRECTORY=//p' "/proc/$MAINPID/environ" | tr -d '\0')
+  find_sources
+  if [ -n "$CREDENTIALS_DIRECTORY" ]; then
     mapfile -t outdated < <(outdated_credentials)
+  elif [ ${#source_of[@]} != 0 ]; then
+    fail "the member was started without credentials; restart it instead"
   fi
   # Version 0.2.0 has no status. It keeps running after an upgrade of the package.
   if [ -z "$status" ]; then

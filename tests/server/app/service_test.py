@@ -98,10 +98,11 @@ class Reload(ServiceTest):
         self.unit.write_text(f"[Service]\nLoadCredential=tls:{self.keys}\nSetCredential=tls:none\n")
         (self.folder / "systemctl").write_text(SYSTEMCTL)
         (self.folder / "systemctl").chmod(0o755)
+        self.group.environment["CREDENTIALS_DIRECTORY"] = str(self.credentials)
         self.start("--config", self.config)
 
     def reload(self, error=""):
-        environment = {"PATH": f"{self.folder}:{os.environ['PATH']}", "MAINPID": str(self.member.pid), "CREDENTIALS_DIRECTORY": str(self.credentials)}
+        environment = {"PATH": f"{self.folder}:{os.environ['PATH']}", "MAINPID": str(self.member.pid)}  # as under systemd 257
         ran = subprocess.run([HOOK, "conclaved.service"], env=environment, capture_output=True, text=True, timeout=2 * TIMEOUT, check=False)
         self.assertEqual(ran.returncode, 1 if error else 0, ran.stderr)
         self.assertIn(error, ran.stderr)
@@ -142,6 +143,24 @@ class Reload(ServiceTest):
         self.reload()
         (self.keys / "crl.pem").unlink()
         self.reload("tls_crl.pem: No such file")
+
+    def test_a_revocation_is_in_force_although_the_new_certificate_is_refused(self):
+        before = self.served("bo")
+        self.certificates.issue("n1", "DNS:elsewhere.test")
+        for name in ("n1.pem", "n1.key"):
+            shutil.copy(self.folder / name, self.keys)
+        (self.keys / "crl.pem").write_bytes(self.certificates.revocation_list("bo"))
+        self.reload("is not valid for 127.0.0.1")
+        self.assertEqual(self.served(), before)
+        self.assertRaisesRegex(ssl.SSLError, "REVOKED", self.served, "bo")
+
+    def test_a_member_that_was_started_without_its_credentials_fails(self):
+        self.member.stop()
+        del self.group.environment["CREDENTIALS_DIRECTORY"]
+        self.ready.clear()
+        self.member.start()
+        self.assertTrue(self.ready.wait(TIMEOUT))
+        self.reload("started without credentials")
 
     def test_the_files_of_a_drop_in_are_reloaded(self):
         shared = (self.keys / "crl.pem").replace(self.folder / "shared.pem")
