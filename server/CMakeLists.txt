@@ -53,7 +53,7 @@ conclave_embed_page(monitoring conclave::monitoring)
 # Backup formats and files, and rollback of keys; continuous backup to a directory or bucket; data directories from either.
 conclave_layer(backup OPTIMISE -O2 PRIVATE_LIBS OpenSSL::Crypto absl::strings absl::time)
 conclave_layer(archive OPTIMISE -O1 PUBLIC_LIBS Threads::Threads
-  PRIVATE_LIBS CURL::libcurl OpenSSL::Crypto pugixml::pugixml nlohmann_json::nlohmann_json absl::time)
+  PRIVATE_LIBS CURL::libcurl OpenSSL::Crypto pugixml::pugixml nlohmann_json::nlohmann_json absl::strings absl::time)
 conclave_layer(restore_core ONE_BATCH OPTIMISE -O2 PRIVATE_LIBS nlohmann_json::nlohmann_json absl::flat_hash_map)
 conclave_program(conclave-restore restore OPTIMISE -O1 PRIVATE_LIBS tomlplusplus::tomlplusplus ${MINIZIP} ${Z} absl::strings)
 

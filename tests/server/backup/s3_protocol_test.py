@@ -6,6 +6,7 @@ import hashlib
 import ssl
 import time
 
+from bucket import CREDENTIALS
 from harness import Certificates, main, wait_for
 from probe import ArchiveError, Probe
 from real import BackupTest
@@ -71,6 +72,25 @@ class S3ProtocolTest(BackupTest):
         server.script += [listing({}, True, "a&b+="), listing({"p/a": 1})]
         self.assertEqual(self.archive(server).list(), [("a", 1)])
         self.assertEqual(server.requests[1].parameters["continuation-token"], "a&b+=")
+
+    def test_every_character_of_a_prefix_or_token_is_signed_as_it_is_sent(self):
+        server = self.server()
+        server.page_size = 1
+        prefix = bytes(range(32, 127)).decode() + "ü%2B"
+        archive = self.archive(server, f"s3://backups/{prefix}", **CREDENTIALS, AWS_SESSION_TOKEN="a+b/c=")
+        for name in ("a+", "b"):
+            archive.put(name, "1")
+        self.assertEqual(archive.list(after="+"), [("a+", 1), ("b", 1)])
+        self.assertEqual(archive.get("a+"), "1")
+        archive.remove("a+")
+        self.assertEqual([request.has_valid_signature for request in server.requests], [True] * 6)
+
+    def test_the_version_of_an_object_is_its_etag_or_else_its_time(self):
+        server = self.server()
+        modified = "<LastModified>2026-03-01T12:30:05Z</LastModified>"
+        for page, fields in ((listing({"p/a": 1}, True, "next"), modified + "<ETag>&quot;5f&quot;</ETag>"), (listing({"p/b": 1}), modified)):
+            server.script.append((200, page[1].replace("<Size>", fields + "<Size>"), {}))
+        self.assertEqual(self.archive(server).call("versions").split(), ["a", '"5f"', "b", "2026-03-01T12:30:05Z"])
 
     def test_an_incomplete_listing_is_an_error(self):
         server = self.server()

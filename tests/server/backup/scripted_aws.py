@@ -1,4 +1,4 @@
-"""S3 in memory on a loopback port, with scripted responses for faults, STS and a container agent. It checks no signatures."""
+"""S3 in memory on a loopback port, with scripted responses for faults, STS and a container agent. It refuses no signature."""
 import collections
 import hashlib
 import http.server
@@ -8,6 +8,7 @@ import time
 import urllib.parse
 from xml.sax.saxutils import escape
 
+from bucket import is_signed
 from harness import free_ports
 
 HANG, DROP, CUT = "never respond", "close without a response", "close in the middle of the body"
@@ -33,6 +34,7 @@ class Request:
         path, _, query = handler.path.partition("?")
         self.path = urllib.parse.unquote(path)
         self.parameters = dict(urllib.parse.parse_qsl(self.body.decode() if self.method == "POST" else query))
+        self.has_valid_signature = is_signed(handler, self.body)  # for bucket.CREDENTIALS
         signed = re.search("Credential=([^/]+)/[0-9]+/([^/]+)/([^/]+)/", handler.headers.get("Authorization", ""))
         self.key_id, self.region, self.service = signed.groups() if signed else (None, None, None)
 

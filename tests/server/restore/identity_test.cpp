@@ -36,6 +36,7 @@ std::string check_refused(FakeLeader& leader, const std::filesystem::path& place
                           const std::string& reason = "has the backup of another cluster") {
   const auto before = content_of(place);
   leader.look.plan.keep = milliseconds(1);
+  leader.look.time = ClusterTime(std::chrono::hours(1));
   const std::string why = leader.start().await_failing();
   check_mentions(why, {reason});
   check_mentions(leader.warnings(), {why});
@@ -111,6 +112,24 @@ TEST_CASE("of two clusters that start at an empty place together, one gets it") 
     (first_won ? other : one).await_failing();
     check_newest(first_won ? one_log : other_log, place.path());
   }
+}
+
+TEST_CASE("a claim that the loser could not withdraw stops the winner only until the loser tries again") {
+  const test::ScratchDir place;
+  WrittenLog log(1, 5), other_log(2, 5);
+  FakeLeader winner(log, place.path()), loser(other_log, place.path());
+  loser.look.timeline = other_timeline;
+  winner.start().await_healthy();
+  REQUIRE(archive::in_directory(place.path().string())->put(backup::claim_name({cluster, other_timeline}), ""));
+  check_mentions(winner.await_failing(), {"timeline 22"});
+  FakeLeader(log, place.path()).start().await_failing();
+  REQUIRE(files_in(place.path()).claims.size() == 2);  // the owner of the data withdraws nothing
+
+  loser.start().await_failing();
+  REQUIRE(files_in(place.path()).claims.size() == 1);
+  winner.write(2);
+  winner.await_healthy();
+  check_newest(log, place.path());
 }
 
 TEST_CASE("files of another history that appear in a backup stop its leader and its restore") {

@@ -42,7 +42,7 @@ std::string home_of_user() {
   return found == nullptr ? "" : found->pw_dir;
 }
 
-/// The region becomes part of a host name and of libcurl's colon-separated signing option.
+/// The region becomes part of a host name and of the Authorization header.
 bool is_region_name(const std::string& region) {
   const auto is_allowed = [](unsigned char byte) { return std::isalnum(byte) != 0 || byte == '-' || byte == '_' || byte == '.'; };
   return region.size() < 64 && std::ranges::all_of(region, is_allowed);

@@ -115,6 +115,7 @@ Result<ListPage> parse_list_page(std::string_view body) {
   ListPage page{{}, truncated == "true", result.child_value("NextContinuationToken"), result.child_value("NextMarker")};
   for (const pugi::xml_node object : result.children("Contents")) {
     FileInfo file{object.child_value("Key"), 0, object.child_value("ETag")};
+    if (file.version.empty()) file.version = object.child_value("LastModified");
     const std::string_view size = object.child_value("Size");
     const auto [end, code] = std::from_chars(size.data(), size.data() + size.size(), file.bytes);
     if (file.name.empty() || code != std::errc() || end != size.data() + size.size())

@@ -8,6 +8,7 @@
 #include <thread>
 
 #include "aws_responses.hpp"
+#include "signature.hpp"
 
 namespace conclave::archive {
 namespace {
@@ -82,11 +83,6 @@ void set_request(CURL* easy, const HttpRequest& request, ByteView body) {
     curl_easy_setopt(easy, CURLOPT_CAINFO, request.ca_bundle.c_str());
     curl_easy_setopt(easy, CURLOPT_CAPATH, static_cast<const char*>(nullptr));
   }
-  if (request.signing) {
-    curl_easy_setopt(easy, CURLOPT_AWS_SIGV4, ("aws:amz:" + request.signing->region + ":" + request.signing->service).c_str());
-    curl_easy_setopt(easy, CURLOPT_USERNAME, request.signing->credentials.key_id.c_str());
-    curl_easy_setopt(easy, CURLOPT_PASSWORD, request.signing->credentials.secret.c_str());
-  }
   if (request.method == "PUT" || request.method == "POST") {
     curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(body.size()));
     // With a null pointer libcurl would read the body from standard input.
@@ -96,12 +92,9 @@ void set_request(CURL* easy, const HttpRequest& request, ByteView body) {
 
 using HeaderList = std::unique_ptr<curl_slist, void (*)(curl_slist*)>;
 
-HeaderList header_list(const HttpRequest& request) {
+HeaderList header_list(const std::vector<std::string>& headers) {
   HeaderList list(nullptr, curl_slist_free_all);
-  const auto add = [&](const std::string& header) { list.reset(curl_slist_append(list.release(), header.c_str())); };
-  for (const std::string& header : request.headers) add(header);
-  if (request.signing && !request.signing->credentials.session_token.empty())
-    add("x-amz-security-token: " + request.signing->credentials.session_token);
+  for (const std::string& header : headers) list.reset(curl_slist_append(list.release(), header.c_str()));
   return list;
 }
 
@@ -150,7 +143,9 @@ Result<HttpResponse> HttpClient::send_once(const HttpRequest& request, ByteView 
   CURL* const easy = easy_.get();
   Transfer transfer;
   transfer.over = over_;
-  const HeaderList headers = header_list(request);
+  const auto lines = request.signing ? signed_headers(request, body, std::chrono::system_clock::now()) : request.headers;
+  if (!lines) return fail(lines.error());
+  const HeaderList headers = header_list(*lines);
   set_request(easy, request, body);
   set_callbacks(easy, transfer, request.pause_min.count() == 0);
   curl_easy_setopt(easy, CURLOPT_HTTPHEADER, headers.get());

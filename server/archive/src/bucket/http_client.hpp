@@ -31,7 +31,7 @@ struct Signing {
 
 struct HttpRequest {
   std::string method = "GET";
-  std::string url;  ///< the query must be encoded by url_encode() and sorted by name: libcurl 7 signs it as it is
+  std::string url;  ///< the query must be encoded by url_encode() and sorted by name: it is signed as it is
   std::vector<std::string> headers;
   std::optional<Signing> signing;
   std::string ca_bundle;  ///< empty: the system's

@@ -14,11 +14,11 @@
 namespace conclave::archive {
 namespace {
 
-/// Empty if OpenSSL does not offer the algorithm, as with MD5 in FIPS mode.
-std::string digest_of(ByteView bytes, const EVP_MD* algorithm) {
+/// Empty if OpenSSL does not offer MD5, as in FIPS mode.
+std::string md5_of(ByteView bytes) {
   std::array<unsigned char, EVP_MAX_MD_SIZE> digest{};
   unsigned size = 0;
-  if (EVP_Digest(bytes.data(), bytes.size(), digest.data(), &size, algorithm, nullptr) != 1) return {};
+  if (EVP_Digest(bytes.data(), bytes.size(), digest.data(), &size, EVP_md5(), nullptr) != 1) return {};
   return {digest.begin(), digest.begin() + size};
 }
 
@@ -57,7 +57,7 @@ class Listing {
     for (const FileInfo& object : page.objects) {
       if (!object.name.starts_with(prefix_))
         return fail(Errc::unsupported, "the server listed '" + printable(object.name) + "', which is outside the prefix");
-      if (!sizes_.emplace(object.name, object.bytes).second) return does_not_advance();
+      if (!objects_.emplace(object.name, object).second) return does_not_advance();
     }
     if (!page.truncated) return false;
     empty_pages_ = page.objects.empty() ? empty_pages_ + 1 : 0;
@@ -79,8 +79,8 @@ class Listing {
   /// Filters again, for servers that ignore start-after or the delimiter.
   [[nodiscard]] std::vector<FileInfo> objects() const {
     std::vector<FileInfo> objects;
-    for (auto object = sizes_.upper_bound(after_); object != sizes_.end(); ++object)
-      if (object->first.find('/', prefix_.size()) == std::string::npos) objects.push_back({object->first, object->second});
+    for (auto object = objects_.upper_bound(after_); object != objects_.end(); ++object)
+      if (object->first.find('/', prefix_.size()) == std::string::npos) objects.push_back(object->second);
     return objects;
   }
 
@@ -92,14 +92,14 @@ class Listing {
   std::string prefix_;
   std::string after_;
   QueryParameters query_;
-  std::map<std::string, std::uint64_t> sizes_;
+  std::map<std::string, FileInfo> objects_;
   std::set<std::string> positions_;
   int empty_pages_ = 0;
 };
 
 }  // namespace
 
-Result<HttpRequest> S3Client::complete(HttpRequest request, ByteView body) {
+Result<HttpRequest> S3Client::complete(HttpRequest request) {
   const auto config = AwsConfig::read(process_environment);
   if (!config) return fail(config.error());
   const auto endpoint = endpoint_.empty() ? config->endpoint("s3") : endpoint_;
@@ -108,21 +108,20 @@ Result<HttpRequest> S3Client::complete(HttpRequest request, ByteView body) {
   if (!credentials) return fail(credentials.error());
   region_ = config->region();
   request.url = bucket_url(bucket_, *endpoint, region_) + request.url;
-  request.headers.push_back("x-amz-content-sha256: " + to_hex(digest_of(body, EVP_sha256())));
   request.signing = Signing{std::move(*credentials), region_, "s3"};
   request.ca_bundle = config->ca_bundle();
   return request;
 }
 
 Result<HttpResponse> S3Client::send(const HttpRequest& request, ByteView body) {
-  const auto first = complete(request, body);
+  const auto first = complete(request);
   if (!first) return fail(first.error());
   auto response = http_.send(*first, body);
   if (!response || !rejects_credentials(*response)) return response;
 
   // Credentials can be revoked or rotated before they expire. If their source has other ones, those get one more try.
   credentials_.forget();
-  const auto second = complete(request, body);
+  const auto second = complete(request);
   if (!second) return fail(second.error().code, describe_failure(*response, region_) + "; " + second.error().context);
   if (second->signing->credentials == first->signing->credentials) return response;
   if (auto waited = http_.wait_until(std::chrono::steady_clock::now() + request.pause_min); !waited) return fail(waited.error());
@@ -161,7 +160,7 @@ Result<void> S3Client::put(const std::string& key, ByteView bytes) {
   request.pause_min = same_name_interval;
   request.headers.emplace_back("Content-Type: application/octet-stream");
   // A bucket with Object Lock refuses an upload without this checksum.
-  const std::string md5 = digest_of(bytes, EVP_md5());
+  const std::string md5 = md5_of(bytes);
   if (!md5.empty()) request.headers.push_back("Content-MD5: " + to_base64(md5));
   const auto response = send(request, bytes);
   writable_at_[key] = Clock::now() + same_name_interval;

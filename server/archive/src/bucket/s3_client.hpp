@@ -33,7 +33,7 @@ class S3Client {
  private:
   /// `request.url` is relative to the bucket. Any status is a result.
   [[nodiscard]] Result<HttpResponse> send(const HttpRequest& request, ByteView body = {});
-  [[nodiscard]] Result<HttpRequest> complete(HttpRequest request, ByteView body);
+  [[nodiscard]] Result<HttpRequest> complete(HttpRequest request);
   [[nodiscard]] Result<void> confirm_upload(const std::string& key, ByteView bytes);
   [[nodiscard]] Unexpected rejected(const HttpResponse& response) const;
 

@@ -7,9 +7,17 @@
 namespace conclave::archive {
 namespace {
 
-std::optional<std::string> url_part(CURLU* url, CURLUPart part) {
+using ParsedUrl = std::unique_ptr<CURLU, void (*)(CURLU*)>;
+
+ParsedUrl parse_http_url(const std::string& url) {
+  ParsedUrl parsed(url.starts_with("http://") || url.starts_with("https://") ? curl_url() : nullptr, curl_url_cleanup);
+  if (parsed && curl_url_set(parsed.get(), CURLUPART_URL, url.c_str(), CURLU_DISALLOW_USER) != CURLUE_OK) parsed.reset();
+  return parsed;
+}
+
+std::optional<std::string> url_part(CURLU* url, CURLUPart part, unsigned flags = 0) {
   char* text = nullptr;
-  if (curl_url_get(url, part, &text, 0) != CURLUE_OK) return std::nullopt;
+  if (curl_url_get(url, part, &text, flags) != CURLUE_OK) return std::nullopt;
   std::string copy = text;
   curl_free(text);
   return copy;
@@ -38,10 +46,17 @@ std::string encode_query(const QueryParameters& parameters) {
 }
 
 std::optional<std::string> host_of_url(const std::string& url) {
-  if (!url.starts_with("http://") && !url.starts_with("https://")) return std::nullopt;
-  const std::unique_ptr<CURLU, void (*)(CURLU*)> parsed(curl_url(), curl_url_cleanup);
-  if (!parsed || curl_url_set(parsed.get(), CURLUPART_URL, url.c_str(), CURLU_DISALLOW_USER) != CURLUE_OK) return std::nullopt;
-  return url_part(parsed.get(), CURLUPART_HOST);
+  const ParsedUrl parsed = parse_http_url(url);
+  return parsed ? url_part(parsed.get(), CURLUPART_HOST) : std::nullopt;
+}
+
+std::optional<RequestTarget> target_of_url(const std::string& url) {
+  const ParsedUrl parsed = parse_http_url(url);
+  const auto host = parsed ? url_part(parsed.get(), CURLUPART_HOST, CURLU_PUNYCODE) : std::nullopt;
+  if (!host) return std::nullopt;
+  const auto port = url_part(parsed.get(), CURLUPART_PORT, CURLU_NO_DEFAULT_PORT);
+  return RequestTarget{port ? *host + ":" + *port : *host, url_part(parsed.get(), CURLUPART_PATH).value_or("/"),
+                       url_part(parsed.get(), CURLUPART_QUERY).value_or("")};
 }
 
 }  // namespace conclave::archive

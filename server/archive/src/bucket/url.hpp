@@ -17,4 +17,13 @@ using QueryParameters = std::map<std::string, std::string>;
 /// The host of an http or https URL, as libcurl reads it. Nothing: the text is no such URL, or it has a user name.
 [[nodiscard]] std::optional<std::string> host_of_url(const std::string& url);
 
+/// The parts of a URL as a request carries them.
+struct RequestTarget {
+  std::string host;  ///< with the port, unless that is the scheme's default
+  std::string path;
+  std::string query;
+};
+/// Nothing: as for host_of_url().
+[[nodiscard]] std::optional<RequestTarget> target_of_url(const std::string& url);
+
 }  // namespace conclave::archive

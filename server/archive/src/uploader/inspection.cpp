@@ -89,8 +89,26 @@ class Inspector {
   Result<void> check_claims(const backup::ArchiveFiles& files) {
     for (const backup::History& claim : files.claims)
       if (claim != self_) refuse(backup::claim_name(claim), claim);
-    const bool withdraw = inspection_.conflict && inspection_.empty && std::ranges::count(files.claims, self_) != 0;
-    return withdraw ? target_.archive->remove(backup::claim_name(self_)) : Result<void>();
+    if (!inspection_.conflict || std::ranges::count(files.claims, self_) == 0) return {};
+    // After a crash or a failed request, the winner may have written data already. A claim that stayed would stop both for good.
+    const auto withdraw = has_only_data_of(inspection_.conflict->theirs);
+    if (!withdraw) return fail(withdraw.error());
+    return *withdraw ? target_.archive->remove(backup::claim_name(self_)) : Result<void>();
+  }
+
+  /// Judges by the first part of each snapshot and by both ends of the log. True for an empty location.
+  Result<bool> has_only_data_of(const backup::History& other) {
+    std::vector<std::string> names;
+    for (const backup::SnapshotPartName& part : files_.parts)
+      if (part.part == 0) names.push_back(text_of(part));
+    if (!files_.segments.empty()) names.insert(names.end(), {text_of(files_.segments.front()), text_of(files_.segments.back())});
+    for (const std::string& name : names) {
+      const auto file = target_.archive->get(name);
+      if (!file) return fail(file.error());
+      const auto head = backup::read_head(*file);
+      if (!head || backup::history_in(*head) != other) return false;
+    }
+    return inspection_.empty || !names.empty();
   }
 
   Result<void> claim() {

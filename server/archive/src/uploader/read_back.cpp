@@ -14,10 +14,23 @@ constexpr std::uint64_t scrub_credit_max = 8 << 20;
 
 }  // namespace
 
+std::string ReadBack::listed_version(const std::string& name) const {
+  const Inventory::File* const file = inventory_.find(name);
+  return file == nullptr ? std::string() : file->version;
+}
+
+/// Reading a large snapshot spans several listings. If a part changes after it was read, the verdict would be that of its old
+/// bytes.
+void ReadBack::drop_outdated_progress() {
+  for (std::size_t part = 0; snapshot_ && part < snapshot_->versions.size(); ++part)
+    if (listed_version(text_of(part_of(snapshot_->last, part))) != snapshot_->versions[part]) snapshot_.reset();
+}
+
 void ReadBack::plan(const Inventory::Chain& chain) {
   using State = Inventory::File::State;
   segments_.clear();
   snapshots_.clear();
+  drop_outdated_progress();
   const backup::ArchiveFiles& files = inventory_.names();
   for (const backup::SegmentName& segment : files.segments) {
     const State state = inventory_.state_of(text_of(segment));
@@ -108,6 +121,7 @@ Result<bool> ReadBack::read_snapshot_part() {
   if (!bytes && bytes.error().code != Errc::key_not_found) return fail(bytes.error());
   if (bytes && snapshot_->part == 0) check_history(part, *bytes);
   const Result<void> outcome = bytes ? check_snapshot_part(*bytes) : Result<void>(fail(Errc::corruption, "the file is missing"));
+  snapshot_->versions.push_back(listed_version(part));
   if (outcome && snapshot_->part++ != snapshot_->last.part) return false;
   const std::string name = text_of(snapshot_->last);
   snapshot_.reset();

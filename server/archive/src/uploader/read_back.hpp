@@ -31,7 +31,10 @@ class ReadBack {
     backup::ChecksummedReader reader;
     backup::SnapshotCheck rows{};
     std::uint64_t part = 0;
+    std::vector<std::string> versions{};  // of the parts before `part`, as they were listed when they were read
   };
+  [[nodiscard]] std::string listed_version(const std::string& name) const;
+  void drop_outdated_progress();
   void plan_scrub(const Inventory::Chain& chain);
   [[nodiscard]] Result<bool> read_segment();
   [[nodiscard]] Result<bool> read_snapshot_part();

@@ -1,7 +1,8 @@
 /// archive_probe PLACE ENDPOINT: calls one archive as its input says, so that tests can use it in an environment of their choice.
 ///
-/// Each input line has tab-separated fields: "list PREFIX AFTER", "put NAME TEXT", "get NAME" or "remove NAME". Each output line is
-/// "ok" or "error" and the result. The first line is the result of opening. SIGTERM ends the call that is under way.
+/// Each input line has tab-separated fields: "list PREFIX AFTER", "versions PREFIX AFTER", "put NAME TEXT", "get NAME" or
+/// "remove NAME". Each output line is "ok" or "error" and the result. The first line is the result of opening. SIGTERM ends the
+/// call that is under way.
 #include <csignal>
 #include <iostream>
 #include <sstream>
@@ -30,7 +31,8 @@ Result<std::string> call(conclave::archive::Archive& archive, const std::string&
   const auto files = archive.list_files(first, second);
   if (!files) return conclave::fail(files.error());
   std::string text;
-  for (const auto& file : *files) text += file.name + "\t" + std::to_string(file.bytes) + "\t";
+  for (const auto& file : *files)
+    text += file.name + "\t" + (verb == "versions" ? file.version : std::to_string(file.bytes)) + "\t";
   return text;
 }
 
