@@ -9,6 +9,8 @@
 #include <vector>
 
 #include "actions.hpp"
+#include "conclave/archive/archive.hpp"
+#include "conclave/backup/archive_names.hpp"
 #include "conclave/base/member_list.hpp"
 #include "conclave/command_line/output.hpp"
 #include "conclave/restore/new_cluster.hpp"
@@ -138,6 +140,25 @@ Result<void> check_destination(const Flags& flags, const Source& source, const s
                   (flags.data_dir.empty() ? ". To finish an interrupted restore, name the other members with --only" : ""));
 }
 
+/// Whether the backup-to of --config is known to hold the backup of another cluster than `cluster`.
+bool is_backup_location_taken(const Flags& flags, ClusterId cluster) {
+  if (flags.configured_backup == flags.from) return true;
+  const auto archive = archive::open_archive(flags.configured_backup, flags.endpoint);
+  const auto names = archive ? (*archive)->list() : fail(archive.error());
+  if (!names) return false;
+  const backup::ArchiveFiles files(*names);
+  return files.has_data() && std::ranges::count(files.claims, cluster, &backup::History::cluster) == 0;
+}
+
+/// The proposed location is the same on every machine, and lies where the members may write already.
+std::string backup_location_advice(const Flags& flags, ClusterId cluster) {
+  if (!flags.starts_with_config || !is_backup_location_taken(flags, cluster)) return {};
+  const std::string& old = flags.configured_backup;
+  return old + " holds the old cluster's backup, which the new one cannot continue.\nBefore you start a member, set backup-to in " +
+         flags.config + " to an empty location, such as " + old.substr(0, old.find_last_not_of('/') + 1) + "/cluster-" +
+         to_string(cluster) + "\n";
+}
+
 std::string start_command(const Flags& flags, const NewCluster& cluster, const Destination& destination) {
   if (flags.starts_with_config) return "conclaved --config " + command_line::shell_word(flags.config);
   return "conclaved --name " + destination.name + " --data-dir " + command_line::shell_word(destination.directory.string()) +
@@ -168,8 +189,8 @@ int write_directories(const Flags& flags, const Source& source, LogSink& log) {
     if (auto written = write_member(*cluster, destination.name, destination.directory, log); !written)
       return report_error(written.error());
     if (i == 0)
-      command_line::write_output("The new cluster " + to_string(cluster->id) + " begins at revision " +
-                                 to_string(cluster->state.meta.revision) + ". Start its members with:\n");
+      command_line::write_output(backup_location_advice(flags, cluster->id) + "The new cluster " + to_string(cluster->id) +
+                                 " begins at revision " + to_string(cluster->state.meta.revision) + ". Start its members with:\n");
     command_line::write_output(start_command(flags, *cluster, destination) + "\n");
     if (const auto advice = owners[i].hand_over()) print_note(*advice);
   }

@@ -52,8 +52,9 @@ Result<void> check_v2_snapshot(const fs::path& member) {
   if (paths->empty()) return {};
   const auto file = MappedFile::open(paths->back());
   if (!file) return fail(file.error());
-  if (const auto checked = check_no_v2_data((*file)->bytes()); !checked) return in_etcd_source(paths->back(), checked.error());
-  return {};
+  const auto checked = check_no_v2_data((*file)->bytes());
+  if (auto same = (*file)->check_unchanged(); !same) return same;
+  return checked ? checked : in_etcd_source(paths->back(), checked.error());
 }
 
 Result<void> settle_with_log(const fs::path& member, const mvcc::Limits& limits, EtcdDatabaseView& database) {
@@ -72,6 +73,8 @@ Result<void> settle_with_log(const fs::path& member, const mvcc::Limits& limits,
   const auto settled = read_log_tail(files, database.consistent_index).and_then([&](const LogTailView& tail) {
     return settle_log_tail(tail, limits, database);
   });
+  for (const auto& file : mapped)
+    if (auto same = file->check_unchanged(); !same) return same;
   return settled ? settled : in_etcd_source(member / "wal", settled.error());
 }
 
@@ -110,6 +113,7 @@ Result<OpenEtcd> open_etcd(const EtcdPaths& paths) {
   std::jthread checksum([&] { verified = backup::without_etcd_checksum(file->bytes()); });
   auto opened = read_etcd(paths, file);
   checksum.join();
+  if (const auto same = file->check_unchanged(); !same) return fail(same.error());
   if (!verified) return in_etcd_source(paths.database, verified.error());
   return opened;
 }
@@ -129,11 +133,11 @@ Result<RestoredState> state_of_etcd(const fs::path& path, const backup::Key* key
   state.meta = source->database.meta;
   state.warnings = source->database.warnings;
   state.imported_bytes = source->database.data_bytes;
-  state.rows = [source, path](const OnEtcdRow& on_row) -> Result<void> {
-    Result<void> given;
-    if (!source->file->has_changed()) given = give_rows(source->database, WithHistory::yes, on_row);
-    if (!source->file->has_changed()) return given;
-    return fail(Errc::io_error, path.string() + " changed during the restore; restore from a copy of it");
+  state.rows = [source](const OnEtcdRow& on_row) -> Result<void> {
+    if (auto same = source->file->check_unchanged(); !same) return same;
+    const auto given = give_rows(source->database, WithHistory::yes, on_row);
+    const auto same = source->file->check_unchanged();
+    return same ? given : same;
   };
   state.totals = source->totals;
   return state;
@@ -142,7 +146,9 @@ Result<RestoredState> state_of_etcd(const fs::path& path, const backup::Key* key
 Result<Index> index_of_etcd(const fs::path& path) {
   const auto file = MappedFile::open(etcd_paths(path).value_or(EtcdPaths{path}).database);
   if (!file) return fail(file.error());
-  return etcd_first_index((*file)->bytes());
+  auto index = etcd_first_index((*file)->bytes());
+  if (const auto same = (*file)->check_unchanged(); !same) return fail(same.error());
+  return index;
 }
 
 Result<void> check_quota(const RestoredState& state, std::uint64_t quota_bytes) {

@@ -17,6 +17,7 @@ inline constexpr const char* program_name = "conclave-restore";
 struct Flags {
   std::string config;
   bool starts_with_config = false;  ///< all that describes the new member came from `config`
+  std::string configured_backup;    ///< the backup-to in `config`
 
   std::string from, endpoint, key_file, to_time;
   std::optional<std::uint64_t> to_revision;

@@ -3,9 +3,12 @@
 #include <ctime>
 #include <filesystem>
 #include <memory>
+#include <optional>
+#include <utility>
 
 #include "conclave/base/bytes.hpp"
 #include "conclave/base/result.hpp"
+#include "mapping_guard.hpp"
 
 namespace conclave::restore {
 
@@ -19,15 +22,18 @@ class MappedFile {
   MappedFile& operator=(const MappedFile&) = delete;
 
   [[nodiscard]] ByteView bytes() const { return bytes_; }
-  /// Whether a program that ignores the lock, such as cp, has written to it since it was opened.
-  [[nodiscard]] bool has_changed() const;
+  /// Fails if a program that ignores the lock, such as cp, has written to the file since it was opened, or if a page could not be
+  /// read. bytes() may then have given anything, so call this after reading and before trusting the result, even an error.
+  [[nodiscard]] Result<void> check_unchanged() const;
 
  private:
-  explicit MappedFile(int descriptor) : descriptor_(descriptor) {}
+  MappedFile(std::filesystem::path path, int descriptor) : path_(std::move(path)), descriptor_(descriptor) {}
 
+  std::filesystem::path path_;
   int descriptor_;
   ByteView bytes_;
   std::timespec modified_{};
+  std::optional<MappingGuard> guard_;
 };
 
 }  // namespace conclave::restore

@@ -104,7 +104,8 @@ Result<void> apply_member_config(Flags& flags, const std::string& installed) {
   }
   const auto config = MemberConfig::read(flags.config);
   if (!config) return fail(Errc::invalid_argument, "--config: " + config.error().context);
-  fill_flag(flags.from, config->get("backup-to"));
+  flags.configured_backup = config->get("backup-to");
+  fill_flag(flags.from, flags.configured_backup);
   if (flags.from.empty()) return fail(Errc::invalid_argument, flags.config + " has no backup-to; add --from");
   fill_flag(flags.endpoint, config->get("backup-endpoint"));
   fill_flag(flags.key_file, config->get("backup-key-file"));

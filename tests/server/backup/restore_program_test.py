@@ -68,8 +68,19 @@ class RestoreProgramTest(BackupTest):
 
         config.write_text(f'{member}{backup}members = "{new.member_list()}"')
         self.run_restore("--config", config, "--data-dir", new.folder / "one-more")
-        self.assertIn(f"conclaved --config {config}\n", self.run_restore("--config", config).stdout)
+        advice = self.run_restore("--config", config).stdout
+        self.assertIn(f"conclaved --config {config}\n", advice)
+        proposed = advice.split(f"set backup-to in {config} to an empty location, such as ")[1].splitlines()[0]
+        new.flags = [*new.flags, "--backup-to", proposed, "--backup-key-file", key]
         self.assertEqual(new.serve().ctl("get", "k", "--print-value-only").stdout, "kept\n")
+        self.await_shipped(proposed, new.revision(), "--key-file", key)
+
+        # A member that is restored after the others have started gets the same cluster, and advice only if it needs it.
+        for late, location in enumerate((place, proposed)):
+            config.write_text(f'{member.replace("/one", f"/late{late}")}backup-to = "{location}"\nmembers = "{new.member_list()}"')
+            output = self.run_restore("--config", config, "--from", f"{place}/", "--key-file", key).stdout
+            self.assertEqual(output.splitlines()[-2:], advice.splitlines()[-2:])
+            self.assertEqual("set backup-to" in output, location == place)
 
     def test_reading_a_data_directory_changes_nothing_in_it(self):
         old, source = self.survivor()

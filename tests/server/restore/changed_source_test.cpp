@@ -7,6 +7,8 @@
 #include "conclave/restore/sources.hpp"
 #include "conclave/test/catch.hpp"
 #include "conclave/test/scratch_dir.hpp"
+#include "mapped_file.hpp"
+#include "written_log.hpp"
 
 namespace conclave::restore {
 namespace {
@@ -65,6 +67,27 @@ TEST_CASE("a file of etcd may be replaced after its check, but not overwritten")
     CHECK(error_of_reading(state).empty());
   else
     CHECK(error_of_reading(state).find("nightly changed during the restore") != std::string::npos);
+}
+
+TEST_CASE("a file of etcd that shrinks while it is read gives an error") {
+  const test::ScratchDir scratch;
+  const auto path = scratch.path() / "nightly";
+  std::ofstream(path) << empty_etcd_bytes();
+  const auto modified = std::filesystem::last_write_time(path);
+  const auto other = MappedFile::open(path).value();
+  const auto file = MappedFile::open(path).value();
+  CHECK(file->check_unchanged().has_value());
+  std::filesystem::resize_file(path, 0);
+  for (const MappedFile* mapped : {other.get(), file.get()}) {
+    CHECK(mapped->bytes().find_first_not_of('\0') == ByteView::npos);
+    restore_test::check_mentions(mapped->check_unchanged().error().context, {"nightly changed during the restore"});
+  }
+
+  // As after `cp -p` of the same file, or a read error of the disk: only the fault shows that the bytes were wrong.
+  std::ofstream(path) << empty_etcd_bytes();
+  std::filesystem::last_write_time(path, modified);
+  REQUIRE_FALSE(file->check_unchanged().has_value());
+  restore_test::check_mentions(file->check_unchanged().error().context, {"cannot read all of"});
 }
 
 }  // namespace conclave::restore

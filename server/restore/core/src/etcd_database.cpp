@@ -86,7 +86,8 @@ class KeyIndexer {
                                    "; a watch of those revisions gets only the net change");
     for (const auto& [key, newest] : newest_)
       if (!newest.record.empty()) database_.keys.push_back({key, newest.record});
-    std::ranges::sort(database_.keys, {}, &EtcdDatabaseView::Key::key);
+    // The keys lie in a file that another program may overwrite. Quicksort runs out of bounds if their order changes meanwhile.
+    std::ranges::stable_sort(database_.keys, {}, &EtcdDatabaseView::Key::key);
     return check_keys();
   }
 
