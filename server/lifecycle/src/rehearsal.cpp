@@ -45,7 +45,9 @@ Result<void> await_backup(const OwnView& view, const uploader::Plan& plan, const
     if (transport::Transport::clock() >= until) {
       return fail(Errc::timeout, copies->empty() ? plan.to + " holds no backup; check that all members share it"
                                  : is_own        ? describe(copies->back()) + " lacks revision " + to_string(view.status->revision)
-                                                 : describe(copies->back()) + " is that of another cluster");
+                                                 : describe(copies->back()) +
+                                                " is that of another cluster; to keep the present state, set backup-to to an empty "
+                                                "location on every member, and restart them one at a time");
     }
     std::this_thread::sleep_for(milliseconds(200));
   }
@@ -69,6 +71,20 @@ Result<void> rehearse_restore(const Options& options, const OwnView& view) {
   return archive ? restore::verify_backup(**archive, key->get()) : fail(archive.error());
 }
 
+/// Only the leader writes to the backup, so a read-only mount or credential would otherwise show only after an election.
+/// The location must be known to hold this cluster's backup.
+Result<void> rehearse_upload(const Options& options, const OwnView& view) {
+  if (std::ranges::count(view.membership.settings.replica_members, view.self.name) != 0) return {};  // it is never elected
+  const auto place = archive::newest_location(options.backup_to, options.backup_endpoint);
+  const auto archive = place ? archive::open_archive(*place, options.backup_endpoint) : fail(place.error());
+  if (!archive) return fail(archive.error());
+  const std::string name = "write-check-" + to_string(view.self.incarnation);
+  if (auto written = (*archive)->put(name, "Written by conclavectl doctor. It can be deleted.\n"); !written) return written;
+  // A location that forbids deletion still keeps a sound backup, and the next check reuses the name.
+  static_cast<void>((*archive)->remove(name));
+  return {};
+}
+
 }  // namespace
 
 std::vector<std::string> rehearse(const Options& options, const OwnView& view) {
@@ -78,6 +94,18 @@ std::vector<std::string> rehearse(const Options& options, const OwnView& view) {
     problems.push_back(name + " could not rejoin by itself after the loss of its disk: " + rejoins.error().context);
   if (const auto restores = rehearse_restore(options, view); !restores)
     problems.push_back(name + " could not restore the current revision after the loss of all disks: " + restores.error().context);
+  else if (const auto uploads = rehearse_upload(options, view); !uploads)
+    problems.push_back(name + " could not write the backup as the leader: " + uploads.error().context +
+                       "; give it write access to " + options.backup_to);
+  // The leader records the address that it heard last, and cannot tell a member from a copy of its directory.
+  const auto own = std::ranges::find(view.membership.members, view.self.incarnation, &raft::Member::incarnation);
+  if (own != view.membership.members.end() && !own->client_address.empty() && own->client_address != options.advertise_client)
+    problems.push_back(name + " serves at " + options.advertise_client + ", but the cluster sends its clients to " +
+                       own->client_address + "; stop the clone of " + name + " there, delete the clone's data, and restart " +
+                       name);
+  if (view.http_at_limit)
+    problems.push_back(name + " has reached its limit of HTTP connections, and refuses new watches and waits; " +
+                       "`conclavectl clients` shows who holds them");
   for (const std::string& alarm : view.status->alarms) {
     if (alarm == "data-lost") continue;
     std::string& problem = problems.emplace_back(name).append(" has the alarm ").append(alarm);

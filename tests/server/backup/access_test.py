@@ -1,0 +1,78 @@
+#!/usr/bin/env python3
+"""access_test.py BIN_DIR [NAMES OF TESTS]: members that differ in their backup key, or in their access to the backup."""
+import json
+import shutil
+
+from harness import Cluster, main, wait_for
+from real import BackupTest
+
+
+class AccessTest(BackupTest):
+    def setUp(self):
+        super().setUp()
+        self.place, self.key, self.new_key = self.folder / "1", self.folder / "backup.key", self.folder / "backup-2.key"
+        self.key.write_text("1" * 64)
+        self.new_key.write_text("2" * 64)
+        self.cluster = self.own(Cluster(self.programs, 3, ["--preallocate-bytes", "1MiB"]))
+        for member in self.cluster:
+            member.flags = ["--backup-to", self.place, "--backup-key-file", self.key]
+        self.cluster.start()
+        self.cluster.await_ready()
+
+    def ctl(self, *words):
+        """Repeats the command, which an election may interrupt."""
+        return wait_for(f"conclavectl {words}", lambda: self.cluster.json(*words), ignore=AssertionError)
+
+    def put(self, value):
+        return int(self.ctl("put", "k", value)["header"]["revision"])
+
+    def await_problem(self, text, **how):
+        def problems():
+            return json.loads(self.cluster.ctl("-w", "json", "doctor", code=None, **how).stdout or "{}").get("problems", [])
+
+        return wait_for(f"the doctor says '{text}'", lambda: [problem for problem in problems() if text in problem], details=problems)[0]
+
+    def test_the_doctor_finds_a_follower_that_cannot_write_the_backup(self):
+        self.ctl("doctor")
+        follower = self.cluster[(self.cluster.await_leader() + 1) % 3]
+        self.assertEqual(follower.stop(), 0)
+        command = follower.command()
+        follower.command = lambda: ["unshare", "--user", "--map-root-user", "--mount", "sh", "-c",
+                                    'mount --bind -o ro "$0" "$0" && exec "$@"', self.place, *command, "--never-lead"]
+        follower.start()
+        self.assertIn("Read-only file system", self.await_problem(f"{follower.name} could not write the backup"))
+        wait_for("the checks leave no file", lambda: not list(self.place.glob("write-check-*")))
+
+    def test_a_new_key_keeps_the_old_restore_points(self):
+        """The steps of docs/operate/backup.md, "A new backup key"."""
+        new_place = self.folder / "2"
+        before = self.put("before")
+        self.await_shipped(self.place, before, "--key-file", self.key)
+        for member in self.cluster:
+            self.assertEqual(member.stop(), 0)
+            member.flags = ["--backup-to", new_place, "--backup-key-file", self.new_key]
+            member.start()
+            self.cluster.await_ready()
+            self.put(member.name)
+        self.ctl("doctor")
+        after = self.put("after")
+        self.await_shipped(new_place, after, "--key-file", self.new_key)
+        self.cluster.kill()
+        for value, place, key, revision in (("before", self.place, self.key, before), ("after", new_place, self.new_key, after)):
+            restored = self.members(value, names=["one"])
+            self.restore(place, restored, "--key-file", key, "--to-revision", revision)
+            self.assertEqual(restored.serve().ctl("get", "k", "--print-value-only").stdout, value + "\n")
+        self.assertIn("is encrypted with the key", self.restore(new_place, restored, "--key-file", self.key, code=1).stderr)
+
+    def test_after_a_total_loss_the_member_with_the_wrong_key_is_named(self):
+        self.await_shipped(self.place, self.put("kept"), "--key-file", self.key)
+        self.cluster.kill()
+        for member in self.cluster:
+            shutil.rmtree(member.directory)
+            member.flags[-1] = self.key if member.name == "n3" else self.new_key
+        self.cluster.start()
+        self.await_problem(f"n1 cannot read the backup with its key file {self.new_key}", endpoints=self.cluster["n1"].endpoint)
+
+
+if __name__ == "__main__":
+    main()
