@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <condition_variable>
+#include <cstdio>
 #include <deque>
 #include <mutex>
 #include <optional>
@@ -72,6 +73,16 @@ Result<std::vector<RevisionTime>> all_revision_times(Client& member) {
   }
 }
 
+/// Whether the member's clock is wrong now, or was set back while it recorded these times.
+bool has_suspect_clock(Client& member, const std::vector<RevisionTime>& times) {
+  constexpr std::chrono::seconds tolerance(5);
+  const auto goes_back = [&](const RevisionTime& one, const RevisionTime& next) { return next.time + tolerance < one.time; };
+  if (std::ranges::adjacent_find(times, goes_back) != times.end()) return true;
+  if (times.back().time > backup::time_now() + tolerance) return true;
+  const auto status = member.status();
+  return status && std::ranges::count(status->alarms, "clock-skew") != 0;
+}
+
 }  // namespace
 
 Result<PastRead> read_past(Session& session, const std::string& prefix, Revision from, Revision to, const OnEvents& on_events) {
@@ -99,17 +110,22 @@ Result<Header> header_now(Session& session, const std::string& prefix) {
 
 Result<RevisionTimeIndex> RevisionTimeIndex::read(const Session& session) {
   std::vector<RevisionTime> longest;
+  bool is_suspect = false;
   Error last{Errc::unsupported, "cannot look up revisions by time: no member has recorded revision times yet"};
   for (const std::string& endpoint : session.endpoints()) {
     auto link = session.client_of(endpoint, true);
     if (!link) return fail(link.error());
     auto notes = all_revision_times(*link);
-    if (!notes)
-      last = {notes.error().code, endpoint + ": " + notes.error().context};
-    else if (!notes->empty() && (longest.empty() || notes->front().time < longest.front().time))
-      longest = std::move(*notes);
+    if (!notes) last = {notes.error().code, endpoint + ": " + notes.error().context};
+    if (!notes || notes->empty()) continue;
+    const bool suspect = has_suspect_clock(*link, *notes);
+    if (!longest.empty() && std::pair(suspect, notes->front().time) >= std::pair(is_suspect, longest.front().time)) continue;
+    longest = std::move(*notes);
+    is_suspect = suspect;
   }
   if (longest.empty()) return fail(last);
+  if (is_suspect)
+    std::fputs("conclavectl: warning: times may be wrong: the member's clock was set back, or differs from other clocks\n", stderr);
   return RevisionTimeIndex(std::move(longest));
 }
 

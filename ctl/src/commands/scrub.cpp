@@ -19,7 +19,7 @@ std::string scrubbed_size(const Json& status) {
   return std::to_string((status["read_bytes"].get<std::uint64_t>() + (1U << 20U) - 1) >> 20U) + " MiB";
 }
 
-/// Also makes the member begin a pass, unless it has begun one at `since` or later. Without `since` that is now.
+/// Also makes the member begin a pass, unless it has begun one after the response that had this `since`.
 Result<Json> scrub_status(const Session& session, const Json& member, const std::string& since) {
   const auto reply = call_diagnosed(session, member, ScrubAction::scrub, since);
   if (!reply) return fail(reply.error());

@@ -156,7 +156,7 @@ Result<PeerMessage> message(const wire::LeaseAnswer& wire, const Bytes&) {
   return PeerMessage(std::move(answer));
 }
 Result<PeerMessage> message(const wire::LatencyProbe& wire, const Bytes&) {
-  return PeerMessage(engine::LatencyProbe{wire.number(), wire.is_echo(), Term(wire.slow_leader())});
+  return PeerMessage(engine::LatencyProbe{wire.number(), wire.is_echo(), Term(wire.slow_leader()), wire.sent_millis(), wire.echo_millis()});
 }
 Result<PeerMessage> message(const wire::ForwardRefused& wire, const Bytes&) {
   return PeerMessage(engine::ForwardRefused{wire.request(), errc_from_wire(wire.code())});
@@ -180,7 +180,8 @@ Result<PeerMessage> message(const wire::MemberNews& wire, const Bytes&) {
                                         !wire.serves_nobody(), wire.memory_low(),
                                         std::string(view_of(wire.name()).substr(0, protocol::name_bytes_max)),
                                         std::string(view_of(wire.zone()).substr(0, protocol::name_bytes_max)), wire.never_leads(),
-                                        wire.reads_references(), wire.answers_probes(), wire.commit_stalled()});
+                                        wire.reads_references(), wire.answers_probes(), wire.commit_stalled(), wire.disk_full(),
+                                        wire.disk_exhausted()});
 }
 Result<PeerMessage> message(const wire::MemberChangeForward& wire, const Bytes&) {
   if (wire.verb() > wire::MemberVerb::MAX) return fail(Errc::unsupported, "this version does not support the membership change");

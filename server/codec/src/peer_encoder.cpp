@@ -93,7 +93,8 @@ class MessageWriter {
     return wire::CreateLeaseAnswerDirect(builder_, message.request, &rows);
   }
   Offset<wire::LatencyProbe> table(const engine::LatencyProbe& message) {
-    return wire::CreateLatencyProbe(builder_, message.number, message.is_echo, message.slow_leader.value());
+    return wire::CreateLatencyProbe(builder_, message.number, message.is_echo, message.slow_leader.value(), message.sent_millis,
+                                    message.echo_millis);
   }
   Offset<wire::ForwardRefused> table(const engine::ForwardRefused& message) {
     return wire::CreateForwardRefused(builder_, message.request, static_cast<std::uint16_t>(message.code));
@@ -114,7 +115,8 @@ class MessageWriter {
     const auto zone = text_of(builder_, message.zone);
     return wire::CreateMemberNews(builder_, message.machine_version_max.value(), message.disk_low, message.checkpoint_due, address,
                                   message.checkpoint_turn.value(), http_address, !message.serves_clients, message.memory_low, name,
-                                  zone, message.never_leads, message.reads_references, message.answers_probes, message.commit_stalled);
+                                  zone, message.never_leads, message.reads_references, message.answers_probes, message.commit_stalled,
+                                  message.disk_full, message.disk_exhausted);
   }
   Offset<wire::MemberChangeForward> table(const engine::MemberChangeForward& message) {
     const engine::MemberChange& change = message.change;

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "client_table.hpp"
+#include "clock_comparison.hpp"
 #include "conclave/base/log_sink.hpp"
 #include "conclave/base/prng.hpp"
 #include "conclave/engine/config.hpp"
@@ -14,6 +15,7 @@
 #include "conclave/engine/status.hpp"
 #include "conclave/mvcc/machine.hpp"
 #include "conclave/raft/core.hpp"
+#include "full_disks.hpp"
 #include "memory_account.hpp"
 
 namespace conclave::engine {
@@ -64,9 +66,12 @@ struct Context {
   Counters counters;
   MemoryAccount memory;
   ScrubStatus scrub;
+  ClockComparison clocks{log};
   bool leaderless = false;  ///< clients were told that this member has had no leader for an election timeout
   bool disk_low = false;
   bool disk_full = false;
+  bool disk_exhausted = false;
+  FullDisks full_disks;
   bool has_rival = false;
   bool loss_acknowledged = false;
   bool memory_low = false;
@@ -109,7 +114,8 @@ struct Context {
            "; upgrade all members first";
   }
   [[nodiscard]] ReplyHeader header() const {
-    return {config.self, core.leader().value_or(MemberId{}), core.term(), machine->revision(), leaderless && !core.leader()};
+    return {config.self, core.leader().value_or(MemberId{}), core.term(), machine->revision(), leaderless && !core.leader(),
+            clocks.median()};
   }
   void reply(ConnectionId connection, RequestId request, const ReplyBody& body) const {
     usage.on_reply(connection, body);

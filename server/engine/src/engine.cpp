@@ -324,6 +324,7 @@ StatusReply Engine::Parts::status() const {
   if (reconciler.member_down()) reply.alarms.emplace_back("member-down");
   if (reconciler.spare_missing()) reply.alarms.emplace_back("spare-missing");
   if (reconciler.zone_at_risk()) reply.alarms.emplace_back("zone-at-risk");
+  if (context.clocks.is_skewed()) reply.alarms.emplace_back("clock-skew");
   if (context.has_rival) reply.alarms.emplace_back("split-cluster");
   if (!context.timeline.loss.empty()) reply.alarms.emplace_back("data-lost");
   reply.quota_bytes = context.quota_bytes();

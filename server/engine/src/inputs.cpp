@@ -24,7 +24,7 @@ void Engine::Parts::handle(Event& event) {
                    context.clients[connected.connection] = {
                        std::move(connected.identity), connected.own ? mvcc::credential_of_member : mvcc::credential_of_certificate,
                        ClusterTime::max()};
-                   accounts.on_connected(connected.connection, std::move(connected.address));
+                   accounts.on_connected(connected);
                    watches.on_connected(connected.connection);
                    stewardship.on_clients(context.clients.size());
                    apply_queued();  // what waited because nobody looked
@@ -94,7 +94,7 @@ void Engine::Parts::handle(Event& event) {
                    if (context.core.is_leader()) static_cast<void>(members.call_roll());
                  },
                  [&](LossAcknowledged&) { context.loss_acknowledged = context.core.is_leader(); },
-                 [&](ScrubAsked& asked) { context.ports.scrub->begin(asked.since_millis); },
+                 [&](ScrubAsked& asked) { context.ports.scrub->begin(asked.pass); },
                  [&](ScrubNews& news) {
                    if (std::exchange(context.scrub, *news.status).needs_rejoin != news.status->needs_rejoin) stewardship.on_room_changed();
                  },
@@ -141,7 +141,14 @@ void Engine::Parts::handle_request(ClientAsked& asked) {
   std::visit(Overload{
                  [&](LoginRequest& login) { accounts.login(connection, request, std::move(login)); },
                  [&](AccessRequest& change) { accounts.change(connection, request, std::move(change)); },
-                 [&](WriteRequest& write) { handle_write(connection, request, context.usage.flow_of(connection, asked.port), write); },
+                 [&](WriteRequest& write) {
+                   const std::uint64_t flow = context.usage.flow_of(connection, asked.port);
+                   if (!accounts.certificates().names_unknown_user(connection)) return handle_write(connection, request, flow, write);
+                   // The command needs the credential of a user that this member may not have applied yet.
+                   reads.ask_then(connection, request, {}, [this, connection, request, flow, held = std::move(write)]() mutable {
+                     handle_write(connection, request, flow, held);
+                   });
+                 },
                  [&](ReadRequest& read) { reads.ask(connection, request, std::move(read)); },
                  [&](WatchCreate& create) { watches.create(connection, request, create); },
                  [&](WatchCancel& cancel) {
@@ -199,7 +206,8 @@ std::string Engine::Parts::why_not_serving() const {
 }
 
 std::string Engine::Parts::why_left_behind() const {
-  return context.config.name + " cannot follow the leader while its disk hangs; use another member";
+  return context.config.name + " cannot follow the leader while its disk " + (context.disk_exhausted ? "is full" : "hangs") +
+         "; use another member";
 }
 
 /// Clients of all versions repeat both at another member.
@@ -220,6 +228,9 @@ Result<void> Engine::Parts::may_ask(ConnectionId connection, const ClientBody& b
   if (stalls.is_left_behind() && needs_current_state(body)) return fail(Errc::no_leader, why_left_behind());
   if (!context.machine->access().enabled || std::holds_alternative<LoginRequest>(body)) return {};
   if (std::holds_alternative<WatchCancel>(body)) return {};  // a watch outlives its token, and must still be able to end
+  if (!std::holds_alternative<StatusRequest>(body)) {
+    if (auto counts = accounts.certificates().check(connection); !counts) return counts;
+  }
   if (const auto admitted = accounts.admit(connection, is_renewal); !admitted) return admitted;
   const mvcc::Caller caller = context.clients.at(connection).caller();
   using OfCluster =
@@ -251,6 +262,7 @@ void Engine::Parts::handle_write(ConnectionId connection, RequestId request, std
                              !write.leased_key.empty() && watches.are_before(write.leased_key),
                              write.streamed,
                              client};
+  command.must_compact = write.must_compact;
   proposals.submit(std::move(command), [this, connection, request, since = context.now](const Outcome& outcome) {
     context.usage.on_served(connection, "write", since);
     if (outcome) {
@@ -276,9 +288,9 @@ void Engine::Parts::handle_member_change(ConnectionId connection, RequestId requ
 /// Entries stay in memory until they are applied. The leader sends again what is dropped.
 bool Engine::Parts::has_room_for_entries() const {
   constexpr std::uint64_t unapplied_max = 256;
-  if (!throttled) return !context.disk_full;
+  if (!throttled) return !context.disk_exhausted;
   const raft::Status raft = context.core.status();
-  return !context.disk_full && raft.committed.value() <= raft.applied.value() + unapplied_max;
+  return !context.disk_exhausted && raft.committed.value() <= raft.applied.value() + unapplied_max;
 }
 
 void Engine::Parts::handle_peer(PeerSaid& said) {
@@ -349,10 +361,12 @@ void Engine::Parts::handle_machine(MachineLoaded& loaded) {
 }
 
 void Engine::Parts::handle_disk(const DiskSpace& space) {
-  if (space.low != context.disk_low || space.full != context.disk_full)
-    context.log.warning("disk space", {{"low", space.low ? "yes" : "no"}, {"full", space.full ? "yes" : "no"}});
+  if (space.low != context.disk_low || space.full != context.disk_full || space.exhausted != context.disk_exhausted)
+    context.log.warning("disk space", {{"low", space.low ? "yes" : "no"}, {"full", space.full ? "yes" : "no"},
+                                       {"exhausted", space.exhausted ? "yes" : "no"}});
   context.disk_low = space.low;
   context.disk_full = space.full;
+  context.disk_exhausted = space.exhausted;
   stewardship.on_room_changed();
 }
 

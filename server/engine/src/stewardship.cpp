@@ -56,6 +56,7 @@ void Stewardship::on_peer_closed(MemberId peer) {
 
 void Stewardship::on_news(MemberId from, const MemberNews& news) {
   peers_[from].news = news;
+  context_.full_disks.on_news(from, news, context_.now + 3 * context_.config.election_timeout);
   peers_[from].news_since_closed = !peers_[from].connected;
   note_memory_of_others();
   context_.core.set_patient(from, !news.serves_clients);
@@ -67,7 +68,8 @@ void Stewardship::send_news(MemberId to) const {
   context_.ports.peers.send(
       to, MemberNews{context_.config.machine_version_max, context_.disk_low || stalled_ || context_.scrub.needs_rejoin, context_.config.client_address,
                      turns_.asking(), turns_.turn(), context_.config.http_address, serves_clients_, context_.memory_low,
-                     context_.config.name, context_.config.zone, context_.config.never_lead, true, true, commit_stalled_});
+                     context_.config.name, context_.config.zone, context_.config.never_lead, true, true, commit_stalled_,
+                     context_.disk_full, context_.disk_exhausted});
 }
 
 void Stewardship::tell_all() const {
@@ -100,6 +102,12 @@ void Stewardship::note_stalls() {
   if (!preferred.empty() && preferred == context_.config.zone && proposals_.disk_stalled()) stalled_ = context_.now;
   if (stalled_ && context_.now - *stalled_ >= stall_remembered) stalled_.reset();
   if (stalled_.has_value() != told) tell_all();
+}
+
+void Stewardship::report_full_disk() {
+  if (!context_.disk_full || context_.now < next_disk_report_) return;
+  next_disk_report_ = context_.now + context_.config.election_timeout;
+  tell_all();
 }
 
 /// What a member that is gone said last does not stop the others: it may be gone for good.
@@ -232,6 +240,22 @@ bool Stewardship::stalls_alone() {
   return status.committed == status.last && context_.now - others_stalled_ >= context_.config.election_timeout * 2 / 5;
 }
 
+void Stewardship::on_probe(MemberId from, const LatencyProbe& probe) {
+  if (probe.number != 0) return latency_.on_probe(from, probe);
+  if (!context_.ports.wall_clock) return;
+  const std::int64_t wall = context_.ports.wall_clock();
+  if (probe.is_echo) return context_.clocks.on_echo(from, probe, {context_.now, wall});
+  context_.ports.peers.send(from, LatencyProbe{.is_echo = true, .sent_millis = probe.sent_millis, .echo_millis = wall});
+}
+
+void Stewardship::compare_clocks() {
+  if (!context_.ports.wall_clock || !context_.clocks.is_due(context_.now)) return;
+  const std::int64_t wall = context_.ports.wall_clock();
+  context_.clocks.begin_round({context_.now, wall});
+  for (const auto& [peer, known] : peers_)
+    if (answers_probes(peer)) context_.ports.peers.send(peer, LatencyProbe{.sent_millis = wall});
+}
+
 void Stewardship::probe_peers() {
   if (!latency_.is_due()) return;
   std::vector<MemberId> peers;
@@ -276,7 +300,10 @@ void Stewardship::tick() {
   if (turns_.tick()) tell_all();
   look_at_clients();
   note_stalls();
+  report_full_disk();
+  context_.full_disks.expire(context_.now);
   probe_peers();
+  compare_clocks();
   if (!proposals_.disk_stalled()) latency_.replace_late_leader();  // a vote needs the disk
   hand_over();
   depart();

@@ -33,7 +33,7 @@ class Stewardship {
   /// False: none for a while, and the others know.
   [[nodiscard]] bool serves_clients() const { return serves_clients_; }
   void on_index_answer(MemberId from, std::uint64_t question) { departure_.on_index_answer(from, question); }
-  void on_probe(MemberId from, const LatencyProbe& probe) { latency_.on_probe(from, probe); }
+  void on_probe(MemberId from, const LatencyProbe& probe);
   [[nodiscard]] bool is_ignored(MemberId peer) const { return latency_.is_ignored(peer); }
   void set_commit_stalled(bool stalled);
   /// As this member or its leader finds.
@@ -90,7 +90,9 @@ class Stewardship {
   void note_memory_of_others();
   [[nodiscard]] bool stalls_alone();
   [[nodiscard]] bool is_slow_alone();
+  void report_full_disk();
   void probe_peers();
+  void compare_clocks();
   void hand_over();
   void depart();
   void send_news(MemberId to) const;
@@ -103,6 +105,7 @@ class Stewardship {
   LeaderLatency latency_{context_};
   Instant busy_until_{};  // a leader is not judged while clients flood it or disks hang
   Instant next_slow_warning_{};
+  Instant next_disk_report_{};
   bool commit_stalled_ = false;
   CheckpointTurns turns_;
   std::map<MemberId, Peer> peers_;

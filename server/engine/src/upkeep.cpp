@@ -155,6 +155,7 @@ void HistoryKeeper::measure() {
 void HistoryKeeper::on_measured(const HistoryMeasured& measured) {
   if (measuring_ != measured.applied) return;  // of the state before a snapshot
   measuring_.reset();
+  measured_at_ = context_.now;
   std::vector<Sample> older;
   std::uint64_t bytes = 0;
   for (const auto& span : measured.spans) older.push_back({context_.now - span.age, span.last, bytes += span.bytes});
@@ -188,7 +189,9 @@ void HistoryKeeper::on_applied(std::uint64_t history_bytes) {
 std::optional<Revision> HistoryKeeper::wanted() const {
   std::optional<Revision> to;
   for (const Sample& sample : samples_) {
-    const bool old = context_.now - sample.at >= context_.history_retention();
+    // A member that started with its clock ahead takes all of its history for old.
+    const Instant at = context_.clocks.was_wrong() ? std::max(sample.at, measured_at_) : sample.at;
+    const bool old = context_.now - at >= context_.history_retention();
     const bool much = bytes_ - sample.bytes >= context_.history_bytes_max();
     if (!old && !much) break;
     to = sample.revision;

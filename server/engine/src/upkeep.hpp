@@ -83,6 +83,7 @@ class HistoryKeeper {
   std::uint64_t bytes_ = 0;
   Instant next_;
   Instant next_pass_{};
+  Instant measured_at_{};  // earlier samples are dated by the time of day
   bool proposed_ = false;
   std::optional<Index> measuring_;
   std::optional<bool> newest_is_large_;  ///< of the events of the newest revision

@@ -5,13 +5,11 @@
 #include <utility>
 
 #include "archive_reader.hpp"
-#include "conclave/backup/times.hpp"
 #include "replay.hpp"
+#include "time_check.hpp"
 
 namespace conclave::restore {
 namespace {
-
-std::string moment_text(std::int64_t millis) { return backup::text_of_time(backup::TimeOfDay(milliseconds(millis))); }
 
 /// The newest snapshot that holds nothing beyond the wanted moment.
 Result<backup::SnapshotPartName> choose_snapshot(const ArchiveReader& reader, const Until& until) {
@@ -69,6 +67,31 @@ Result<void> explain_early_end(const ArchiveReader& reader, const Until& until, 
   return {};
 }
 
+/// The revision before `entry` was applied, or the oldest one that the backup has.
+Result<Revision> revision_before(ArchiveReader& reader, Index entry) {
+  const auto snapshots = reader.files().snapshots();
+  const auto later = std::ranges::lower_bound(snapshots, entry, {}, &backup::SnapshotPartName::index);
+  if (snapshots.empty()) return fail(Errc::key_not_found, reader.archive().location() + ": the snapshots have vanished");
+  if (later == snapshots.begin()) return later->end->revision;
+  Replay replay(reader, {}, Replay::StopWithin{entry, 0});
+  if (auto loaded = replay.load_snapshot(*std::prev(later)); !loaded) return fail(loaded.error());
+  if (auto applied = replay.apply_log(); !applied) return fail(applied.error());
+  return replay.revision();
+}
+
+/// The backup cannot show which of two clocks was right, and a wrong guess would lose good writes or bring back bad ones.
+Result<void> refuse_if_ambiguous(ArchiveReader& reader, const TimeCheck& check) {
+  if (!check.ambiguity || check.ambiguity->if_ahead == check.ambiguity->if_behind) return {};
+  const std::string problem = "the time is ambiguous: " + check.ambiguity->why;
+  const auto if_ahead = revision_before(reader, check.ambiguity->if_ahead);
+  const auto if_behind = if_ahead ? revision_before(reader, check.ambiguity->if_behind) : if_ahead;
+  if (!if_behind) return fail(if_behind.error().code, problem + "; " + if_behind.error().context);
+  if (*if_ahead == *if_behind) return {};
+  return fail(Errc::invalid_argument, problem + "; if the leader's clock was ahead until then, use --to-revision " +
+                                          to_string(*if_ahead) + "; if it was behind from then on, use --to-revision " +
+                                          to_string(*if_behind));
+}
+
 }  // namespace
 
 Result<std::string> discontinuation_of(archive::Archive& archive) {
@@ -89,6 +112,8 @@ Result<RestoredState> state_of_archive(archive::Archive& archive, const Until& u
   if (!snapshot) return fail(snapshot.error());
   const auto span = reader.span();
   if (!span) return fail(span.error());
+  const TimeCheck times = until.millis ? check_time(reader, *until.millis, snapshot->index) : TimeCheck();
+  if (auto clear = refuse_if_ambiguous(reader, times); !clear) return fail(clear.error());
   // An entry has the commands of many clients. Which of them made the revision that is wanted is known when all are applied, and
   // there is no way back: then the state is made again up to there.
   for (std::optional<Replay::StopWithin> stop;;) {
@@ -104,7 +129,14 @@ Result<RestoredState> state_of_archive(archive::Archive& archive, const Until& u
       stop = replay->overshot();
       continue;
     }
+    if (times.future_millis && replay->reached_moment()) {
+      return fail(Errc::invalid_argument, "the time is ambiguous: the write after revision " + to_string(replay->revision()) +
+                                              " is dated " + moment_text(*times.future_millis) +
+                                              ", which is in the future; check the clocks of the leader and of this machine, and "
+                                              "use --to-revision");
+    }
     RestoredState state = replay->take_state();
+    state.warnings.insert(state.warnings.end(), times.warnings.begin(), times.warnings.end());
     if (!applied) state.damage = applied.error().context;
     state.span = *span;
     state.span->last_millis = std::max(span->last_millis, *state.millis);

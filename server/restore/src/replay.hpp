@@ -33,6 +33,8 @@ class Replay {
   [[nodiscard]] const std::optional<StopWithin>& overshot() const { return overshot_; }
   /// The log went on beyond the wanted moment.
   [[nodiscard]] bool reached_moment() const { return over_; }
+  /// After load_snapshot().
+  [[nodiscard]] Revision revision() const { return machine_->revision(); }
   /// Once, after apply_log(). Without the span.
   [[nodiscard]] RestoredState take_state();
 

@@ -53,10 +53,11 @@ Scrubber::Scrubber(Parts parts)
   if (record_.last_pass != 0 || !record_.rejoins.empty()) publish();
 }
 
-void Scrubber::begin(std::int64_t since_millis) {
-  parts_.thread.post([this, since_millis]() -> Result<void> {
-    if (!(pass_ && pass_->hurries) && status_.began_millis < since_millis)
-      begin_pass(true, std::max(since_millis, ScrubRecord::now()));
+void Scrubber::begin(std::uint64_t pass) {
+  parts_.thread.post([this, pass]() -> Result<void> {
+    if ((pass_ && pass_->hurries) || status_.ended_pass >= pass) return {};
+    status_.begun_pass = std::max(status_.begun_pass, pass - 1);  // the number may be from before a restart
+    begin_pass(true);
     return {};
   });
 }
@@ -119,13 +120,15 @@ bool Scrubber::resume(std::uint64_t token) {
   return true;
 }
 
+/// A pass that a wrong clock has dated in the future must not put off the next one.
 bool Scrubber::is_due() {
   return parts_.interval != Duration(0) && Clock::now() >= first_pass_at_ &&
-         milliseconds(ScrubRecord::now() - record_.last_pass) >= parts_.interval;
+         std::chrono::abs(milliseconds(ScrubRecord::now() - record_.last_pass)) >= parts_.interval;
 }
 
-void Scrubber::begin_pass(bool hurries, std::int64_t millis) {
-  pass_.emplace(Pass{hurries, millis});
+void Scrubber::begin_pass(bool hurries) {
+  pass_.emplace(Pass{hurries});
+  ++status_.begun_pass;
   status_.read_bytes = 0;
   static_cast<void>(resume(token_));
   publish();
@@ -136,7 +139,7 @@ Result<Duration> Scrubber::step() {
   if (!lost_until_.is_zero() && !lacks_history() && !std::exchange(hurried_for_compaction_, true)) retry_at_ = began;
   if (lacks_history()) hurried_for_compaction_ = false;
   const bool must_hurry = began >= retry_at_ && (parts_.completions.has_seen_damage() || status_.damaged != 0);
-  if (must_hurry ? !(pass_ && pass_->hurries) : !pass_ && is_due()) begin_pass(must_hurry, ScrubRecord::now());
+  if (must_hurry ? !(pass_ && pass_->hurries) : !pass_ && is_due()) begin_pass(must_hurry);
   if (record_.forget_old() || (pass_ && began - published_at_ >= scrub_poll)) publish();
   if (!pass_) return seconds(1);
   if (began < suspended_until_) return scrub_poll;
@@ -279,13 +282,13 @@ void Scrubber::end_round() {
   pass.mended += round.mended;
   // Even without a repair, the checkpoint of the first round may have dropped what was damaged.
   if (round.found != 0 && !round.needs_rejoin && (round.mended != 0 || pass.rounds == 1) && pass.rounds < scrub_rounds_max) {
-    Pass next{true, pass.began_millis, pass.rounds + 1, pass.mended, pass.problem};
+    Pass next{true, pass.rounds + 1, pass.mended, pass.problem};
     pass_.emplace(std::move(next));
     status_.read_bytes = 0;
     return;
   }
   lost_until_ = round.lost_until;
-  status_.began_millis = pass.began_millis;
+  status_.ended_pass = status_.begun_pass;
   status_.mended += pass.mended;
   status_.damaged = round.found;
   status_.problem = round.found != 0 ? round.problem : pass.mended != 0 ? pass.problem : "";
@@ -314,7 +317,6 @@ void Scrubber::publish() {
   published_at_ = Clock::now();
   status_.running = pass_.has_value();
   status_.ended_millis = record_.last_pass;
-  status_.rejoined_millis = record_.rejoins.empty() ? 0 : record_.rejoins.back();
   status_.recent_cases = record_.mends.size() + record_.rejoins.size();
   parts_.completions.report(engine::ScrubNews{std::make_shared<const engine::ScrubStatus>(status_)});
 }

@@ -37,7 +37,7 @@ class Scrubber final : public engine::Scrub {
   };
   explicit Scrubber(Parts parts);
 
-  void begin(std::int64_t since_millis) override;
+  void begin(std::uint64_t pass) override;
   void take_memory(engine::StateInMemory state) override;
   void take_copies(std::uint64_t token, std::optional<Bytes> answer) override;
   void read_copies(MemberId peer, std::uint64_t token, Bytes request) override;
@@ -72,7 +72,6 @@ class Scrubber final : public engine::Scrub {
   };
   struct Pass {
     bool hurries = false;
-    std::int64_t began_millis = 0;
     int rounds = 1;
     std::uint64_t mended = 0;
     std::string problem{};
@@ -80,7 +79,7 @@ class Scrubber final : public engine::Scrub {
   };
 
   [[nodiscard]] bool is_due();
-  void begin_pass(bool hurries, std::int64_t millis);
+  void begin_pass(bool hurries);
   [[nodiscard]] Result<void> advance();
   void on_database_checked(const Result<bool>& checked);
   [[nodiscard]] Result<void> mend_small_files();

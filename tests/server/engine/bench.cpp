@@ -33,7 +33,8 @@ Bench::Bench(std::size_t members, const std::function<void(Config&)>& adjust, st
 void Bench::restart(std::size_t number, Recovered recovered) {
   Node& node = *nodes_[number];
   node.log.pending.clear();
-  const Ports ports{node.log, node.state, node.snapshots, node.peers, node.clients, codec_, encoder_, node.passwords};
+  Ports ports{node.log, node.state, node.snapshots, node.peers, node.clients, codec_, encoder_, node.passwords};
+  ports.wall_clock = [this, &node] { return (std::chrono::floor<milliseconds>(now.time_since_epoch()) + node.clock_error).count(); };
   node.engine = std::make_unique<Engine>(node.config, std::move(recovered), ports, sink_, Prng(7 + number), now);
   node.engine->deliver(ClientConnected{connection, {}});
 }

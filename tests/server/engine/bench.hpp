@@ -31,6 +31,7 @@ class Bench {
     std::unique_ptr<Engine> engine;
     std::size_t log_write_bytes = 100;  ///< what each log write counts as
     Duration flush{};                   ///< what each is said to have taken
+    milliseconds clock_error{};         ///< of its time of day
     bool disk_stopped = false;
     bool cut_off = false;
     bool paused = false;

@@ -31,6 +31,20 @@ TEST_CASE("the history from before a start counts, by its age and by its size") 
   CHECK(bench[0].engine->machine().compacted() == Revision(3));
 }
 
+TEST_CASE("history that looked old to a wrong clock at the start is kept for its full time") {
+  Bench bench(1, [](Config& config) { config.history_retention = 2 * config.compaction_interval; });
+  bench[0].clock_error = std::chrono::days(30);
+  bench.elect();
+  for (int i = 0; i < 5; ++i) bench.write(0, "put a 1");
+  bench[0].engine->deliver(HistoryMeasured{Index(), {{Revision(3), 1, std::chrono::days(30)}}});
+  bench.run(seconds(2));
+  bench[0].clock_error = {};
+  bench.run(bench[0].config.compaction_interval);
+  CHECK(bench[0].engine->machine().compacted().is_zero());
+  bench.run(bench[0].config.history_retention);
+  CHECK(bench[0].engine->machine().compacted() >= Revision(3));
+}
+
 TEST_CASE("on a low disk a compaction to a large last revision frees that too") {
   Bench bench(1);
   bench.elect();

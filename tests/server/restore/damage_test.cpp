@@ -71,6 +71,28 @@ class BackedUp {
     }
   }
 
+  /// The leader's clock was ahead by `millis` when it wrote the segment that begins with entry `first`.
+  void misdate(std::uint64_t first, std::int64_t millis) {
+    std::string& file = archive.files.at(text_of(backup::ArchiveFiles(archive.list().value()).segments.at(first / entries_in_segment)));
+    const backup::Segment segment = backup::read_segment(file).value();
+    backup::LogEnd end{{}, segment.previous};
+    file = backup::make_segment({cluster}, segment.entries, {segment.time.made + millis, segment.time.stamp}, end);
+  }
+  void merge_log() {
+    const backup::ArchiveFiles files(archive.list().value());
+    std::vector<backup::Segment> all;
+    all.reserve(files.segments.size());
+    for (const auto& name : files.segments) all.push_back(backup::read_segment(archive.files.extract(text_of(name)).mapped()).value());
+    const backup::SegmentName merged{Index(1), Term(), true, log_.entries().back()->id.index, true};
+    archive.files[text_of(merged)] = backup::merge_segments(all).value();
+  }
+  std::string revision_of(std::uint64_t entry) { return to_string(log_.copy(Index(entry)).revision); }
+  std::string refusal_of(std::int64_t millis) {
+    const auto state = restore::state_of_archive(archive, {{}, millis});
+    REQUIRE(!state);
+    return state.error().context;
+  }
+
   MemoryArchive archive;
   std::map<Revision, Keys> at;  ///< what there is at each
 
@@ -188,6 +210,38 @@ TEST_CASE("a restore tells the time of its state and the span, and warns about a
   CHECK(after.millis == 40'000);
   REQUIRE(after.warnings.size() == 1);
   check_mentions(after.warnings[0], {"after the end of the backup, 1970-01-01T00:00:40Z"});
+}
+
+TEST_CASE("a time during or after a period with the clock ahead is refused, with the right revision") {
+  BackedUp backed(4, 40, true);
+  backed.misdate(26, 3'600'000);
+  if (GENERATE(false, true)) backed.merge_log();
+  for (const std::uint64_t entry : {28U, 37U})
+    check_mentions(backed.refusal_of(millis_of(Index(entry))), {"ahead until then, use --to-revision " + backed.revision_of(entry) + ";"});
+  const auto before = restore::state_of_archive(backed.archive, {{}, 23'000}).value();
+  CHECK(before.millis == 23'000);
+  check_mentions(before.warnings.at(0), {"times go back from 1970-01-01T01:00:31Z to 1970-01-01T00:00:31Z"});
+}
+
+TEST_CASE("a time that a clock which was behind has repeated is refused, with the right revision") {
+  BackedUp backed(4, 40, GENERATE(true, false));
+  backed.misdate(26, -10'000);
+  CHECK(backed.refusal_of(27'000).ends_with("behind from then on, use --to-revision " + backed.revision_of(27)));
+  CHECK(restore::state_of_archive(backed.archive, {{}, 33'000}).value().millis == 33'000);
+}
+
+TEST_CASE("a restore by time does not start from a snapshot that is dated before its writes") {
+  BackedUp backed(4, 40, true);
+  for (std::uint64_t first = 1; first < 40; first += entries_in_segment) backed.misdate(first, 100'000);
+  CHECK(backed.refusal_of(107'000).ends_with("behind from then on, use --to-revision " + backed.revision_of(7)));
+}
+
+TEST_CASE("times that jump ahead are an outage, unless they are in the future") {
+  BackedUp backed(4, 40, true);
+  backed.misdate(36, 3'600'000);
+  CHECK(restore::state_of_archive(backed.archive, {{}, 38'000}).value().warnings.empty());
+  backed.misdate(36, milliseconds(std::chrono::years(200)).count());
+  check_mentions(backed.refusal_of(38'000), {"after revision " + backed.revision_of(35), "in the future"});
 }
 
 TEST_CASE("a time within a gap that the leader recorded gives the state before it, with a warning") {

@@ -167,6 +167,7 @@ TEST_CASE("files that are older than the backup keeps are removed") {
   FakeLeader leader(log, place.path());
   leader.look.plan.copy_every = milliseconds(20);
   leader.look.plan.keep = milliseconds(1);
+  leader.look.time = ClusterTime(seconds(100));
   leader.start().write_segments(20);
   leader.await([&](const auto&) {
     const backup::ArchiveFiles files = files_in(place.path());
@@ -175,6 +176,20 @@ TEST_CASE("files that are older than the backup keeps are removed") {
   leader.await_healthy();
   CHECK(leader.warnings().empty());
   check_newest(log, place.path());
+}
+
+TEST_CASE("files that are old only by the time of day stay") {
+  const test::ScratchDir place;
+  WrittenLog log(10, 3);
+  FakeLeader leader(log, place.path());
+  leader.look.plan.copy_every = milliseconds(20);
+  leader.look.plan.keep = milliseconds(1);
+  leader.look.time = ClusterTime(seconds(4));
+  leader.start().await_healthy();
+  leader.write(1);
+  leader.await([&](const auto&) { return files_in(place.path()).snapshots().back().index == Index(4); });
+  for (int i = 0; i < 3; ++i) leader.await_checks();
+  CHECK(files_in(place.path()).snapshots().front().index == Index(3));
 }
 
 TEST_CASE("a long log after the newest copy causes a new one") {

@@ -100,6 +100,13 @@ ScheduleSummary summarize(const Picture& picture, const std::string& name, const
   summary.knows_zone = offset.has_value();
   if (offset) summary.due = next_times(state.record, *offset, now_ms, due_times_shown);
   std::tie(summary.blocker, summary.why) = blocker_of(picture, summary, runs, ignored_time(state.record, offset, now_ms));
+  // The leader never repeats a time that is marked as done, even if a wrong clock has marked it.
+  const std::int64_t done_ms = state.record.done_ms;
+  if (summary.blocker == Blocker::none && done_ms > now_ms + due_late_ms_max && !summary.due.empty() && summary.due.front() <= done_ms) {
+    summary.blocker = Blocker::stalled;
+    summary.why = "the times up to " + run_stamp(done_ms) +
+                  " are already marked as done; check the clocks, then wait, or remove the schedule and add it again";
+  }
   if (summary.blocker == Blocker::none) summary.next = summary.due;
   const bool is_unattended = picture.leader() == nullptr || leader_lacks_zone(picture, name);
   if (offset && (is_unattended || state.record.paused)) pass_due_times(state, {}, {*offset, now_ms});

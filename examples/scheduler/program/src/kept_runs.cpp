@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <ctime>
 #include <fstream>
 #include <thread>
 #include <vector>
@@ -65,7 +66,17 @@ void KeptRuns::add(const RunFiles& files, const RunRecord& end) const {
     std::filesystem::remove_all(files.directory, failed);
 }
 
-void KeptRuns::tidy() const {
+/// A step of the clock makes all runs look older. Once `keep` has passed since the step, they have expired in any case.
+bool KeptRuns::are_ages_reliable(std::filesystem::file_time_type now) {
+  timespec since_boot{};
+  clock_gettime(CLOCK_BOOTTIME, &since_boot);
+  const std::chrono::seconds uptime(since_boot.tv_sec);
+  if (booted_ && now - uptime > *booted_ + std::chrono::minutes(1)) reliable_from_ = uptime + keep_;
+  booted_ = now - uptime;
+  return uptime >= reliable_from_;
+}
+
+void KeptRuns::tidy(std::filesystem::file_time_type now) {
   struct Past {
     std::filesystem::file_time_type since;
     std::filesystem::path directory;
@@ -77,7 +88,7 @@ void KeptRuns::tidy() const {
     if (!failed) all.push_back({since, entry.path()});
   }
   std::sort(all.begin(), all.end(), [](const Past& a, const Past& b) { return a.since < b.since; });
-  const auto oldest = std::filesystem::file_time_type::clock::now() - keep_;
+  const auto oldest = are_ages_reliable(now) ? now - keep_ : std::filesystem::file_time_type::min();
   const auto fresh = std::find_if(all.begin(), all.end(), [&](const Past& past) { return past.since >= oldest; });
   std::for_each(all.begin(), fresh, [](const Past& past) { remove_aside(past.directory); });
   all.erase(all.begin(), fresh);

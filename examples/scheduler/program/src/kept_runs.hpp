@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <filesystem>
+#include <optional>
 
 #include "run_files.hpp"
 
@@ -20,13 +21,17 @@ class KeptRuns {
   void add(const RunFiles& files, const RunRecord& end) const;
   /// Deletes expired runs, those beyond 10,000, and a quarter if less than a tenth of the disk is free. The schedule with the most
   /// runs loses its oldest first; submitted jobs count as one schedule.
-  void tidy() const;
+  void tidy(std::filesystem::file_time_type now = std::filesystem::file_time_type::clock::now());
   /// Implements Executor::read().
   [[nodiscard]] Result<OutputPiece> read(const RunId& run, const std::string& file, std::uint64_t from, std::size_t most) const;
 
  private:
+  [[nodiscard]] bool are_ages_reliable(std::filesystem::file_time_type now);
+
   std::filesystem::path runs_;
   std::chrono::seconds keep_;
+  std::optional<std::filesystem::file_time_type> booted_;  // by the clock as it was at the last tidy()
+  std::chrono::seconds reliable_from_{};                   // since the boot
 };
 
 }  // namespace conclave::scheduler

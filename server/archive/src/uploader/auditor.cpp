@@ -50,9 +50,10 @@ Auditor::Findings Auditor::findings() const {
   return published_;
 }
 
-void Auditor::expect(Index uploaded) {
+void Auditor::expect(Index uploaded, ClusterTime now) {
   const std::scoped_lock lock(mutex_);
   uploaded_ = uploaded;
+  cluster_time_ = now;
 }
 
 std::uint64_t Auditor::check_now() {
@@ -131,10 +132,12 @@ void Auditor::assess() {
 Result<void> Auditor::check() {
   std::uint64_t round = 0;
   Index uploaded;
+  ClusterTime cluster_time;
   {
     const std::scoped_lock lock(mutex_);
     round = ++rounds_begun_;
     uploaded = uploaded_;
+    cluster_time = cluster_time_;
   }
   const bool whole = inventory_.size() <= order_.tuning.full_listing_files_max || !chain_.snapshot || !chain_.fault.empty() ||
                      listed_whole_at_ == SteadyTime() || SteadyClock::now() - listed_whole_at_ >= whole_listing_every;
@@ -153,7 +156,7 @@ Result<void> Auditor::check() {
   assess();
   if (auto claimed = check_claims(); !claimed) return claimed;
   if (chain_.fault.empty() && inventory_.state_of(text_of(*chain_.snapshot)) != Inventory::File::State::inherited) {
-    housekeeping_.plan(wall_clock() - std::chrono::duration_cast<milliseconds>(order_.plan.keep).count());
+    housekeeping_.plan({std::chrono::duration_cast<milliseconds>(order_.plan.keep), wall_clock(), cluster_time});
     if (housekeeping_.idle()) current_.housekeeping_error.reset();
   }
   read_back_.plan(chain_);

@@ -50,8 +50,8 @@ class Auditor {
     std::uint64_t files = 0;
   };
   [[nodiscard]] Findings findings() const;
-  /// From now on the backup must reach this entry.
-  void expect(Index uploaded);
+  /// From now on the backup must reach this entry. Nothing expires before the first call.
+  void expect(Index uploaded, ClusterTime now);
   /// Lists the location at once. Returns the first round that will reflect everything written so far.
   std::uint64_t check_now();
 
@@ -90,6 +90,7 @@ class Auditor {
   std::condition_variable changed_;
   Findings published_;
   Index uploaded_;
+  ClusterTime cluster_time_{};
   std::uint64_t rounds_begun_ = 0;
   std::uint64_t round_wanted_ = 0;
   std::thread thread_;

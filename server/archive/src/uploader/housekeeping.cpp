@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "conclave/backup/chain.hpp"
+#include "conclave/backup/entry_stamp.hpp"
+
 namespace conclave::uploader {
 namespace {
 
@@ -16,9 +19,9 @@ backup::SegmentName merged_name(const std::vector<backup::SegmentName>& run) {
 
 }  // namespace
 
-void Housekeeping::plan(std::int64_t keep_from) {
+void Housekeeping::plan(const Retention& retention) {
   removals_.clear();
-  const std::size_t expired = plan_expiry(keep_from);
+  const std::size_t expired = plan_expiry(retention);
   plan_removal_of_sources(expired);
   if (merges_.empty()) plan_merges(expired);
 }
@@ -31,16 +34,34 @@ void Housekeeping::cancel() {
 
 Index Housekeeping::take_merged_from() { return std::exchange(merged_from_, Index()); }
 
-std::size_t Housekeeping::plan_expiry(std::int64_t keep_from) {
+/// Without a readable segment the snapshot ages from now on, so that damage delays its expiry but does not prevent it.
+ClusterTime Housekeeping::stamp_of(Index snapshot, ClusterTime now) {
+  Stamp& stamp = stamps_.try_emplace(snapshot, Stamp{now}).first->second;
+  if (stamp.is_final || snapshot.is_zero()) return stamp.time;
+  const auto step = backup::SegmentCursor(inventory_.names().segments, snapshot.prev()).next(snapshot.prev());
+  if (!step) return stamp.time;
+  const auto file = target_.archive->get(text_of(step->name));
+  if (!file) return stamp.time;
+  stamp.is_final = true;
+  const auto segment = backup::read_segment(*file, target_.key.get());
+  if (segment && segment->entries.back()->id.index >= snapshot)
+    stamp.time = cluster_time_from_millis(backup::stamp_at(*segment, snapshot));
+  return stamp.time;
+}
+
+std::size_t Housekeeping::plan_expiry(const Retention& retention) {
+  if (retention.cluster_time.time_since_epoch() < retention.keep) return 0;  // also while the cluster time is not known
   const backup::ArchiveFiles& files = inventory_.names();
   // The newest snapshot that is older than all that is to be kept: it and what follows it stay.
   Index base;
   for (const backup::SnapshotPartName& snapshot : files.snapshots()) {
     const auto state = inventory_.state_of(text_of(snapshot));
     if (state == Inventory::File::State::unread) break;
-    if (snapshot.end->made <= keep_from && state != Inventory::File::State::bad && !files.missing_part(snapshot))
-      base = snapshot.index;
+    if (snapshot.end->made > retention.wall_millis - retention.keep.count()) continue;
+    if (state == Inventory::File::State::bad || files.missing_part(snapshot)) continue;
+    if (retention.cluster_time - stamp_of(snapshot.index, retention.cluster_time) >= retention.keep) base = snapshot.index;
   }
+  stamps_.erase(stamps_.begin(), stamps_.lower_bound(base));
   // The last part goes first, so that no restore takes the rest for a damaged snapshot.
   for (auto part = files.parts.rbegin(); part != files.parts.rend(); ++part)
     if (part->index < base) removals_.push_back(text_of(*part));

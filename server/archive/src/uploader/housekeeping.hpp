@@ -1,6 +1,7 @@
 #pragma once
 
 #include <deque>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -17,9 +18,14 @@ class Housekeeping {
   Housekeeping(const Target& target, Inventory& inventory, const Tuning& tuning)
       : target_(target), inventory_(inventory), tuning_(tuning) {}
 
-  /// Decides what to do, after a listing that showed a healthy backup. Whatever was committed at `keep_from` (milliseconds since
-  /// 1970) or later stays.
-  void plan(std::int64_t keep_from);
+  struct Retention {
+    milliseconds keep;
+    std::int64_t wall_millis = 0;
+    ClusterTime cluster_time;
+  };
+  /// Decides what to do, after a listing that showed a healthy backup. A revision expires only if it is older than `keep` by both
+  /// clocks: the time of day can be set, but cluster time never runs ahead. May read one segment for each old snapshot.
+  void plan(const Retention& retention);
   void cancel();
   [[nodiscard]] bool idle() const { return merges_.empty() && removals_.empty(); }
   /// Makes at most three requests. After an error nothing happens until the next plan().
@@ -31,7 +37,9 @@ class Housekeeping {
   using Run = std::vector<backup::SegmentName>;
 
   /// Returns how many of the oldest segments expire.
-  std::size_t plan_expiry(std::int64_t keep_from);
+  std::size_t plan_expiry(const Retention& retention);
+  /// The cluster time of the snapshot's last entry, or a later one.
+  ClusterTime stamp_of(Index snapshot, ClusterTime now);
   void plan_removal_of_sources(std::size_t from);
   void plan_merges(std::size_t from);
   [[nodiscard]] Result<void> merge_step();
@@ -42,6 +50,11 @@ class Housekeeping {
   std::deque<Run> merges_;
   std::vector<backup::Segment> sources_;  // of the first run, as far as they are read
   std::deque<std::string> removals_;
+  struct Stamp {
+    ClusterTime time;
+    bool is_final = false;
+  };
+  std::map<Index, Stamp> stamps_;  // of the snapshots that are old by the time of day
   Index merged_from_;
   Index unmergeable_to_;  // runs up to here were tried and do not form one chain
 };

@@ -188,7 +188,9 @@ Result<Duration> LeaderTask::step(const Member::Now& now) {
     if (auto begun = begin(now); !begun) return fail(begun.error());
     return Duration{};  // the inspection took time, and segments need current clock values
   }
-  findings_ = auditor_->findings();
+  const auto oldest = std::exchange(findings_, auditor_->findings()).span_start;
+  if (oldest && findings_.span_start && findings_.span_start->index > oldest->index)
+    context_.log.info("backup no longer has older revisions", {{"first_revision", findings_.span_start->end->revision.value()}});
   if (findings_.conflict) return refuse(*findings_.conflict);
   review(now);
   // The goal stays fixed meanwhile: under steady writes a slow disk is always behind what is applied.
@@ -207,7 +209,7 @@ Result<Duration> LeaderTask::upload(const Goal& goal, const Member::Now& now) {
     repair_hole(before);
     return Duration{};
   }
-  auditor_->expect(log_upload_->uploaded());
+  auditor_->expect(log_upload_->uploaded(), now.time);
   if (*uploaded == LogUpload::Progress::some) return Duration{};
   if (is_restorable()) {
     had_all_ = goal.at;

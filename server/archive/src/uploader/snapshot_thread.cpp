@@ -39,6 +39,8 @@ void SnapshotThread::begin(const Order& order) {
   {
     const std::scoped_lock lock(mutex_);
     task_ = Task{order, ++number_};
+    // The age of a snapshot from the future is unknown, so the next one is due.
+    if (order.snapshot_millis > wall_clock() + sleep_millis_max) task_->snapshot_millis = 0;
   }
   changed_.notify_one();
 }
@@ -82,6 +84,7 @@ std::optional<SnapshotThread::Task> SnapshotThread::next() {
       changed_.wait(lock);
       continue;
     }
+    task_->snapshot_millis = std::min(task_->snapshot_millis, wall_clock());  // the clock may have been set back
     const std::int64_t left = task_->snapshot_due() - wall_clock();
     if (left <= 0) return task_;
     changed_.wait_for(lock, milliseconds(std::min(left, sleep_millis_max)));

@@ -26,6 +26,13 @@ void add_to(v2::Parameters& out, const http::Parameters& parameters) {
 
 }  // namespace
 
+std::int64_t agreed_clock_ms(milliseconds median_clock) {
+  const milliseconds own(wall_clock_ms());
+  if (median_clock == milliseconds(0)) return own.count();
+  const milliseconds median = median_clock + std::chrono::floor<milliseconds>(std::chrono::steady_clock::now().time_since_epoch());
+  return (std::chrono::abs(own - median) > engine::clock_tolerance ? median : own).count();
+}
+
 std::int64_t wall_clock_ms() {
   return std::chrono::duration_cast<milliseconds>(std::chrono::system_clock::now().time_since_epoch()).count();
 }

@@ -39,6 +39,8 @@ class V2Api {
 
 /// Milliseconds since 1970.
 [[nodiscard]] std::int64_t wall_clock_ms();
+/// The clock of TTLs: wall_clock_ms(), unless that differs from the ReplyHeader::median_clock.
+[[nodiscard]] std::int64_t agreed_clock_ms(milliseconds median_clock);
 /// What every answer about keys carries.
 [[nodiscard]] http::Fields v2_fields(const CallContext& context, const engine::ReplyHeader& header, std::uint64_t index);
 void reply_failure(const CallContext& context, const http::ExchangePtr& exchange, const v2::Failure& failure);

@@ -60,10 +60,11 @@ void V2Expiry::scan(const std::string& prefix) {
   const auto keep = std::make_shared<Keep>();
   mvcc::RangeOp op;
   op.keys = {mvcc::KeySelector::Kind::range, keep->text(prefix + v2::due_key(0, "")),
-             keep->text(prefix + v2::due_key(wall_clock_ms() + 1, ""))};
+             keep->text(prefix + v2::due_key(agreed_clock_ms(median_clock_) + 1, ""))};
   op.limit = expiries_per_tick;
   const auto on_read = [this, prefix](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
     if (std::exchange(leader_, header.leader) != header.leader) stats_.on_new_leader(wall_clock_ms());
+    median_clock_ = header.median_clock;
     leads_ = header.leader == header.member;
     const mvcc::RangeResult* due = range_in(body);
     if (due == nullptr || !leads_) return;

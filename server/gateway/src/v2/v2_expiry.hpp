@@ -31,6 +31,7 @@ class V2Expiry {
   V2Statistics& stats_;
   asio::steady_timer timer_;
   MemberId leader_;
+  milliseconds median_clock_{};  // of the last response
   bool leads_ = false;
   std::set<std::string> pending_prefixes_;  // namespaces to scan before the list is read again
   std::size_t ticks_until_list_ = 0;

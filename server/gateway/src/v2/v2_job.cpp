@@ -43,8 +43,8 @@ const mvcc::RangeResult& range_at(const mvcc::TxnResult& result, std::size_t i) 
   return std::get<mvcc::RangeResult>(result.results[i].body);
 }
 
-v2::Snapshot snapshot_of(const v2::Request& request, const mvcc::TxnResult& result, std::uint64_t revision) {
-  v2::Snapshot snapshot{revision, wall_clock_ms(), {}, false};
+v2::Snapshot snapshot_of(const v2::Request& request, const mvcc::TxnResult& result, std::uint64_t revision, std::int64_t now_ms) {
+  v2::Snapshot snapshot{revision, now_ms, {}, false};
   const auto paths = v2::paths_to(request.path);
   for (std::size_t i = 0; i < paths.size(); ++i) {
     const auto& rows = range_at(result, i).kvs;
@@ -86,7 +86,7 @@ void V2Job::on_read(const engine::ReplyHeader& header, const engine::ReplyBody& 
   if (const auto* refused = refused_in(body)) return refuse(failure_of(*refused, 0));
   const mvcc::Response* response = response_in(body);
   const auto& result = std::get<mvcc::TxnResult>(response->body);
-  const v2::Snapshot snapshot = snapshot_of(request_, result, response->revision.value());
+  const v2::Snapshot snapshot = snapshot_of(request_, result, response->revision.value(), agreed_clock_ms(header.median_clock));
   if (reads()) return answer_get(header, result, snapshot);
   change(snapshot);
 }
@@ -137,7 +137,7 @@ void V2Job::on_written(const engine::ReplyHeader& header, const engine::ReplyBod
   const v2::Event done = v2::settled(event, index);
   const bool bare = request_.no_value_on_success && request_.method != v2::Method::erase;
   const std::string text =
-      bare ? "{\"action\":\"" + std::string(v2::name_of(done.action)) + "\"}\n" : v2::event_json(done, wall_clock_ms());
+      bare ? "{\"action\":\"" + std::string(v2::name_of(done.action)) + "\"}\n" : v2::event_json(done, agreed_clock_ms(header.median_clock));
   exchange_->reply({static_cast<int>(v2::http_status(done)), text, "application/json", v2_fields(context_, header, index)});
 }
 

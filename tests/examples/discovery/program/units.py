@@ -95,6 +95,14 @@ class UnitsTest(TestCase):
         self.start("agent")
         self.world["agent"].await_output(": healthy")
 
+    def test_a_heartbeat_from_the_future_does_not_keep_a_service_healthy(self):
+        heartbeat = self.folder / "alive"
+        subprocess.run(["touch", "--date", "tomorrow", heartbeat], check=True)
+        (self.services / "web.toml").write_text(f'{SERVICE}[check]\nheartbeat = "{heartbeat}"\nwithin = 0.3\ninterval = 0.05\n')
+        self.cluster.start()
+        self.start("agent")
+        self.world["agent"].await_output("not touched for")
+
     def test_the_agent_reads_a_private_service_file_and_its_check_commands_cannot(self):
         require("setpriv")
         capability = setting("agent", "AmbientCapabilities").removeprefix("CAP_").lower()

@@ -202,6 +202,17 @@ TEST_CASE("a leader that lacks the time zone says so once, and the times that pa
   CHECK(site.phase("n-20260101T0400Z") == Phase::running);
 }
 
+TEST_CASE("a schedule whose next times a wrong clock has used up promises no run") {
+  Site site;
+  ScheduleRecord record = Site::hourly();
+  record.done_ms = hour_ms(5);
+  site.must(AddSchedule{record});
+  CHECK(site.summary().blocker == Blocker::stalled);
+  CHECK(site.summary().next.empty());
+  site.now_ms = hour_ms(5);
+  CHECK(site.summary().next.at(0) == hour_ms(6));
+}
+
 TEST_CASE("a leader that ignores a schedule is noticed") {
   Site site;
   site.must(AddSchedule{Site::hourly()});

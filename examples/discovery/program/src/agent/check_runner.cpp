@@ -169,15 +169,6 @@ asio::awaitable<CheckResult> check_command(CommandCheck check, std::chrono::mill
   co_return result;
 }
 
-std::string check_heartbeat(const HeartbeatCheck& check) {
-  struct stat file {};
-  if (stat(host_path(check.file).c_str(), &file) != 0) return std::strerror(errno);
-  const auto touched = std::chrono::seconds(file.st_mtim.tv_sec) + std::chrono::nanoseconds(file.st_mtim.tv_nsec);
-  const auto silent = std::chrono::system_clock::now().time_since_epoch() - touched;
-  if (silent <= check.within) return {};
-  return "not touched for " + std::to_string(std::chrono::duration_cast<std::chrono::seconds>(silent).count()) + " s";
-}
-
 /// The start of the text as one printable line.
 std::string output_summary(const std::string& output) {
   std::string line;
@@ -190,6 +181,22 @@ std::string output_summary(const std::string& output) {
 }
 
 }  // namespace
+
+/// The time of day only dates a touch when it is first seen. Otherwise a clock that is set back would keep a dead service healthy.
+std::string CheckRunner::check_heartbeat(const HeartbeatCheck& check) {
+  struct stat file {};
+  if (stat(host_path(check.file).c_str(), &file) != 0) return std::strerror(errno);
+  const auto modified = std::chrono::seconds(file.st_mtim.tv_sec) + std::chrono::nanoseconds(file.st_mtim.tv_nsec);
+  const auto now = std::chrono::steady_clock::now();
+  const auto [known, is_new] = touches_.try_emplace(check.file);
+  if (is_new || known->second.modified != modified) {
+    const std::chrono::nanoseconds age = std::chrono::system_clock::now().time_since_epoch() - modified;
+    known->second = {modified, age.count() > 0 ? now - age : now};
+  }
+  const auto silent = now - known->second.at;
+  if (silent <= check.within) return {};
+  return "not touched for " + std::to_string(std::chrono::duration_cast<std::chrono::seconds>(silent).count()) + " s";
+}
 
 asio::awaitable<std::string> CheckRunner::run(Check check) {
   auto running = result_of(check);

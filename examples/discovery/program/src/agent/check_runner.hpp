@@ -2,6 +2,8 @@
 
 #include <asio/awaitable.hpp>
 #include <asio/io_context.hpp>
+#include <chrono>
+#include <map>
 #include <string>
 
 #include "conclave/net/lookups.hpp"
@@ -21,7 +23,13 @@ class CheckRunner {
 
  private:
   [[nodiscard]] asio::awaitable<CheckResult> result_of(Check check);
+  [[nodiscard]] std::string check_heartbeat(const HeartbeatCheck& check);
 
+  struct Touch {
+    std::chrono::nanoseconds modified;  // as the file has it
+    std::chrono::steady_clock::time_point at;
+  };
+  std::map<std::string, Touch> touches_;  // the last one of each heartbeat file
   net::Lookups lookups_;
   HttpChecker http_;
 };

@@ -120,8 +120,9 @@ struct MachineLoaded {
 };
 /// Room on the disk passed a mark (architecture, section 4).
 struct DiskSpace {
-  bool low = false;   ///< below the soft mark: no growth
-  bool full = false;  ///< below the hard mark: no entries
+  bool low = false;        ///< below the soft mark: no growth
+  bool full = false;       ///< below the hard mark: the log lives on its reserve
+  bool exhausted = false;  ///< the reserve is used up too: no entries
 };
 /// This process is about to outgrow its memory, or is not any more.
 struct MemorySpace {
@@ -158,9 +159,9 @@ struct RivalCluster {
 struct RollCallAsked {};
 /// An operator has seen what an unattended recovery lost. Only a leader acts on it.
 struct LossAcknowledged {};
-/// An operator wants a scrub that begins at this time or later, in milliseconds since 1970.
+/// An operator wants a scrub whose number is at least `pass`.
 struct ScrubAsked {
-  std::int64_t since_millis = 0;
+  std::uint64_t pass = 0;
 };
 struct ScrubNews {
   std::shared_ptr<const ScrubStatus> status;

@@ -109,8 +109,8 @@ struct StateInMemory {
 class Scrub {
  public:
   virtual ~Scrub() = default;
-  /// Begins a pass at full speed, unless one runs so, or one has begun since that time.
-  virtual void begin(std::int64_t since_millis) = 0;
+  /// Begins a pass at full speed, unless one runs so, or one with at least this number has ended.
+  virtual void begin(std::uint64_t pass) = 0;
   virtual void take_memory(StateInMemory state) = 0;
   /// Nothing: no peer is left to ask.
   virtual void take_copies(std::uint64_t token, std::optional<Bytes> answer) = 0;
@@ -230,6 +230,8 @@ struct Ports {
   Passwords& passwords;
   Worker* worker = nullptr;  ///< null: all entries are applied on the engine's thread
   Scrub* scrub = nullptr;    ///< null: the stores have none
+  /// Reads the time of day, in milliseconds since 1970. Empty: clocks are not compared.
+  std::function<std::int64_t()> wall_clock{};
 };
 
 }  // namespace conclave::engine

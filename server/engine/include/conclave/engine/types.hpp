@@ -49,6 +49,7 @@ struct WriteRequest {
   MachineVersion needs{1};         ///< the oldest machine version that knows all it holds: refused until that is in force
   bool streamed = false;           ///< the response may take up to mvcc::Limits::streamed_bytes_max
   bool accepts_ages = false;       ///< a renewal that is slow to commit may be answered with LeaseAges
+  bool must_compact = false;       ///< a compaction fails as `compacted` unless it raises the compacted revision, as in etcd
 };
 
 enum class Consistency : std::uint8_t {
@@ -189,12 +190,17 @@ using ClientBody = std::variant<WriteRequest, ReadRequest, WatchCreate, WatchCan
 // --- What clients are told
 // --------------------------------------------------------------------------------------------------------
 
+/// Times of day that differ by no more than this count as equal.
+inline constexpr milliseconds clock_tolerance = seconds(5);
+
 struct ReplyHeader {
   MemberId member;
   MemberId leader;  ///< zero: none known
   Term term;
   Revision revision;
   bool leaderless = false;  ///< no leader was known for an election timeout, which is more than an election takes; not on the wire
+  /// The median of the members' times of day, minus this member's monotonic clock. Zero: fewer than three are known. Not on the wire.
+  milliseconds median_clock{};
 };
 
 using conclave::BackupStatus;
@@ -340,6 +346,8 @@ struct MemberNews {
   bool reads_references = false;  ///< it can install SnapshotContent::history_with_references, and answers RepairMessage
   bool answers_probes = false;    ///< it knows LeaseQuery and LatencyProbe
   bool commit_stalled = false;    ///< from a leader: it has that alarm
+  bool disk_full = false;         ///< as in DiskSpace
+  bool disk_exhausted = false;
 };
 /// Asks the leader for the ages of leases. The answer is confirmed like a linearizable read; if that fails, there is none.
 struct LeaseQuery {
@@ -357,6 +365,9 @@ struct LatencyProbe {
   std::uint64_t number = 0;
   bool is_echo = false;
   Term slow_leader{};  ///< the sender finds that the leader of this term alone is slow; zero: it does not
+  /// A probe with the number zero compares clocks: the times of day at which it and its echo were sent. Zero: unknown.
+  std::int64_t sent_millis = 0;
+  std::int64_t echo_millis = 0;
 };
 /// Between the storages of two members, which alone read the bytes: what one has found damaged, or the other's copies of that.
 struct RepairMessage {
