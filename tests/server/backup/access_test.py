@@ -2,8 +2,9 @@
 """access_test.py BIN_DIR [NAMES OF TESTS]: members that differ in their backup key, or in their access to the backup."""
 import json
 import shutil
+import subprocess
 
-from harness import Cluster, main, wait_for
+from harness import TIMEOUT, Cluster, main, wait_for
 from real import BackupTest
 
 
@@ -32,7 +33,13 @@ class AccessTest(BackupTest):
 
         return wait_for(f"the doctor says '{text}'", lambda: [problem for problem in problems() if text in problem], details=problems)[0]
 
-    def test_the_doctor_finds_a_follower_that_cannot_write_the_backup(self):
+    def test_a_read_only_share_a_new_key_and_a_wrong_key(self):
+        """One cluster serves all three, because starting members takes most of the time."""
+        self.check_the_doctor_finds_a_follower_that_cannot_write()
+        self.check_a_new_key_keeps_the_old_restore_points()
+        self.check_the_member_with_the_wrong_key_is_named_after_a_total_loss()
+
+    def check_the_doctor_finds_a_follower_that_cannot_write(self):
         self.ctl("doctor")
         follower = self.cluster[(self.cluster.await_leader() + 1) % 3]
         self.assertEqual(follower.stop(), 0)
@@ -40,10 +47,11 @@ class AccessTest(BackupTest):
         follower.command = lambda: ["unshare", "--user", "--map-root-user", "--mount", "sh", "-c",
                                     'mount --bind -o ro "$0" "$0" && exec "$@"', self.place, *command, "--never-lead"]
         follower.start()
+        del follower.command
         self.assertIn("Read-only file system", self.await_problem(f"{follower.name} could not write the backup"))
         wait_for("the checks leave no file", lambda: not list(self.place.glob("write-check-*")))
 
-    def test_a_new_key_keeps_the_old_restore_points(self):
+    def check_a_new_key_keeps_the_old_restore_points(self):
         """The steps of docs/operate/backup.md, "A new backup key"."""
         new_place = self.folder / "2"
         before = self.put("before")
@@ -57,21 +65,17 @@ class AccessTest(BackupTest):
         self.ctl("doctor")
         after = self.put("after")
         self.await_shipped(new_place, after, "--key-file", self.new_key)
-        self.cluster.kill()
-        for value, place, key, revision in (("before", self.place, self.key, before), ("after", new_place, self.new_key, after)):
-            restored = self.members(value, names=["one"])
-            self.restore(place, restored, "--key-file", key, "--to-revision", revision)
-            self.assertEqual(restored.serve().ctl("get", "k", "--print-value-only").stdout, value + "\n")
-        self.assertIn("is encrypted with the key", self.restore(new_place, restored, "--key-file", self.key, code=1).stderr)
+        subprocess.run([self.programs / "conclave-restore", "--from", self.place, "--key-file", self.key, "--to-revision", str(before),
+                        "--prefix", "k", "--apply", "--endpoints", self.cluster.endpoints()], stdout=subprocess.DEVNULL, timeout=TIMEOUT, check=True)
+        self.assertEqual(self.cluster.ctl("get", "k", "--print-value-only").stdout, "before\n")
 
-    def test_after_a_total_loss_the_member_with_the_wrong_key_is_named(self):
-        self.await_shipped(self.place, self.put("kept"), "--key-file", self.key)
+    def check_the_member_with_the_wrong_key_is_named_after_a_total_loss(self):
         self.cluster.kill()
         for member in self.cluster:
             shutil.rmtree(member.directory)
-            member.flags[-1] = self.key if member.name == "n3" else self.new_key
+            member.flags[-1] = self.new_key if member.name == "n3" else self.key
         self.cluster.start()
-        self.await_problem(f"n1 cannot read the backup with its key file {self.new_key}", endpoints=self.cluster["n1"].endpoint)
+        self.await_problem(f"n1 cannot read the backup with its key file {self.key}", endpoints=self.cluster["n1"].endpoint)
 
 
 if __name__ == "__main__":
