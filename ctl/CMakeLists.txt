@@ -1,5 +1,7 @@
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME client)
 
+conclave_layer(setup ONE_BATCH OPTIMISE -Og PRIVATE_LIBS OpenSSL::Crypto absl::strings nlohmann_json::nlohmann_json)
+
 # The largest batch of ./dev up, and all of it runs once for a command: -Og compiles in a quarter less time than -O1.
 conclave_program(conclavectl ctl ONE_BATCH OPTIMISE -Og PUBLIC_LIBS nlohmann_json::nlohmann_json
   PRIVATE_LIBS OpenSSL::Crypto absl::strings absl::time)

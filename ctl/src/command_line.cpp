@@ -63,6 +63,9 @@ const std::map<std::string, std::vector<const char*>> examples = {
     {"latch count-down", {"conclavectl latch count-down workers-ready --count 3"}},
     {"register", {"conclavectl register web web-1 --address node1.example:8080 --tag eu --drain 5s"}},
     {"discover", {"conclavectl discover web --tag eu"}},
+    {"setup create", {"conclavectl setup create cluster n1=10.0.0.1 n2=10.0.0.2 n3=10.0.0.3 --backup-to /mnt/backup/1"}},
+    {"setup add", {"conclavectl setup add cluster n4=10.0.0.4 n5=10.0.0.5 --run member"}},
+    {"setup revoke", {"conclavectl setup revoke cluster n5"}},
     {"member add", {"conclavectl member add n4=node4.example:7401 --standby"}},
     {"member update", {"conclavectl member update n4 --peer node5.example:7401"}},
     {"cluster apply",
@@ -217,8 +220,8 @@ CommandLine::CommandLine() : app("Command-line client for a conclave cluster. Ea
   add_group("Locks and elections", {add_lock, add_elect, add_partition, add_reboot});
   add_group("Queues, barriers and counters", {add_queue, add_barrier, add_number});
   add_group("Services", {add_service});
-  add_group("Cluster",
-            {add_cluster, add_health, add_clients, add_member, add_settings, add_discovery, add_upgrade, add_check, add_scrub});
+  add_group("Cluster", {add_setup, add_cluster, add_health, add_clients, add_member, add_settings, add_discovery, add_upgrade,
+                        add_check, add_scrub});
   add_group("Backup and disasters", {add_snapshot, add_backup, add_doctor, add_recover});
   add_group("Access control", {add_role, add_user, add_quota, add_auth});
   app.footer(
@@ -228,10 +231,10 @@ CommandLine::CommandLine() : app("Command-line client for a conclave cluster. Ea
       "  2  Invalid command line or input\n"
       "  3  A condition was false or --wait timed out; nothing was changed");
   complete_help(app, "");
-  command_line::refuse_empty(app,
-                             {"FILE",       "DIR",     "--cacert", "--cert",  "--key",      "--password-file", "--key-file",
-                              "--program",  "--at",    "--since",  "--until", "--wait",     "--ttl",           "--grace",
-                              "--deadline", "--delay", "--drain",  "--every", "--hold-for", "--lock-delay",    "--retry-after"});
+  command_line::refuse_empty(
+      app, {"FILE",    "DIR",     "--cacert",   "--cert",       "--key",         "--password-file", "--key-file", "--program",
+            "--at",    "--since", "--until",    "--wait",       "--ttl",         "--grace",         "--deadline", "--delay",
+            "--drain", "--every", "--hold-for", "--lock-delay", "--retry-after", "--root",          "--backup-to"});
 }
 
 int run_program(int argc, char** argv) {

@@ -21,6 +21,7 @@ void add_lease(CLI::App& app, Run& run);
 void add_cluster(CLI::App& app, Run& run);
 void add_health(CLI::App& app, Run& run);
 void add_settings(CLI::App& app, Run& run);
+void add_setup(CLI::App& app, Run& run);
 void add_auth(CLI::App& app, Run& run);
 void add_user(CLI::App& app, Run& run);
 void add_role(CLI::App& app, Run& run);

@@ -76,7 +76,7 @@ endif()
 # These give the programs an empty environment, without the sanitizers' settings.
 conclave_script_test(dev_demo dev/demo_test.py ALONE ARGS "${bin}" Story)
 conclave_script_test(dev_demo_endings dev/demo_test.py COST 50 ARGS "${bin}" Endings)
-conclave_script_test(docs_use_fleet_commands docs/fleet.py COST 25 ARGS "${bin}")
+conclave_script_test(docs_use_fleet_commands docs/fleet.py TIMEOUT 600 COST 45 ARGS "${bin}")
 
 conclave_script_test(dev_needs dev/needs_test.py ARGS "${conclave_BINARY_DIR}")
 

@@ -7,6 +7,7 @@
 #include "conclave/base/address.hpp"
 #include "conclave/base/member_list.hpp"
 #include "conclave/command_line/parse.hpp"
+#include "conclave/connection_file.hpp"
 
 namespace conclave::program {
 namespace {
@@ -36,6 +37,22 @@ Result<std::string> address_of(const std::string& endpoint) {
   if (address.find('@') != std::string::npos) return invalid("pass the user with --user");
   if (const auto parsed = parse_address(address); !parsed) return invalid("expected HOST:PORT: " + parsed.error().context);
   return address;
+}
+
+/// Fills in what no flag or variable has set. A login is taken whole or not at all, so that one user's password is never sent under
+/// another's name.
+void apply_connection_file(const std::string& path, bool has_endpoints, ConnectionFlags& flags) {
+  const auto file = read_connection_file(path);
+  if (!file) throw CLI::ValidationError("--connection", file.error().context);
+  const TlsOptions tls = file->tls.value_or(TlsOptions{});
+  if (!has_endpoints) flags.endpoints = CLI::detail::join(file->endpoints, ",");
+  if (flags.ca_file.empty()) flags.ca_file = tls.ca_file;
+  if (flags.server_name.empty()) flags.server_name = tls.server_name;
+  if (!(flags.cert_file + flags.key_file + flags.user + flags.password_file).empty()) return;
+  flags.cert_file = tls.cert_file;
+  flags.key_file = tls.key_file;
+  flags.user = file->user;
+  flags.password_file = file->password_file;
 }
 
 }  // namespace
@@ -70,6 +87,10 @@ void add_connection_flags(CLI::App& app, ConnectionFlags& flags, const Connectio
   add_text({"password-file"}, flags.password_file, "FILE", "File that contains the user's password");
   if (style.with_zone && app.get_option_no_throw("--zone") == nullptr)
     add_text({"zone"}, flags.zone, "NAME", "Prefer the members of this zone for reads and watches");
+  // CLI11 runs the options' callbacks in this order, so the others have their values by now.
+  const auto apply = [&flags, endpoints](const std::string& path) { apply_connection_file(path, endpoints->count() > 0, flags); };
+  const char* const help = "Connection file from `conclavectl setup`, for the addresses, CA and login that no other option sets";
+  finish(app.add_option_function<std::string>("--connection", apply, help)->type_name("FILE")->take_last(), "connection");
 }
 
 Result<ClientOptions> client_options(const ConnectionFlags& flags, std::string name) {

@@ -23,9 +23,10 @@ Words flags_settings(const EnvironmentFileOptions& options) {
 
 command_line::KnownSettings known_settings(const EnvironmentFileOptions& options) {
   command_line::KnownSettings known{
-      .flags = {"endpoints", "timeout", "cacert", "cert", "key", "server-name", "user", "password-file", "zone"},
+      .flags = {"endpoints", "timeout", "cacert", "cert", "key", "server-name", "user", "password-file", "zone", "connection"},
       .prefix = "CONCLAVE_",
-      .foreign = {"TIMEOUT", "CACERT", "CERT", "KEY", "SERVER_NAME", "USER", "ZONE"}};  // too common to be taken for misspellings
+      // These are too common to be taken for misspellings.
+      .foreign = {"TIMEOUT", "CACERT", "CERT", "KEY", "SERVER_NAME", "USER", "ZONE", "CONNECTION"}};
   known.flags.insert(known.flags.end(), options.own_flags.begin(), options.own_flags.end());
   for (const std::string& setting : flags_settings(options)) {
     known.flags.push_back(setting);

@@ -276,6 +276,12 @@ class Calls:
             await bo.put("k", "v")
             event = await watch.next(TIMEOUT)
             self.assertEqual((event.key, event.user, (await root.get("blue/k")).text), (b"k", "bo", "v"))
+            file = self.folder / "connection.toml"
+            file.write_text(f"endpoints = '{cluster.endpoints()}'\ncacert = 'ca.pem'\nuser = 'bo'\npassword-file = 'password'\n")
+            with unittest.mock.patch.dict(os.environ, CONCLAVE_CONNECTION=str(file), CONCLAVE_ENDPOINTS=""):
+                for key, login in ("k", {}), ("blue/k", {"user": "root", "password": "of root"}):
+                    async with self.api.Client(timeout=TIMEOUT, **login) as from_file:
+                        self.assertEqual((await from_file.get(key)).text, "v")
             with self.assertRaises(conclave.NoSpaceError):
                 await bo.put("l", "")
             rules = await root.access.rules()

@@ -182,6 +182,7 @@ class Settings(TestCase):
                 (ValueError, "mix", {"endpoints": f"http://{endpoint},https://{endpoint}"}), (ValueError, "timeout", {"timeout": 0}),
                 (ValueError, "key_file", {"cert_file": "a.pem"}), (ValueError, "tls", {"tls": False, "ca_file": "ca.pem"}),
                 (ValueError, "password_file", {"password": "a", "password_file": "b"}), (TypeError, "user", {"user": 0}),
+                (conclave.DefiniteError, "missing.toml", {"connection_file": "missing.toml"}), (ValueError, "tls", {"tls": False, "connection_file": "a"}),
                 (TypeError, "ca_file", {"ca_file": 3}), (conclave.DefiniteError, "missing.pem", {"ca_file": self.folder / "missing.pem"})):
             for api in conclave, conclave.aio:
                 with self.subTest(options), self.assertRaisesRegex(kind, name):

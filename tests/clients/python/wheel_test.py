@@ -82,7 +82,7 @@ class Wheel(unit.TestCase):
         (self.folder / "server").symlink_to(self.programs / "conclaved")
         # The developer's variables, which are for another cluster, must not reach the fixtures.
         output = self.pytest(readme_block(1) + USES_FIXTURES, "--conclaved=./server", CONCLAVED="/missing", CONCLAVE_USER="someone",
-                             CONCLAVE_CACERT="/missing")
+                             CONCLAVE_CONNECTION="/missing", CONCLAVE_CACERT="/missing")
         self.assertIn("3 passed", output)
         self.assertEqual(list(self.folder.glob("conclave-test-*")), [])
 

@@ -1,9 +1,11 @@
 #include "conclave/program/connection.hpp"
 
+#include <fstream>
 #include <map>
 
 #include "conclave/command_line/parse.hpp"
 #include "conclave/test/catch.hpp"
+#include "conclave/test/scratch_dir.hpp"
 
 using namespace conclave;
 using namespace std::chrono_literals;
@@ -82,4 +84,19 @@ TEST_CASE("connection flags that cannot work are rejected before connecting") {
     CHECK(options.error().code == Errc::invalid_argument);
   }
   CHECK_FALSE(program::client_options({.key_file = "k"}, ""));
+}
+
+TEST_CASE("a connection file fills in what flags and variables leave unset, and gives its login whole or not at all") {
+  const test::ScratchDir folder;
+  const std::string file = folder.path() / "connection.toml";
+  std::ofstream(file) << "endpoints = 'a:1,b:2'\ncacert = '/ca'\nuser = 'root'\npassword-file = '/password'\n";
+  const auto summary = [](const program::ConnectionFlags& flags) {
+    return Words{flags.endpoints, flags.ca_file, flags.user, flags.password_file};
+  };
+  CHECK(summary(parsed({}, {{"CONCLAVE_CONNECTION", file}})) == Words{"a:1,b:2", "/ca", "root", "/password"});
+  CHECK(summary(parsed({"--connection", file, "--user", "ann"}, {{"CONCLAVE_ENDPOINTS", "c:3"}})) ==
+        Words{"c:3", "/ca", "ann", ""});
+  CHECK_THROWS_WITH(parsed({}, {{"CONCLAVE_CONNECTION", file + "x"}}),
+                    Catch::StartsWith("CONCLAVE_CONNECTION: --connection: cannot read"));
+  CHECK_THROWS(parsed({"--connection", ""}));
 }

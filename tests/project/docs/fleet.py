@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""fleet.py BIN_DIRECTORY: runs the commands of start/production.md and then of use/fleet.md, as they stand there, up to a reboot.
+"""fleet.py BIN_DIRECTORY: runs the commands of start/production.md, operate/setup.md and use/fleet.md, as they stand there, up to a reboot.
 
 Each machine is a set of namespaces with its own address, host name, processes, /etc, /run and /var/lib. fleet_commands.py stands in
 for apt and systemctl.
@@ -51,11 +51,30 @@ class Machine:
         wait_for("its ports are free", lambda: not shell(f"nsenter --net=/run/netns/{self.name} ss -Hltn"))
         self.boot()
 
-    def run(self, script, folder=""):
-        """Puts this machine's name and address into the first line, as the pages tell the reader to."""
-        script = re.sub(r"^(name=n1 )?address=10.0.0.1\n", f"name={self.name} address={self.address}\n", script)
+    def run(self, script):
         enter = ["nsenter", f"--target={self.init.pid}", "--mount", "--uts", "--net", f"--pid=/proc/{self.init.pid}/ns/pid_for_children"]
-        return shell(f"cd '{self.folder / folder}'\n{script}", enter)
+        return shell(f"cd '{self.folder}'\n{script}", enter)
+
+
+class Operator(Machine):
+    """The reader's own machine, which has the setup directory."""
+
+    def as_root(self, script):
+        return self.run("export CONCLAVE_CONNECTION=$PWD/cluster/connection.toml\n" + script)
+
+    def fails(self, command, cause):
+        printed = self.run(f"! {command} 2>&1")
+        assert cause in printed, printed
+
+    def deliver(self, machines, script="conclavectl setup install bundle && rm -r bundle"):
+        for machine in machines:
+            shutil.copytree(self.folder / "cluster/machines" / machine.name, machine.folder / "bundle")
+            machine.run(script + "\ntest ! -e bundle")
+
+    def await_healthy(self):
+        def diagnosis():
+            return self.as_root("conclavectl doctor 2>&1 || true")
+        wait_for("the doctor is content", lambda: "Healthy" in diagnosis(), details=diagnosis)
 
 
 def shell(script, enter=()):
@@ -68,28 +87,70 @@ def blocks(page):
     return ["\n".join(lines) for _, _, lines in pages.blocks((pages.TREE / "docs" / page).read_text(encoding="utf-8"))]
 
 
-def follow_production_page(site, members):
-    secrets, start, check = blocks("start/production.md")
-    shell(f"mkdir '{site.directory}/own'; cd '{site.directory}/own'\n{secrets}")
+def follow_production_page(own, members):
+    packages, create, install, check, user, renew, revoke = blocks("start/production.md")
     for machine in members:
-        shutil.copytree(site.directory / "own" / machine.name, machine.folder / "secrets")
-        machine.run(start, "secrets")
-    assert "it works" in members[0].run(check)
+        machine.run(packages)
+    own.run(create)
+    own.fails("conclavectl setup install cluster/machines/n1", "does not have the address 10.0.0.1")
+    own.deliver(members, install)
+    assert "Healthy" in own.run(check)
+    assert "it works" in own.as_root(user)
+    assert own.as_root("conclavectl user show shop").split()[-4:] == ["KEYS", "shop", "readwrite", "shop/..."]
+
+    own.as_root("conclavectl user add n1 --no-password; conclavectl user grant n1 root; conclavectl role add admin")
+    member = "cluster/machines/n1/etc/conclave/tls/conclaved/member"
+    own.fails(f"conclavectl --connection cluster/connection.toml --cert {member}.pem --key {member}.key put k v", "unauthenticated")
+    own.fails("conclavectl setup user cluster admin", "did not make")
+    own.run("openssl s_client -connect 10.0.0.1:7401 -cert cluster/users/shop/client.pem -key cluster/users/shop/client.key -quiet || true")
+    members[0].init.await_output("none of the allowed common names")
+
+    own.run("cp -r cluster/users/shop first-year\n" + renew)
+    own.deliver(members, install)
+    assert own.run(f"cat {member}.pem") in own.run("openssl s_client -connect 10.0.0.1:7400 || true")
+    put = "conclavectl --connection first-year/connection.toml put k v"
+    own.run(put + "\n" + revoke)
+    own.deliver(members[:2], install)
+    status = "! conclavectl --connection cluster/revoked/shop.1/connection.toml status --timeout 1s"
+    wait_for("only n3 answers the revoked user", lambda: re.findall(r"^\S+:7400 +(n\d) ", own.run(status), re.M) == ["n3"], details=lambda: own.run(status))
+    own.deliver(members[2:], install)
+    wait_for("the revoked user is refused", lambda: "revoked" in own.run(f"! {put} --timeout 500ms 2>&1"))
+    assert "it works" in own.as_root(user)
 
 
-def follow_fleet_page(members, balancer):
-    users, programs, service, balance, check, enable, reboot = blocks("use/fleet.md")
+def follow_setup_page(own, members, n4):
+    add, remove, new_ca, password, backup_key, replace = blocks("operate/setup.md")
+    n4.run(blocks("start/production.md")[0])
+    own.as_root(add)
+    own.deliver([*members, n4])
+    wait_for("n4 votes", lambda: re.search(r"n4 .*voter", own.as_root("conclavectl member list")))
+    own.as_root("conclavectl health; conclavectl move-leader n1\n" + remove)
+    own.deliver(members)
+
+    steps = new_ca.splitlines()
+    for step, following in zip(steps, [*steps[1:], None]):
+        own.as_root(step)
+        own.deliver(members[:2])
+        if following:
+            own.fails(following.partition("#")[0], "if a member is down: n3: ")
+        own.deliver(members[2:])
+        own.run("conclavectl --connection cluster/users/shop/connection.toml put k new")
+
+    own.as_root(password + "\n" + backup_key)
+    own.deliver(members, replace)
+    own.await_healthy()
+    for number, key in (1, "backup-old.key"), (2, "backup.key"):
+        own.run(f"conclave-restore --from /mnt/backup/conclave/{number} --key-file cluster/{key}")
+
+
+def follow_fleet_page(own, members, balancer):
+    add, programs, service, balance, check, enable, reboot = blocks("use/fleet.md")
     n1, n2, n3 = members
-    n1.run(users)
-    login = "".join(re.findall(r"^export .*\n", users, re.M))
-    for machine in (n2, n3, balancer):
-        shutil.copytree(n1.folder / "fleet", machine.folder / "fleet")
-    for machine in members:
-        machine.run(programs, "fleet")
-        machine.run(service)
-    balancer.run(balance, "fleet")
-    for machine in (*members, balancer):
-        shutil.rmtree(machine.folder / "fleet")
+    login = "".join(re.findall(r"^export .*\n", check, re.M))
+    own.as_root(add)
+    own.deliver(members, programs + "\n" + service)
+    own.deliver([balancer], balance)
+    assert "write" not in own.as_root("conclavectl user show balancer")
 
     def await_serving(*machines):
         requests = "for _ in 1 2 3 4 5 6; do curl -s -H 'Host: web' http://10.0.0.4/health || true; done"
@@ -100,7 +161,7 @@ def follow_fleet_page(members, balancer):
         wait_for(f"locksmithctl shows {pattern}", lambda: re.search(pattern, n3.run("locksmithctl machines || true")), details=lambda: n3.run("locksmithctl machines"))
 
     await_serving(*members)
-    assert re.search(r"^web\s+3\b", n1.run(login + check), re.M)
+    assert re.search(r"^web\s+3\b", n1.run(check), re.M)
     for machine in members:
         machine.run(enable)
     await_listing(r"(?s)n1.*n2.*n3")
@@ -115,7 +176,11 @@ def follow_fleet_page(members, balancer):
     n2.reboot()
     await_listing(r"n2 .*idle")
     await_serving(*members)
-    n1.run(login + "conclavectl health; curl --fail --cacert $CONCLAVE_CACERT https://10.0.0.1:7402/ui")
+    n1.run(login + "conclavectl health; curl --fail --cacert /etc/conclave/tls/conclaved/ca.pem https://10.0.0.1:7402/ui")
+
+    own.run("conclavectl setup renew cluster")
+    own.deliver([balancer])
+    balancer.run("cmp /etc/conclave/tls/conclave-discovery-render/client.pem /run/credentials/conclave-discovery-render.service/tls_client.pem")
     for machine in (*members, balancer):
         denied = re.findall(r".*permission denied.*", machine.init.log())
         assert not denied, f"a role lacks a grant on {machine.name}: {denied}"
@@ -129,15 +194,17 @@ def main(directory):
         return subprocess.run([*pages.ALONE, sys.executable, __file__, directory], env={**environment, "CONCLAVE_ALONE": "1"}, check=False).returncode
     with Group() as site:
         os.environ["PATH"] = f"{site.directory}/bin:/run/programs:/usr/sbin:/usr/bin:/sbin:/bin"
-        os.environ |= {"TREE": str(pages.TREE), "PROGRAMS": os.path.abspath(directory)}
+        os.environ |= {"TREE": str(pages.TREE), "PROGRAMS": os.path.abspath(directory), "CONCLAVECTL_TIMEOUT": "1m"}
         shell(f"""cd '{site.directory}'; mkdir -p bin share/backup/conclave; ln -s /bin/true bin/useradd
                   mount -t tmpfs run /run; ip link add lan type bridge; ip link set lan up""")
         for name in ("apt", "systemctl"):
-            (site.directory / "bin" / name).write_text(f"#!/bin/sh\nexec {sys.executable} /run/tree/tests/project/docs/fleet_commands.py {name} \"$@\"\n")
+            (site.directory / "bin" / name).write_text(f"#!/bin/sh\nexec {sys.executable} -IS /run/tree/tests/project/docs/fleet_commands.py {name} \"$@\"\n")
             (site.directory / "bin" / name).chmod(0o755)
-        *members, balancer = (Machine(site, name, number) for number, name in enumerate(("n1", "n2", "n3", "lb"), 1))
-        follow_production_page(site, members)
-        follow_fleet_page(members, balancer)
+        *members, balancer, n4 = (Machine(site, name, number) for number, name in enumerate(("n1", "n2", "n3", "lb", "n4"), 1))
+        own = Operator(site, "own", 100)
+        follow_production_page(own, members)
+        follow_setup_page(own, members, n4)
+        follow_fleet_page(own, members, balancer)
     return 0
 
 

@@ -169,6 +169,8 @@ class Programs:
             option = re.match(r"--?[a-z][a-z-]*", word)
             if word.startswith("#"):
                 break
+            if word == "&&":
+                return self.check(where, " ".join(words[words.index(word) + 1:]))
             if option and words[0] == "./dev":
                 break  # of the program that it starts
             if option:

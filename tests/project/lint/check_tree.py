@@ -32,7 +32,7 @@ OUTSIDE = [
     (r"boost/(?!asio/).*", set()),
     (r"curl/.*", {"archive", "kubernetes_api", "discovery_program"}),
     (r"pugixml\.hpp", {"archive"}),
-    (r"openssl/.*", {"archive", "backup", "gateway", "net", "transport", "http", "client", "app", "lifecycle", "ctl", "kubernetes"}),
+    (r"openssl/.*", {"archive", "backup", "gateway", "net", "transport", "http", "client", "app", "lifecycle", "ctl", "setup", "kubernetes"}),
     (r"nghttp2/.*", {"http_core"}),
     (r"wiredtiger(_ext)?\.h", {"storage"}),
     (r"flatbuffers/.*|.*_generated\.h", {"protocol", "codec", "client", "session_core"}),

@@ -227,6 +227,7 @@ class conclave_client_options(ctypes.Structure):
         ("password_file", c_char_p),
         ("follow_restore", c_bool),
         ("zone", c_char_p),
+        ("connection_file", c_char_p),
     ]
 
 

@@ -69,7 +69,7 @@ def client_options(
         endpoints: str | Iterable[str] | None, *, user: str | None, password: str | None, password_file: Path | None, tls: bool | None,
         ca_file: Path | None, cert_file: Path | None, key_file: Path | None, server_name: str | None, zone: str | None, name: str | None,
         timeout: Duration | None, connect_timeout: Duration | None, session_ttl: Duration | None, exactly_once: bool, follow_leader: bool,
-        follow_restore: bool) -> N.conclave_client_options:
+        follow_restore: bool, connection_file: Path | None) -> N.conclave_client_options:
     addresses, is_https = _endpoints(endpoints)
     if password is not None and password_file is not None:
         raise ValueError("only one of password and password_file may be given")
@@ -84,7 +84,12 @@ def client_options(
         stay=not flag(follow_leader, "follow_leader"), follow_restore=flag(follow_restore, "follow_restore"),
         zone=_text(zone, "zone", "ZONE") if follow_leader else c_text(zone, "zone"), user=_text(user, "user", "USER"),
         password=c_text(password, "password"), password_file=_path(password_file, "password_file", "PASSWORD_FILE") if password is None else None)
+    options.connection_file = _path(connection_file, "connection_file", "CONNECTION")
+    if options.connection_file and endpoints is None and not _variable("ENDPOINTS"):
+        options.endpoints = None
     if tls is not None and not flag(tls, "tls"):
+        if options.connection_file:
+            raise ValueError('tls is False, but a connection file decides about TLS; connection_file="" ignores CONCLAVE_CONNECTION')
         if is_https or ca_file or cert_file or key_file or server_name:
             raise ValueError("tls is False, but https endpoints, ca_file, cert_file, key_file or server_name ask for TLS")
         return options

@@ -73,10 +73,11 @@ class Cluster:
     def client(self, **options: Any) -> Client:
         """A blocking client with these options of `Client`. It is closed with the cluster at the latest.
 
-        The variables for a user, TLS and a zone are ignored, because they are meant for another cluster.
+        The variables for a user, TLS, a zone and a connection file are ignored, because they are meant for another cluster.
         """
         self._check_open()
-        defaults: dict[str, Any] = {"user": "", "tls": False, "zone": "", "password_file": "" if options.get("password") is None else None}
+        defaults: dict[str, Any] = {"user": "", "tls": False, "zone": "", "connection_file": "",
+                                    "password_file": "" if options.get("password") is None else None}
         client = Client(self._endpoints, **defaults | options)
         self._clients.add(client)
         return client

@@ -47,7 +47,7 @@ std::string service_objection(const Session& session, const Claim& claim) {
 
 void apply_daemon_settings(const CLI::App& app, GlobalFlags& flags) {
   const bool has_group = app.count("--group") > 0;
-  const bool has_endpoints = app.count("--endpoints") > 0;
+  const bool has_endpoints = app.count("--endpoints") > 0 || app.count("--connection") > 0;
   if (has_group && has_endpoints) return;
   if (std::error_code ignored; !std::filesystem::exists(flags.environment_file, ignored)) {
     if (app.count("--environment-file") > 0) complain("warning: " + flags.environment_file + " does not exist");

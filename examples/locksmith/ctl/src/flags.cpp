@@ -37,7 +37,7 @@ std::vector<std::string> modern_words_of(int argc, const char* const* argv) {
                       {"endpoint", "endpoints",    "group",         "cacert",         "etcd-cafile", "cert",    "etcd-certfile",
                        "key",      "etcd-keyfile", "etcd-username", "etcd-password",  "server-name", "timeout", "output",
                        "machine",  "boot",         "debug",         "version",        "help",        "reason",  "wait",
-                       "force",    "priority",     "count",         "reboot-command", "check",
+                       "force",    "priority",     "count",         "reboot-command", "check",     "connection",
                        "user",     "password-file", "ca-file", "cert-file", "key-file", "zone", "all", "environment-file"});
 }
 

@@ -270,7 +270,7 @@ command_line::Sources sources_of(const Environment& environment) {
   for (const std::string prefix : {"LOCKSMITHCTL_", "LOCKSMITH_FLEETLOCK_", "CONCLAVECTL_", "CONCLAVE_", ""}) {
     if (!prefix.empty()) known.foreign.push_back(prefix + "ENDPOINTS");
     for (const char* const name :
-         {"ENDPOINT", "TIMEOUT", "CACERT", "CERT", "KEY", "SERVER_NAME", "ETCD_CAFILE", "ETCD_CERTFILE", "ETCD_KEYFILE"})
+         {"ENDPOINT", "TIMEOUT", "CACERT", "CERT", "KEY", "SERVER_NAME", "ETCD_CAFILE", "ETCD_CERTFILE", "ETCD_KEYFILE", "CONNECTION"})
       known.foreign.push_back(prefix + name);
   }
   return sources;

@@ -53,6 +53,9 @@ typedef struct conclave_client_options {
   /// Prefer a member of this zone (conclaved --zone) to the leader. It serves reads and watches, and passes writes on. While no
   /// member of the zone works, any other serves. NULL or empty: no preference. Not with `stay`.
   const char* zone;
+  /// A file from `conclavectl setup`, with the endpoints, the CA and the login that the fields above leave unset. Its login counts
+  /// only if they have no user, password or certificate. NULL: none.
+  const char* connection_file;
 } conclave_client_options;
 
 /// Defaults for conclave_client_options.

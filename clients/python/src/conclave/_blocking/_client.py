@@ -30,6 +30,7 @@ class Client(WatchCalls, LeaseCalls, Recipes):
     - `user` (CONCLAVE_USER), with `password` or `password_file` (CONCLAVE_PASSWORD_FILE).
     - `ca_file` (CONCLAVE_CACERT), `cert_file` (CONCLAVE_CERT), `key_file` (CONCLAVE_KEY) and `server_name` (CONCLAVE_SERVER_NAME).
       The files and https endpoints turn TLS on; `tls=True` alone uses the system's trust store.
+    - `connection_file` (CONCLAVE_CONNECTION): from `conclavectl setup`; has the endpoints, CA and login that the above leave unset.
     - `zone` (CONCLAVE_ZONE): prefer the members of this zone.
     - `timeout` (CONCLAVE_TIMEOUT): of requests that give none; by default 5 seconds.
 
@@ -44,11 +45,13 @@ class Client(WatchCalls, LeaseCalls, Recipes):
                  password_file: Path | None = None, tls: bool | None = None, ca_file: Path | None = None, cert_file: Path | None = None,
                  key_file: Path | None = None, server_name: str | None = None, zone: str | None = None, name: str | None = None,
                  timeout: Duration | None = None, connect_timeout: Duration | None = None, session_ttl: Duration | None = None,
-                 exactly_once: bool = True, follow_leader: bool = True, follow_restore: bool = False) -> None:
+                 exactly_once: bool = True, follow_leader: bool = True, follow_restore: bool = False,
+                 connection_file: Path | None = None) -> None:
         self._origin = Runtime(client_options(
             endpoints, user=user, password=password, password_file=password_file, tls=tls, ca_file=ca_file, cert_file=cert_file,
             key_file=key_file, server_name=server_name, zone=zone, name=name, timeout=timeout, connect_timeout=connect_timeout,
-            session_ttl=session_ttl, exactly_once=exactly_once, follow_leader=follow_leader, follow_restore=follow_restore))
+            session_ttl=session_ttl, exactly_once=exactly_once, follow_leader=follow_leader, follow_restore=follow_restore,
+            connection_file=connection_file))
         self.access = Access(self._runtime)
         self.cluster = ClusterAdmin(self._runtime)
 

@@ -1,0 +1,94 @@
+#include "conclave/connection_file.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstring>
+#include <filesystem>
+#include <fstream>
+#include <map>
+#include <sstream>
+
+#include "conclave/base/address.hpp"
+#include "conclave/base/text.hpp"
+
+namespace conclave {
+namespace {
+
+constexpr std::size_t connection_file_bytes_max = 65536;
+using ConnectionSettings = std::map<std::string, std::string>;
+
+std::string_view strip_blanks(std::string_view text) {
+  text.remove_prefix(std::min(text.size(), text.find_first_not_of(" \t")));
+  return text.substr(0, text.find_last_not_of(" \t") + 1);
+}
+
+bool is_blank_or_comment(std::string_view text) { return strip_blanks(text).empty() || strip_blanks(text).starts_with('#'); }
+
+/// Takes only TOML's strings without escapes, so that the client library needs no TOML parser. Returns the problem, if any.
+std::string add_connection_setting(std::string_view line, ConnectionSettings& settings) {
+  constexpr std::array names{"endpoints", "cacert", "cert", "key", "server-name", "user", "password-file"};
+  const std::size_t equals = line.find('=');
+  const std::string_view quoted = equals == line.npos ? std::string_view() : strip_blanks(line.substr(equals + 1));
+  const std::size_t end = quoted.starts_with('"') || quoted.starts_with('\'') ? quoted.find(quoted.front(), 1) : quoted.npos;
+  if (end == quoted.npos || !is_blank_or_comment(quoted.substr(end + 1))) return "expected NAME = \"VALUE\"";
+  const std::string name(strip_blanks(line.substr(0, equals)));
+  const std::string_view value = quoted.substr(1, end - 1);
+  if (std::find(names.begin(), names.end(), name) == names.end())
+    return "unknown setting '" + name + "'; use endpoints, cacert, cert, key, server-name, user or password-file";
+  if (value.empty()) return name + " is empty";
+  if (quoted.front() == '"' && value.find('\\') != value.npos) return "escapes are not supported; use single quotes";
+  return settings.emplace(name, value).second ? "" : name + " is set twice";
+}
+
+Result<ConnectionSettings> read_connection_settings(const std::string& path) {
+  std::string bytes(connection_file_bytes_max + 1, '\0');
+  std::ifstream file(path, std::ios::binary);
+  if (!file || file.read(bytes.data(), std::ssize(bytes)).bad())
+    return fail(Errc::io_error, "cannot read the connection file " + path + ": " + std::strerror(errno));
+  bytes.resize(static_cast<std::size_t>(file.gcount()));
+  if (bytes.size() > connection_file_bytes_max) return fail(Errc::invalid_argument, path + ": too large for a connection file");
+  const auto text = decode_text(bytes, path);
+  if (!text) return fail(Errc::invalid_argument, text.error().context);
+  ConnectionSettings settings;
+  std::istringstream lines(*text);
+  std::string line;
+  for (int number = 1; std::getline(lines, line); ++number) {
+    const std::string problem = is_blank_or_comment(line) ? "" : add_connection_setting(line, settings);
+    if (!problem.empty()) return fail(Errc::invalid_argument, path + ":" + std::to_string(number) + ": " + problem);
+  }
+  return settings;
+}
+
+}  // namespace
+
+Result<ClientOptions> read_connection_file(const std::string& path) {
+  auto read = read_connection_settings(path);
+  if (!read) return fail(read.error());
+  ConnectionSettings& settings = *read;
+  const auto invalid = [&](const std::string& why) { return fail(Errc::invalid_argument, path + ": " + why); };
+  if (!settings.contains("endpoints")) return invalid("endpoints is missing");
+  if (settings.contains("cert") != settings.contains("key")) return invalid("cert and key must be given together");
+  const bool has_tls = settings.contains("cacert") || settings.contains("cert");
+  if (settings.contains("server-name") && !has_tls) return invalid("server-name requires cacert");
+
+  ClientOptions options;
+  options.endpoints.clear();
+  std::istringstream endpoints(settings["endpoints"]);
+  for (std::string item; std::getline(endpoints, item, ',');) {
+    const std::string& endpoint = options.endpoints.emplace_back(strip_blanks(item));
+    if (const auto address = parse_address(endpoint); !address)
+      return invalid("invalid endpoint '" + endpoint + "': expected HOST:PORT: " + address.error().context);
+  }
+  // The client reads the files again later, when the working directory may be another.
+  std::error_code error;
+  const std::filesystem::path directory = std::filesystem::absolute(path, error).parent_path();
+  if (error) return fail(Errc::io_error, "cannot find the directory of " + path + ": " + error.message());
+  const auto file = [&](const char* name) { return settings[name].empty() ? "" : (directory / settings[name]).string(); };
+  if (has_tls) options.tls = TlsOptions{file("cacert"), file("cert"), file("key"), settings["server-name"]};
+  options.user = settings["user"];
+  options.password_file = file("password-file");
+  return options;
+}
+
+}  // namespace conclave

@@ -1,0 +1,36 @@
+#pragma once
+
+#include <chrono>
+#include <string>
+#include <vector>
+
+#include "conclave/base/result.hpp"
+
+/// The verbs of `conclavectl setup` (docs/operate/setup.md). Each checks its input before it writes, and may be repeated, also
+/// after a crash. Each returns lines that tell the operator what was done and what comes next.
+namespace conclave::setup {
+
+/// The command line. Each verb reads the fields for which it has options.
+struct Arguments {
+  std::string directory;              ///< the setup directory; for install(), the bundle
+  std::vector<std::string> machines;  ///< NAME=HOST
+  std::vector<std::string> programs;
+  std::string name;  ///< of a user or a machine
+  std::string backup_to, backup_endpoint;
+  std::string step;  ///< of new_ca()
+  std::string root;  ///< install() writes below it and starts nothing; empty: this machine
+  int days = 0;      ///< lifetime of certificates; zero: as before
+  bool force = false, replace = false;
+  std::chrono::milliseconds timeout{};  ///< of requests to the cluster
+};
+using Report = std::vector<std::string>;
+
+[[nodiscard]] Result<Report> create(const Arguments& arguments);
+[[nodiscard]] Result<Report> install(const Arguments& arguments);
+[[nodiscard]] Result<Report> add_machines(const Arguments& arguments);
+[[nodiscard]] Result<Report> add_user(const Arguments& arguments);
+[[nodiscard]] Result<Report> renew(const Arguments& arguments);
+[[nodiscard]] Result<Report> revoke(const Arguments& arguments);
+[[nodiscard]] Result<Report> new_ca(const Arguments& arguments);
+
+}  // namespace conclave::setup

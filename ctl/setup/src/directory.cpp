@@ -1,0 +1,206 @@
+#include "directory.hpp"
+
+#include <sys/file.h>
+
+#include <cstdio>
+
+#include "conclave/base/crc32c.hpp"
+#include "conclave/credentials.hpp"
+#include "settings.hpp"
+
+namespace conclave::setup {
+namespace {
+
+constexpr const char* inventory_file = "cluster.json";
+
+Result<void> create_once(const Path& path, const std::string& secret) {
+  return is_present(path) ? Result<void>() : write_file(path, secret);
+}
+
+Unexpected with_remedy(const Error& error, const std::string& remedy) {
+  return fail(error.code, error.context + "; if it is lost, " + remedy);
+}
+
+}  // namespace
+
+Result<Directory> Directory::open(const Path& path) {
+  if (!is_present(path / inventory_file))
+    return invalid(path.string() + " has no " + inventory_file + "; name the directory that `conclavectl setup create` has made");
+  return open_or_create(path, {});
+}
+
+Result<Directory> Directory::open_or_create(const Path& path, const Inventory& initial) {
+  if (const auto made = make_directories(path, 0700); !made) return fail(made.error());
+  ::DIR* const handle = ::opendir(path.c_str());
+  if (handle == nullptr) return cannot("open", path);
+  Directory directory(path);
+  directory.lock_.reset(handle, [](::DIR* opened) { ::closedir(opened); });
+  // Waits for other commands, which Ansible runs in parallel. An error means that the file system has no locks.
+  static_cast<void>(::flock(::dirfd(handle), LOCK_EX));
+  const Path file = path / inventory_file;
+  if (!is_present(file)) {
+    if (has_entries(path)) return invalid(path.string() + " is not empty, and has no " + inventory_file + "; name a new directory");
+    if (const auto written = write_file(file, to_text(initial)); !written) return fail(written.error());
+  }
+  auto inventory = read_inventory(file);
+  if (!inventory) return fail(inventory.error());
+  if (const auto valid = validate(*inventory); !valid) return invalid(file.string() + ": " + valid.error().context);
+  directory.inventory_ = std::move(*inventory);
+  // Later a missing secret is an error, because a new one would not be the cluster's.
+  if (directory.inventory_.generation == 0)
+    if (const auto made = directory.create_secrets(); !made) return fail(made.error());
+  return directory;
+}
+
+Result<void> Directory::create_secrets() const {
+  if (auto made = create_once(path_ / "root.password", random_hex(16) + "\n"); !made) return made;
+  if (auto made = create_backup_key(); !made) return made;
+  return create_newest_ca();
+}
+
+Result<void> Directory::create_backup_key() const { return create_once(path_ / "backup.key", random_hex(32) + "\n"); }
+
+Result<void> Directory::create_newest_ca() const {
+  const int number = inventory_.newest_ca();
+  if (auto made = create_once(ca_file(number, ".key"), new_key()); !made) return made;
+  const auto key = read_file(ca_file(number, ".key"));
+  const auto certificate = key ? self_sign(*key, "CA " + std::to_string(number) + " of " + inventory_.id) : key;
+  return certificate ? create_once(ca_file(number, ".pem"), *certificate) : fail(certificate.error());
+}
+
+// It is read only when something must be signed, so that a CA whose key is lost can still be replaced.
+Result<Authority> Directory::signing_authority() const {
+  const auto key = read_file(ca_file(inventory_.signing_ca(), ".key"));
+  if (!key) return with_remedy(key.error(), "replace the CA with `conclavectl setup new-ca`");
+  const auto certificate = read_file(ca_file(inventory_.signing_ca(), ".pem"));
+  if (!certificate) return fail(certificate.error());
+  return Authority{*key, *certificate};
+}
+
+Result<void> Directory::plan_shared() {
+  planned_["connection.toml"] = connection_settings(inventory_, "root");
+  for (int number = inventory_.oldest_ca(); number <= inventory_.newest_ca(); ++number) {
+    const auto certificate = read_file(ca_file(number, ".pem"));
+    if (!certificate) return fail(certificate.error());
+    planned_["ca.pem"] += *certificate;
+  }
+  if (!inventory_.revocation_list.empty()) return {};
+  std::map<std::string, std::int64_t> revoked;
+  for (const auto& [serial, issued] : inventory_.certificates)
+    if (issued.revoked_at != 0) revoked[serial] = issued.revoked_at;
+  const auto authority = signing_authority();
+  const auto list = authority ? revocation_list(*authority, revoked) : fail(authority.error());
+  if (!list) return fail(list.error());
+  inventory_.revocation_list = *list;
+  return {};
+}
+
+/// A renewal keeps the key. So only one file changes, and no reader can see a certificate beside the wrong key.
+Result<void> Directory::plan_certificate(const std::string& stem, const Subject& subject) {
+  auto key = read_if_present(path_ / (stem + ".key"));
+  auto certificate = key ? read_if_present(path_ / (stem + ".pem")) : key;
+  if (!certificate) return fail(certificate.error());
+  const auto found = inventory_.certificates.find(serial_of(*certificate, *key));
+  const Issued old = found == inventory_.certificates.end() ? Issued() : found->second;
+  if (old.revoked_at != 0) return invalid((path_ / stem).string() + ".key was revoked; delete it to get a new one");
+  if (key->empty()) key = new_key();
+  if (renews_ || old.authority != inventory_.signing_ca() || old.holder != subject.holder || old.host != subject.host) {
+    const auto authority = signing_authority();
+    certificate = authority ? issue(*authority, *key, subject, inventory_.days) : fail(authority.error());
+    if (!certificate)
+      return fail(certificate.error().code, "cannot issue " + (path_ / stem).string() + ".pem: " + certificate.error().context);
+    inventory_.certificates[serial_of(*certificate, *key)] = {subject.holder, subject.common_name, subject.host,
+                                                              inventory_.signing_ca()};
+  }
+  planned_[stem + ".key"] = *key;
+  planned_[stem + ".pem"] = *certificate;
+  return {};
+}
+
+Result<void> Directory::plan_login(const std::string& folder, const Subject& subject, const std::string& prefix) {
+  planned_[folder + "/ca.pem"] = planned_.at("ca.pem");
+  planned_[folder + "/connection.toml"] = connection_settings(inventory_, subject.common_name, prefix);
+  return plan_certificate(folder + "/client", subject);
+}
+
+Result<void> Directory::plan_member(const std::string& name) {
+  const std::string etc = "machines/" + name + "/etc/conclave/";
+  const auto password = read_password(path_ / "root.password");
+  if (!password) return with_remedy(password.error(), "copy it from /etc/conclave/tls/conclaved on a member");
+  const auto backup_key = read_file(path_ / "backup.key");
+  if (!backup_key)
+    return with_remedy(backup_key.error(), "copy it from /etc/conclave on a member. A new key needs a new --backup-to");
+  if (backup_key->empty()) return invalid((path_ / "backup.key").string() + " is empty");
+  planned_[etc + "conclaved.toml"] = member_settings(inventory_, name);
+  planned_[etc + "connection.toml"] = connection_settings(inventory_, "root", "tls/conclaved/");
+  planned_[etc + "backup.key"] = *backup_key;
+  planned_[etc + "tls/conclaved/root.password"] = *password + "\n";
+  planned_[etc + "tls/conclaved/ca.pem"] = planned_.at("ca.pem");
+  planned_[etc + "tls/conclaved/crl.pem"] = inventory_.revocation_list;
+  return plan_certificate(etc + "tls/conclaved/member", {member_common_name, name, inventory_.machines.at(name).host});
+}
+
+Result<void> Directory::plan_machine(const std::string& name) {
+  const Machine& machine = inventory_.machines.at(name);
+  const std::string etc = "machines/" + name + "/etc/";
+  for (const std::string& user : machine.programs) {
+    const Program* const program = find_program(user);
+    if (program == nullptr) continue;
+    std::string& settings = planned_[etc + "default/" + program->settings_file];
+    settings = merge_settings(settings, program_settings(*program, machine), false).text;
+    // locksmithd reads its directory itself. The other units get each FILE from systemd, as tls_FILE.
+    for (const std::string& unit : program->units)
+      if (auto done = plan_login(etc + "conclave/tls/" + unit, {user, name}, unit == "locksmithd" ? "" : "tls_"); !done)
+        return done;
+  }
+  return machine.is_member() ? plan_member(name) : Result<void>();
+}
+
+void Directory::plan_manifest(const std::string& name) {
+  const std::string bundle = "machines/" + name + "/";
+  Manifest manifest{inventory_.id, inventory_.generation, name, inventory_.machines.at(name).host, {}};
+  for (auto file = planned_.lower_bound(bundle); file != planned_.end() && file->first.starts_with(bundle); ++file)
+    manifest.files[file->first.substr(bundle.size())] = crc32c(file->second);
+  // A bundle that a change does not concern stays as it is.
+  const auto old = read_manifest(path_ / bundle / manifest_file);
+  if (!old || old->files != manifest.files) planned_[bundle + manifest_file] = to_text(manifest);
+}
+
+Result<void> Directory::set_aside_revoked() const {
+  for (const auto& [serial, issued] : inventory_.certificates) {
+    if (issued.revoked_at == 0 || inventory_.machines.contains(issued.holder) || inventory_.users.contains(issued.holder)) continue;
+    for (const Path& folder : {path_ / "machines" / issued.holder, path_ / "users" / issued.holder}) {
+      if (!is_present(folder)) continue;
+      if (auto made = make_directories(path_ / "revoked", 0700); !made) return made;
+      if (std::rename(folder.c_str(), numbered(path_ / "revoked" / issued.holder).c_str()) != 0) return cannot("move", folder);
+    }
+  }
+  return {};
+}
+
+/// Crash argument: the inventory is written first, so every certificate on disk is recorded and can be revoked. The next save()
+/// writes what is missing, and until then install() refuses a bundle that does not match its manifest.
+Result<std::set<std::string>> Directory::save(bool renew) {
+  renews_ = renew;
+  planned_.clear();
+  if (const auto valid = validate(inventory_); !valid) return fail(valid.error());
+  if (const auto done = plan_shared(); !done) return fail(done.error());
+  for (const auto& [name, machine] : inventory_.machines)
+    if (const auto done = plan_machine(name); !done) return fail(done.error());
+  for (const std::string& user : inventory_.users)
+    if (const auto done = plan_login("users/" + user, {user, user}, ""); !done) return fail(done.error());
+  if (read_file(path_ / inventory_file).value_or("") != to_text(inventory_)) ++inventory_.generation;
+  for (const auto& [name, machine] : inventory_.machines) plan_manifest(name);
+
+  if (const auto written = write_file(path_ / inventory_file, to_text(inventory_)); !written) return fail(written.error());
+  std::set<std::string> changed;
+  for (const auto& [file, content] : planned_) {
+    if (read_file(path_ / file).value_or("") == content) continue;
+    if (const auto written = write_file(path_ / file, content); !written) return fail(written.error());
+    if (const std::size_t slash = file.find('/'); slash != file.npos) changed.insert(file.substr(0, file.find('/', slash + 1)));
+  }
+  if (const auto moved = set_aside_revoked(); !moved) return fail(moved.error());
+  return changed;
+}
+
+}  // namespace conclave::setup

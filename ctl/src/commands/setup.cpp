@@ -1,0 +1,85 @@
+#include "conclave/setup/setup.hpp"
+
+#include <cstdio>
+#include <memory>
+
+#include "commands.hpp"
+#include "print.hpp"
+
+namespace conclave::ctl {
+namespace {
+
+using SetupVerb = Result<setup::Report> (*)(const setup::Arguments&);
+
+int run_setup(const Session& session, SetupVerb verb, setup::Arguments arguments) {
+  arguments.timeout = session.timeout();
+  const auto lines = verb(arguments);
+  if (!lines) {
+    // No "(definite)": a verb takes several steps, and its message says which were done.
+    program::print_error("conclavectl", lines.error().context);
+    return lines.error().code == Errc::invalid_argument ? exit_usage : exit_error;
+  }
+  if (session.json()) return print_json({{"messages", *lines}}), exit_ok;
+  for (const std::string& line : *lines) std::puts(line.c_str());
+  return exit_ok;
+}
+
+}  // namespace
+
+void add_setup(CLI::App& app, Run& run) {
+  CLI::App* parent = app.add_subcommand("setup", "Create and maintain the certificates, secrets and settings of a cluster");
+  parent->require_subcommand(1);
+  const auto given = std::make_shared<setup::Arguments>();
+  const auto add_verb = [&](const char* name, SetupVerb work, const char* text) {
+    CLI::App* verb = parent->add_subcommand(name, text);
+    verb->add_option("DIR", given->directory, work == setup::install ? "Copy of this machine's bundle" : "Setup directory")
+        ->required();
+    verb->callback([given, work, &run] { run = [given, work](Session& session) { return run_setup(session, work, *given); }; });
+    return verb;
+  };
+
+  CLI::App* create = add_verb("create", setup::create, "Create a directory with a CA, the secrets and a bundle for each member");
+  create->add_option("MACHINE", given->machines, "NAME=HOST of each member, with its IP address or host name")->required();
+  create->add_option("--backup-to", given->backup_to, "Directory that all members share, or s3://BUCKET/PREFIX")
+      ->type_name("LOCATION")
+      ->required();
+  create->add_option("--backup-endpoint", given->backup_endpoint, "URL of the S3-compatible server (default: Amazon S3)")
+      ->type_name("URL");
+  create->add_option("--days", given->days, "Lifetime of the certificates (default: 365)")->check(CLI::Range(1, 3000));
+
+  CLI::App* install = add_verb("install", setup::install, "Install a bundle on this machine, and start or reload its member");
+  install->add_flag(
+      "--replace", given->replace,
+      "Also replace secrets, the member's settings, or a newer or foreign bundle; keeps the old files in /etc/conclave/replaced");
+  install->add_option("--root", given->root, "Write the files below this directory, and start nothing")->type_name("DIR");
+
+  CLI::App* add = add_verb("add", setup::add_machines, "Add machines, or programs to machines, with the users that they need");
+  add->add_option("MACHINE", given->machines, "NAME=HOST of a new machine, or the name of a known one")->required();
+  add->add_option("--run", given->programs, "What they run: member, locksmith, discovery, scheduler or balancer")
+      ->type_name("PROGRAM,...")
+      ->allow_extra_args(false)
+      ->required();
+
+  add_verb("user", setup::add_user, "Add a user with a certificate, who may use only the keys below NAME/")
+      ->add_option("NAME", given->name, "User name")
+      ->required();
+
+  CLI::App* renew = add_verb("renew", setup::renew, "Issue new certificates for all machines and users; keeps all keys");
+  renew->add_option("--days", given->days, "Lifetime of the certificates (default: as before)")->check(CLI::Range(1, 3000));
+  CLI::Option* location =
+      renew->add_option("--backup-to", given->backup_to, "Also move the backup here, with a new key if backup.key is missing");
+  location->type_name("LOCATION");
+  renew->add_option("--backup-endpoint", given->backup_endpoint, "URL of the S3-compatible server (default: as before)")
+      ->type_name("URL")
+      ->needs(location);
+
+  add_verb("revoke", setup::revoke, "Revoke all certificates of a machine or user, and take it out of the directory")
+      ->add_option("NAME", given->name, "Machine or user")
+      ->required();
+
+  CLI::App* new_ca = add_verb("new-ca", setup::new_ca, "Replace the CA in three steps; install the bundles after each");
+  new_ca->add_option("STEP", given->step, "trust (a new CA), sign (with it), or retire (the old one)")->required();
+  new_ca->add_flag("--force", given->force, "Do not check that every member has installed the previous step");
+}
+
+}  // namespace conclave::ctl

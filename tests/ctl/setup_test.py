@@ -1,0 +1,177 @@
+#!/usr/bin/env python3
+"""setup_test.py BIN_DIR: the files of `conclavectl setup`. tests/project/docs/fleet.py runs a cluster on them."""
+import shutil
+import subprocess
+import tomllib
+from concurrent.futures import ThreadPoolExecutor
+
+from harness import TIMEOUT, TestCase, main
+
+CREATE = ("create", "c", "n1=127.0.0.1", "n2=LocalHost", "n3=[0::1]", "--backup-to", '/mnt/a "b"')
+TLS = "etc/conclave/tls/conclaved"
+
+
+class Setup(TestCase):
+    def setUp(self):
+        super().setUp()
+        self.setup(*CREATE)
+
+    def call(self, *words, code=0):
+        done = subprocess.run(words, cwd=self.folder, env={}, umask=0, capture_output=True, timeout=TIMEOUT, check=False)
+        self.assertEqual(done.returncode, code, done)
+        return (done.stdout + done.stderr).decode(errors="replace")
+
+    def setup(self, *words, code=0):
+        return self.call(self.programs / "conclavectl", "setup", *words, code=code)
+
+    def install(self, *flags):
+        return self.setup("install", "c/machines/n1", "--root", "m", *flags)
+
+    def files(self, pattern="**/*"):
+        return {path: path.is_file() and path.read_bytes() for path in self.folder.glob(pattern)}
+
+    def refuses(self, cause, *words, code=2):
+        before = self.files()
+        self.assertIn(cause, self.setup(*words, code=code))
+        self.assertEqual(self.files(), before)
+
+    def verify(self, bundle, *flags, code=0):
+        return self.call("openssl", "verify", "-x509_strict", "-CAfile", "c/ca.pem", "-crl_check", "-CRLfile", f"c/machines/n1/{TLS}/crl.pem",
+                         *flags, f"{bundle}/{TLS}/member.pem", code=code)
+
+    def settings(self, root):
+        return tomllib.loads((self.folder / root / "etc/conclave/conclaved.toml").read_text())
+
+    def test_certificates_and_settings_fit_addresses_and_host_names(self):
+        self.verify("c/machines/n1", "-verify_ip", "127.0.0.1", "-purpose", "sslserver")
+        self.verify("c/machines/n2", "-verify_hostname", "localhost", "-purpose", "sslclient")
+        self.verify("c/machines/n3", "-verify_ip", "::1")
+        settings = self.settings("c/machines/n2")
+        self.assertEqual([settings[name] for name in ("members", "listen-client", "advertise-client", "backup-to")],
+                         ["n1=127.0.0.1:7401,n2=localhost:7401,n3=[::1]:7401", "0.0.0.0:7400", "localhost:7400", CREATE[-1]])
+
+    def test_secrets_are_private_and_no_bundle_has_the_key_of_the_ca(self):
+        self.assertEqual({path.stat().st_mode & 0o77 for path in self.files()}, {0})
+        key = (self.folder / "c/ca/1.key").read_bytes()
+        self.assertEqual([path.name for path, content in self.files().items() if content and key in content], ["1.key"])
+        self.install()
+        public = {path.name for path in self.files("m/**/*") if path.stat().st_mode & 0o7}
+        self.assertEqual(public, {"etc", "default", "conclave", "conclaved.toml", "connection.toml"})
+
+    def test_bad_input_writes_nothing(self):
+        for cause, *machines in (("invalid name", "../x=a"), ("invalid name", "..=a"), ("invalid name", "=a"), ("no address", "n1"),
+                                 ("named twice", "n1=a", "n1=b"), ("same address", "n1=::1", "n2=0::1"), ("1 to 9", *(f"n{n}=h{n}" for n in range(10))),
+                                 *(("invalid address", "n1=" + host) for host in ("10.0.0.256", "10.0.1", "0.0.0.0", "a:7401", "a..b", "a\nb", "*.a"))):
+            self.refuses(cause, "create", "new", *machines, "--backup-to", "/mnt/b")
+        for place in ("backup", "s3://", "/mnt/a\nb", b"/mnt/\xff"):
+            self.refuses("location", "create", "new", "n1=a", "--backup-to", place)
+        self.refuses("not empty", "create", ".", *CREATE[2:])
+        self.refuses("other members", *CREATE[:3], "n2=127.0.0.2", *CREATE[-2:])
+        self.refuses("name the directory first", "create", *CREATE[2:])
+        self.refuses("loopback", "add", "c", "n4=other", "--run", "member")
+        self.refuses("no cluster.json", "renew", "new")
+        self.refuses("already has the address", "add", "c", "n1=other", "--run", "member")
+        self.refuses("unknown program", "add", "c", "n1", "--run", "cron")
+        self.refuses("no machine or user", "revoke", "c", "n4")
+        self.refuses("next step is trust", "new-ca", "c", "retire")
+        for cause, user in (("reserved", "root"), ("reserved", "scheduler"), ("cannot both", "n1"), ("invalid name", "conclave member")):
+            self.refuses(cause, "user", "c", user)
+
+    def test_a_repeated_command_changes_nothing(self):
+        for words in (("add", "c", "n4=127.0.0.4", "--run", "member"), ("revoke", "c", "n4"), ("new-ca", "c", "trust"), CREATE,
+                      ("install", "c/machines/n1", "--root", "m")):
+            self.setup(*words)
+            before = self.files()
+            self.setup(*words)
+            self.assertEqual(self.files(), before, words)
+
+    def test_parallel_commands_lose_no_change(self):
+        with ThreadPoolExecutor(4) as pool:
+            list(pool.map(lambda n: self.setup("add", "c", f"n{n}=127.0.0.{n}", "--run", "member"), range(4, 8)))
+        self.assertEqual(self.settings("c/machines/n1")["members"].count("="), 7)
+
+    def test_a_renewal_changes_no_secret(self):
+        before = self.files()
+        self.setup("renew", "c", "--days", "730")
+        self.assertEqual({path.name for path, content in self.files().items() if before[path] != content}, {"member.pem", "bundle.json", "cluster.json"})
+        self.call("openssl", "x509", "-in", f"c/machines/n1/{TLS}/member.pem", "-checkend", str(729 * 86400))
+
+    def test_a_missing_secret_is_not_made_again(self):
+        for secret in ("backup.key", "root.password", "ca/1.key"):
+            (self.folder / "c" / secret).rename(self.folder / "aside")
+            self.refuses(secret, "renew", "c", *CREATE[-2:], code=1)
+            (self.folder / "aside").rename(self.folder / "c" / secret)
+
+    def test_a_ca_whose_key_is_lost_can_be_replaced(self):
+        shutil.copytree(self.folder / "c/machines/n2", self.folder / "old")
+        (self.folder / "c/ca/1.key").unlink()
+        for step in ("trust", "sign", "retire"):
+            self.setup("new-ca", "c", step, "--force")
+            self.verify("c/machines/n2")
+        self.assertIn("unable to get local issuer", self.verify("old", code=2))
+
+    def test_deleted_bundles_come_back_with_new_keys(self):
+        self.install()
+        old = self.files("c/**/member.key")
+        shutil.rmtree(self.folder / "c/machines")
+        self.setup("renew", "c")
+        self.assertEqual([path for path, key in old.items() if path.read_bytes() == key], [])
+        self.install()
+        self.verify("m")
+
+    def test_a_revocation_covers_earlier_certificates_and_the_key_is_not_used_again(self):
+        shutil.copytree(self.folder / "c/machines/n2", self.folder / "old")
+        self.setup("renew", "c")
+        self.setup("revoke", "c", "n2")
+        self.setup("add", "c", "n2=localhost", "--run", "member")
+        for bundle in ("old", "c/revoked/n2.1"):
+            self.assertIn("certificate revoked", self.verify(bundle, code=2))
+        self.verify("c/machines/n2")
+        self.assertNotIn((self.folder / "old" / TLS / "member.key").read_bytes(), self.files("c/machines/**/*").values())
+
+    def test_an_installation_keeps_the_machines_own_settings(self):
+        self.install()
+        file = self.folder / "m/etc/conclave/conclaved.toml"
+        file.write_text('zone = "a"\nmembers = [\n  "n1=[::1]:1",\n]\nbackup-to = "/mnt/restored"')
+        self.setup("revoke", "c", "n3")
+        self.assertIn("keeps its own backup-to", self.install())
+        self.assertEqual(self.settings("m"), {**self.settings("c/machines/n1"), "zone": "a", "backup-to": "/mnt/restored"})
+
+    def test_a_machine_can_get_a_new_address(self):
+        self.install()
+        file = self.folder / "c/cluster.json"
+        file.write_text(file.read_text().replace("127.0.0.1", "127.0.0.9"))
+        self.setup("renew", "c")
+        self.install("--replace")
+        self.verify("m", "-verify_ip", "127.0.0.9")
+        self.assertNotIn("127.0.0.1", str(self.settings("m")))
+
+    def test_risky_choices_get_warnings(self):
+        self.assertRegex(self.setup("create", "two", *CREATE[2:4], "--backup-to", "/data"), "Warning: .*three members.*\nWarning: .*ReadWritePaths")
+
+    def test_a_secret_on_a_machine_is_replaced_only_on_request_and_is_kept(self):
+        self.install()
+        old = (self.folder / "c/backup.key").rename(self.folder / "old.key").read_text()
+        self.setup("renew", "c", "--backup-to", "/mnt/new")
+        self.refuses("backup.key differs", "install", "c/machines/n1", "--root", "m")
+        self.install("--replace")
+        self.assertEqual((self.folder / "m/etc/conclave/replaced/backup.key.1").read_text(), old)
+        self.assertEqual((self.folder / "m/etc/conclave/backup.key").read_text(), (self.folder / "c/backup.key").read_text())
+        self.assertEqual(self.settings("m")["backup-to"], "/mnt/new")
+
+    def test_a_wrong_bundle_is_refused(self):
+        for copy in ("old", "cut", "outer", "outer/n1"):
+            shutil.copytree(self.folder / "c/machines/n1", self.folder / copy)
+        (self.folder / "cut" / TLS / "member.pem").write_text("")
+        self.setup("revoke", "c", "n3")
+        self.setup("create", "other", *CREATE[2:])
+        self.install()
+        for cause, bundle in (("newer bundle", "old"), ("is n1, not n2", "c/machines/n2"), ("another setup directory", "other/machines/n1"),
+                              ("incomplete", "cut"), ("inside it", "outer"), ("not a bundle", "c")):
+            self.refuses(cause, "install", bundle, "--root", "m")
+        (self.folder / "used/var/lib/conclave/data/log").mkdir(parents=True)
+        self.refuses("set up in another way", "install", "c/machines/n1", "--root", "used")
+
+
+if __name__ == "__main__":
+    main()
