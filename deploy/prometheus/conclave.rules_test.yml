@@ -312,6 +312,19 @@ tests:
         exp_alerts:
           - exp_labels: {"severity": "critical", "instance": "a", "alarm": "commit-stalled"}
             exp_annotations: {"runbook": "docs/operate/alarms.md#commit-stalled", "summary": "The cluster of a commits nothing", "description": "Writes wait, and leases do not age. Check the disks of the voters and the links between them."}
+  - name: ConclaveClockSkew
+    interval: 15s
+    input_series:
+      - {series: "conclave_alarm{instance=\"a\",alarm=\"clock-skew\"}", values: "1x20"}
+    alert_rule_test:
+      - eval_time: 30s
+        alertname: ConclaveClockSkew
+        exp_alerts: []
+      - eval_time: 2m
+        alertname: ConclaveClockSkew
+        exp_alerts:
+          - exp_labels: {"severity": "warning", "instance": "a", "alarm": "clock-skew"}
+            exp_annotations: {"runbook": "docs/operate/alarms.md#clock-skew", "summary": "The clock of a differs from those of the other members", "description": "Times in the backup and the history may be wrong. Check the NTP service of the members."}
   - name: ConclaveLimitReached
     interval: 15s
     input_series:

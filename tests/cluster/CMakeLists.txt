@@ -46,6 +46,7 @@ foreach(part quota memory)
 endforeach()
 
 conclave_script_test(room_disk quota/small_volume_test.py TIMEOUT 600 ALONE ARGS "${bin}")
+conclave_script_test(room_full_disk quota/full_disk_test.py MEMORY ARGS "${bin}")
 conclave_script_test(room_transfers quota/transfers_test.py MEMORY ARGS "${bin}")
 conclave_script_test(room_readers quota/slow_readers_test.py MEMORY ARGS "${bin}")
 conclave_script_test(cluster_damage quota/damage_test.py TIMEOUT 900 DISK ARGS "${bin}")

@@ -17,6 +17,16 @@ bool needs_password(const AccessRequest& change) {
 
 }  // namespace
 
+void Accounts::on_connected(const ClientConnected& connected) {
+  addresses_[connected.connection] = connected.address;
+  certificates_.on_connected(connected.connection, connected.protocol);
+}
+
+void Accounts::on_closed(ConnectionId connection) {
+  addresses_.erase(connection);
+  certificates_.forget(connection);
+}
+
 // --- Logins ---
 
 /// A member may not have applied a new user or password yet, so it makes a linearizable read before it rejects a login.
@@ -28,7 +38,7 @@ void Accounts::login(ConnectionId connection, RequestId request, LoginRequest lo
     return accept_unverified(connection, request, login.user);
   // A password that has since been changed gains only this member's old state: every later request is checked against the
   // credential, and whatever needs a leader is checked on a current state.
-  if (context_.machine->access().enabled && context_.leaderless && !context_.core.leader())
+  if (context_.machine->access().enabled && ((context_.leaderless && !context_.core.leader()) || proposals_.is_quorum_exhausted()))
     return check_password(connection, request, login, true);
   reads_.ask_then(connection, request, {},
                   [this, connection, request, login = std::move(login)] { check_password(connection, request, login, false); });
@@ -111,10 +121,7 @@ void Accounts::tick(const WatchFeed& watches) {
 void Accounts::check_password(ConnectionId connection, RequestId request, const LoginRequest& login, bool stale) {
   const mvcc::UserRow* user = context_.machine->user(login.user);
   if (user == nullptr && !context_.machine->access().enabled) return accept_unverified(connection, request, login.user);
-  const auto client = context_.clients.find(connection);
-  const bool shown_by_certificate = login.password.empty() && client != context_.clients.end() &&
-                                    client->second.user == login.user &&
-                                    client->second.credential == mvcc::credential_of_certificate;
+  const bool shown_by_certificate = login.password.empty() && certificates_.logs_in_as(connection, login.user);
   if (user != nullptr && shown_by_certificate)  // the client only wants its namespace
     return context_.reply(connection, request, LoggedIn{user->name, {}, user->home, context_.machine->access().enabled});
   // An unknown user takes as long as a wrong password, so that timing does not reveal which users exist.
@@ -132,6 +139,7 @@ std::uint64_t Accounts::await_password(Waiting waiting) {
 void Accounts::accept_login(ConnectionId connection, RequestId request, Identity identity, std::string token) {
   const auto client = context_.clients.find(connection);
   if (client == context_.clients.end()) return;
+  certificates_.forget(connection);
   client->second = std::move(identity);
   static_cast<void>(tokens_.use(client->second));
   const mvcc::UserRow& user = *context_.machine->user(client->second.user);

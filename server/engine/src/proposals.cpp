@@ -17,6 +17,8 @@ Proposals::Proposals(Context& context) : context_(context), next_number_(context
 void Proposals::submit(Command command, Done done) {
   if (shut_down_) return done(fail(Errc::shutting_down));
   if (command.adds_data && context_.core.is_leader() && no_room()) return done(fail(Errc::no_space, *no_room()));
+  if (command.connection && context_.core.is_leader() && is_quorum_exhausted())
+    return done(fail(Errc::no_space, "the disks of the followers are too full even for a compaction; free or add disk space"));
   const std::uint64_t number = 2 * next_number_++ + (command.streamed ? 1 : 0);
   auto [it, inserted] =
       waiting_.emplace(number, Waiting{std::move(command), std::move(done), context_.now, {}, {}, false, false, 0, false});
@@ -27,11 +29,29 @@ void Proposals::submit(Command command, Done done) {
 /// knows what a command adds.
 std::optional<std::string> Proposals::no_room() const {
   if (context_.disk_low) return "the leader's disk is nearly full; free disk space or run `conclavectl compact`";
+  if (quorum_needs([this](MemberId voter) { return context_.full_disks.is_full(voter); }))
+    return "the quorum needs a member whose disk is full; free disk space or run `conclavectl compact`";
   if (context_.memory_low) return "the leader's memory is nearly full; delete keys or give the leader more memory";
   if (context_.others_memory_low) return "a member's memory is nearly full; delete keys or give that member more memory";
   if (context_.machine->meta().machine_version >= mvcc::quota_in_apply) return std::nullopt;
   if (context_.machine->data_bytes() <= context_.quota_bytes()) return std::nullopt;
   return "the current data is over the quota of " + std::to_string(context_.quota_bytes()) + " bytes; delete keys or raise the quota";
+}
+
+/// Whether a voter is unfit because of its full disk, and the other connected voters are no majority.
+bool Proposals::quorum_needs(const std::function<bool(MemberId)>& is_unfit) const {
+  if (context_.full_disks.empty() && !context_.disk_full) return false;
+  const auto& voters = context_.core.membership().voters;
+  const auto is_fit = [&](MemberId voter) { return !is_unfit(voter) && (voter == context_.config.self || linked_.contains(voter)); };
+  return std::ranges::any_of(voters, is_unfit) && std::ranges::count_if(voters, is_fit) <= std::ssize(voters) / 2;
+}
+
+/// A leader appends whatever its disk says: its log file has space reserved, and the entry may be the compaction.
+bool Proposals::is_quorum_exhausted() const {
+  return quorum_needs([this](MemberId voter) {
+    if (voter == context_.core.leader()) return false;
+    return voter == context_.config.self ? context_.disk_exhausted : context_.full_disks.is_exhausted(voter);
+  });
 }
 
 /// A command that is lost on its way has an unknown outcome, so none is sent where that is to be expected: without a link, or by a
@@ -135,6 +155,7 @@ void Proposals::on_forward(MemberId from, const Forward& forward) {
   }
   if (shut_down_) return refuse(Errc::not_leader);
   if (forward.adds_data && no_room()) return refuse(Errc::no_space);
+  if (!forward.is_renewal && is_quorum_exhausted()) return refuse(Errc::no_space);
   add_pending({from, forward.flow, forward.is_renewal},
               {from, forward.incarnation, forward.request, forward.identity, forward.credential, forward.command}, forward.unhurried);
 }
@@ -222,9 +243,12 @@ void Proposals::on_connection_closed(ConnectionId connection) {
   std::erase_if(waiting_, [&](const auto& item) { return item.second.command.connection == connection; });
 }
 
-void Proposals::on_applied(const mvcc::Envelope& envelope, mvcc::Response&& response) {
+void Proposals::on_applied(const mvcc::Envelope& envelope, mvcc::Response&& response, bool was_compacted_before) {
   if (envelope.origin != context_.config.self || envelope.origin_incarnation != context_.config.incarnation) return;
   if (!waiting_.contains(envelope.origin_request)) return;
+  // The state machine cannot refuse it: sessions keep its responses, which are part of the hash that all releases must agree on.
+  if (was_compacted_before && waiting_.at(envelope.origin_request).command.must_compact)
+    response.body = mvcc::Refused{Errc::compacted, {}, std::get<mvcc::Compacted>(response.body).revision};
   finish(envelope.origin_request, std::make_shared<const mvcc::Response>(std::move(response)));
 }
 

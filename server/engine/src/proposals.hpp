@@ -37,6 +37,7 @@ class Proposals {
     bool streamed = false;                   ///< see mvcc::Envelope::is_streamed()
     std::uint64_t client = 0;                ///< as in Flow; zero: this member
     bool is_renewal = false;
+    bool must_compact = false;  ///< as in WriteRequest
   };
 
   explicit Proposals(Context& context);
@@ -55,7 +56,7 @@ class Proposals {
   void on_frame_dropped(MemberId peer);
   void on_connection_closed(ConnectionId connection);
   /// An applied command that this member sent.
-  void on_applied(const mvcc::Envelope& envelope, mvcc::Response&& response);
+  void on_applied(const mvcc::Envelope& envelope, mvcc::Response&& response, bool was_compacted_before);
   void on_entry_applied(Index index);
   void on_lost(const raft::EntryId& id);
   void on_unknown(const raft::EntryId& id);
@@ -66,6 +67,8 @@ class Proposals {
   [[nodiscard]] bool disk_stalled() const { return disk_.is_stalled(context_.now); }
   [[nodiscard]] bool disk_too_far_behind() const { return disk_.is_too_far_behind(context_.now); }
   [[nodiscard]] bool disk_hangs() const { return disk_.hangs(context_.now); }
+  /// Nothing can commit, because the quorum needs a follower that has no space left for log entries.
+  [[nodiscard]] bool is_quorum_exhausted() const;
   /// Fails the commands of clients, whose entries this member will not see soon.
   void give_up(const std::string& why);
   /// Refuses everything that waits for a leader and everything new.
@@ -124,6 +127,7 @@ class Proposals {
   [[nodiscard]] bool waits_for_company() const { return is_unhurried_ && context_.now < company_until_; }
   [[nodiscard]] Duration company_wait() const;
   [[nodiscard]] std::optional<std::string> no_room() const;
+  [[nodiscard]] bool quorum_needs(const std::function<bool(MemberId)>& is_unfit) const;
   [[nodiscard]] bool is_in_good_hands(const Waiting& waiting) const;
   void finish(std::uint64_t number, const Outcome& outcome);
   void retry_or_finish(std::uint64_t number, Errc code);

@@ -29,7 +29,7 @@ void StallDetector::tick() {
     context_.log.warning("a write of the log hangs", {{"last", raft.last.value()}, {"on_own_disk", raft.durable.value()}});
   }
   // Heartbeats name no commit beyond what this member has stored, but a read index does.
-  const bool hangs = !leads && proposals_.disk_hangs();
+  const bool hangs = !leads && (proposals_.disk_hangs() || context_.disk_exhausted);
   if (hangs && !left_behind_ && context_.now >= next_question_) {
     next_question_ = context_.now + context_.config.heartbeat_interval;
     reads_.confirm_then([] {});

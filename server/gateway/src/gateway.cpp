@@ -149,6 +149,7 @@ void Gateway::follow(const raft::ClusterSettings& settings, const engine::ReplyH
 void Gateway::flush() { parts_->from_loop.flush(); }
 http::Router& Gateway::router() { return parts_->pages; }
 std::uint16_t Gateway::port() const { return parts_->threads.front().server->port(); }
+bool Gateway::is_at_limit() const { return parts_->threads.front().server->is_at_limit(); }
 const http::Counters& Gateway::counters() const { return parts_->counters.http; }
 const grpc::Counters& Gateway::grpc_counters() const { return parts_->counters.grpc; }
 

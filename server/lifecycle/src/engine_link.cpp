@@ -25,6 +25,7 @@ EngineLink::EngineLink(std::unique_ptr<RunningMember> member, const Options& opt
 
 OwnView EngineLink::full_view() const {
   OwnView view = view_of(member_->identity(), member_->engine());
+  view.http_at_limit = member_->is_http_at_limit();
   view.administrators = administrators_in(member_->engine());
   add_last_write(options_, view.report);
   return view;

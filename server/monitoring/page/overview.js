@@ -19,8 +19,8 @@ const EVENTS_MAX = 30;
 const ALARMS = new Map([
   ["disk-low", ["Less than 512 MiB are free on the data disk, or down to 256 MiB on a small one. Writes that add data may be rejected.",
     "Free or add disk space, or run `conclavectl compact REVISION` with the revision from `conclavectl status`."]],
-  ["disk-full", ["Less than 128 MiB are free on the data disk. The member accepts no log entries.",
-    "Free or add disk space now, or run `conclavectl compact REVISION`."]],
+  ["disk-full", ["Less than 128 MiB are free on the data disk. The member uses a reserve for its log, and accepts no entries once that is used up.",
+    "Free or add disk space now. While the reserve lasts, you can also delete keys and run `conclavectl compact REVISION`."]],
   ["disk-stalled", ["A write to the log has taken longer than half an election timeout.", "Check the member's disk."]],
   ["commit-stalled", ["The leader has committed nothing for two election timeouts. Writes wait, and leases do not age.",
     "Check the disks of the members that raise `disk-stalled`, and the links between the members."]],
@@ -41,6 +41,8 @@ const ALARMS = new Map([
     "With `--members` it rejoins by itself. Otherwise empty its data directory and run `conclavectl member replace NAME`."]],
   ["spare-missing", ["Fewer spares respond than the cluster should have.", "Start another spare."]],
   ["zone-at-risk", ["The cluster would not survive the loss of a zone.", "Start the voters that are down, or run voters or spares in three zones."]],
+  ["clock-skew", ["The member's time of day differs by more than 5 s from that of most other members. Leases and locks are not affected, but times in the backup and the history may be wrong.",
+    "Correct the clock; see `timedatectl` or `chronyc tracking`. The log event `clock differs` has the offsets."]],
 ]);
 const UNKNOWN_ALARM = ["This member raises an alarm of a later release.", "Open that member's own dashboard."];
 

@@ -20,7 +20,10 @@ DiskRoom divide_disk(const DiskFacts& facts, const DiskRoom& before) {
   room.low = room.full || unclaimed < low_mark + (before.low ? low_mark / 8 : 0);
   // The log must still be able to take the compaction that frees space.
   room.for_state = bytes_above(facts.free, facts.full_mark + bytes_above(low_mark, facts.full_mark) / 3);
-  room.for_reclaim = bytes_above(facts.free, facts.full_mark / 2);
+  const std::uint64_t usable = facts.free + (room.full ? facts.reserve : 0);
+  room.for_reclaim = bytes_above(usable, facts.full_mark / 2);
+  // The rest is for checkpoints, which stop the process if they cannot write.
+  room.exhausted = room.full && usable < facts.next_segment + facts.full_mark / 8;
   room.for_log = bytes_above(unclaimed + facts.log, low_mark) / 4;
   return room;
 }

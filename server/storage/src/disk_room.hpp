@@ -14,6 +14,8 @@ struct DiskFacts {
   std::uint64_t log = 0;       ///< that the log takes now
   std::uint64_t low_mark = 0;  ///< for a large file system
   std::uint64_t full_mark = 0;
+  std::uint64_t reserve = 0;       ///< the ballast, or what is left of its space; not part of `free`
+  std::uint64_t next_segment = 0;  ///< that the next segment of the log will take; zero if a spare file is ready
 };
 
 /// How many bytes each kind of work may take now.
@@ -21,7 +23,8 @@ struct DiskRoom {
   static constexpr std::uint64_t unlimited = std::numeric_limits<std::uint64_t>::max();
 
   bool low = false;                       ///< no writes that add data
-  bool full = false;                      ///< no log entries
+  bool full = false;                      ///< the ballast is given up
+  bool exhausted = false;                 ///< no log entries
   std::uint64_t for_state = unlimited;    ///< history, keys and received snapshots
   std::uint64_t for_reclaim = unlimited;  ///< work that ends by freeing more than it wrote
   std::uint64_t for_log = unlimited;      ///< the log behind the last checkpoint, and as much again after it

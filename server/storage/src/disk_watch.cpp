@@ -19,26 +19,49 @@ constexpr auto disk_look_interval = std::chrono::milliseconds(50);
 
 }  // namespace
 
-DiskWatch::DiskWatch(std::filesystem::path root, DiskMarks marks) : root_(std::move(root)), marks_(std::move(marks)) {}
+DiskWatch::DiskWatch(std::filesystem::path root, DiskMarks marks, SegmentDirectory& segments)
+    : root_(std::move(root)), marks_(std::move(marks)), segments_(&segments) {}
+
+Result<void> DiskWatch::drop_ballast_if_full() {
+  if (const auto free = divide(0); !free.has_value()) return fail(free.error());
+  if (room_.full) drop_ballast();
+  return {};
+}
 
 Result<void> DiskWatch::look(std::uint64_t owed) {
   const auto now = std::chrono::steady_clock::now();
   if (now < next_look_) return {};
   next_look_ = now + disk_look_interval;
+  const auto free = divide(owed);
+  if (!free.has_value()) return fail(free.error());
+  if (room_.full) drop_ballast();
+  if (!room_.full && !has_ballast_) take_ballast(*free);
+  return {};
+}
+
+Result<std::uint64_t> DiskWatch::divide(std::uint64_t owed) {
   const auto disk = measure();
   if (!disk.has_value()) return fail(disk.error());
   std::error_code code;
   has_ballast_ = std::filesystem::file_size(root_ / ballast_name, code) == marks_.hard_bytes;
   const auto missing = has_ballast_ ? 0 : std::min(disk->free, marks_.hard_bytes);
-  room_ = divide_disk({disk->capacity, disk->free - missing, owed, disk_usage(root_ / "log"), marks_.soft_bytes, marks_.hard_bytes}, room_);
-  if (room_.full) drop_ballast();
-  if (!room_.full && !has_ballast_) take_ballast(disk->free);
-  return {};
+  room_ = divide_disk({.capacity = disk->capacity,
+                       .free = disk->free - missing,
+                       .owed = owed,
+                       .log = disk_usage(root_ / "log"),
+                       .low_mark = marks_.soft_bytes,
+                       .full_mark = marks_.hard_bytes,
+                       .reserve = has_ballast_ ? marks_.hard_bytes : missing,
+                       .next_segment = segments_->cost_of_next()},
+                      room_);
+  // A spare file could take the last bytes, which a checkpoint needs sooner.
+  segments_->allow_new_spares(!room_.full);
+  return disk->free;
 }
 
 std::optional<engine::DiskSpace> DiskWatch::take_change() {
-  if (room_.low == reported_.low && room_.full == reported_.full) return std::nullopt;
-  return reported_ = {room_.low, room_.full};
+  if (room_.low == reported_.low && room_.full == reported_.full && room_.exhausted == reported_.exhausted) return std::nullopt;
+  return reported_ = {room_.low, room_.full, room_.exhausted};
 }
 
 Result<DiskFacts> DiskWatch::measure() const {

@@ -9,29 +9,36 @@
 #include "conclave/engine/event.hpp"
 #include "conclave/storage/options.hpp"
 #include "disk_room.hpp"
+#include "log_segments.hpp"
 
 namespace conclave::storage {
 
 /// Watches the free space of the data directory's file system and keeps the ballast: a file of real blocks that is given up when
-/// the disk is full, so that checkpoint and truncation, which make room, have some. Room counts without what the ballast would
-/// take, so giving it up does not look like room. Only the state thread uses it.
+/// the disk is full, so that the log can take a compaction and a checkpoint can carry it out. The alarms count the ballast as
+/// used, so giving it up does not end them. Only the state thread uses it.
 class DiskWatch {
  public:
-  DiskWatch(std::filesystem::path root, DiskMarks marks);
+  /// `segments` outlives it.
+  DiskWatch(std::filesystem::path root, DiskMarks marks, SegmentDirectory& segments);
+  /// For a start, before anything is written. Unlike look(), it never reserves the ballast.
+  [[nodiscard]] Result<void> drop_ballast_if_full();
   /// Asks the file system, unless it has just done so. `owed` is as in DiskFacts. An error means that it cannot be asked.
   [[nodiscard]] Result<void> look(std::uint64_t owed);
   /// As of the last look.
   [[nodiscard]] const DiskRoom& room() const { return room_; }
-  /// A value when low or full changed since the last call.
+  /// A value when low, full or exhausted changed since the last call.
   [[nodiscard]] std::optional<engine::DiskSpace> take_change();
 
  private:
   [[nodiscard]] Result<DiskFacts> measure() const;
+  /// Updates room_, and returns the free bytes.
+  [[nodiscard]] Result<std::uint64_t> divide(std::uint64_t owed);
   void take_ballast(std::uint64_t free);
   void drop_ballast();
 
   std::filesystem::path root_;
   DiskMarks marks_;
+  SegmentDirectory* segments_;
   DiskRoom room_;
   engine::DiskSpace reported_;
   std::chrono::steady_clock::time_point next_look_;

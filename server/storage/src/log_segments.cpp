@@ -145,7 +145,7 @@ Result<void> SegmentDirectory::prepare_spare() {
     const std::scoped_lock lock(*mutex_);
     const auto place = find_spare(true);
     if (!place.has_value()) return fail(place.error());
-    if (*place) return {};
+    if (*place || !makes_spares_) return {};
   }
   auto beside = spare(0);
   beside += ".new";
@@ -158,6 +158,13 @@ Result<void> SegmentDirectory::prepare_spare() {
   if (!place.has_value()) return fail(place.error());
   return *place ? rename_file(beside, spare(**place)) : remove_file(beside);
 }
+
+void SegmentDirectory::allow_new_spares(bool allowed) {
+  const std::scoped_lock lock(*mutex_);
+  makes_spares_ = allowed;
+}
+
+std::size_t SegmentDirectory::cost_of_next() const { return find_spare(true).value_or(std::nullopt) ? 0 : segment_bytes_; }
 
 void SegmentDirectory::drop_extra_spares() {
   const std::scoped_lock lock(*mutex_);

@@ -49,6 +49,10 @@ class SegmentDirectory {
   [[nodiscard]] Result<void> prepare_spare();
   /// Removes all spare files but one, as far as it can.
   void drop_extra_spares();
+  /// While false, prepare_spare() does nothing.
+  void allow_new_spares(bool allowed);
+  /// The disk space that the next segment will take: none if a spare file is ready.
+  [[nodiscard]] std::size_t cost_of_next() const;
 
  private:
   /// The segments that wait for remove_some(), the oldest first.
@@ -63,6 +67,7 @@ class SegmentDirectory {
   std::filesystem::path path_;
   std::size_t segment_bytes_;
   std::unique_ptr<std::mutex> mutex_;  // of the spare files' names
+  bool makes_spares_ = true;           // under mutex_
 };
 
 /// Reads the records of one segment in order.

@@ -123,7 +123,9 @@ std::size_t StateWriter::count_mergeable(const DiskRoom& room) const {
   const std::uint64_t least = std::uint64_t{1} << 20;
   std::uint64_t bytes = owed_history_ + owed_rows_;
   auto next = waiting_.begin();
-  for (; next != end && bytes + next->bytes() <= std::max(room.for_state, least); ++next) bytes += next->bytes();
+  // But those small steps add up, and must not take the last bytes of the disk.
+  const std::uint64_t allowed = room.exhausted ? 0 : std::max(room.for_state, least);
+  for (; next != end && bytes + next->bytes() <= allowed; ++next) bytes += next->bytes();
   if (next != end && next->delta.meta.revision < std::prev(end)->delta.meta.compacted) {
     bytes = owed_history_ + owed_rows_;
     for (auto one = waiting_.begin(); one != end; ++one) bytes += one->bytes(std::prev(end)->delta.meta.compacted);

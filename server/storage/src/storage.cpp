@@ -94,6 +94,9 @@ Result<std::unique_ptr<WtConnection>> open_database(const std::filesystem::path&
 Result<Ground> open_ground(const Options& options, LogSink& log) {
   auto directory = open_directory(options.directory, options.owner, options.incarnation);
   if (!directory.has_value()) return fail(directory.error());
+  auto segments = std::make_unique<SegmentDirectory>(directory->root / "log", options.log_file_bytes);
+  DiskWatch disk(options.directory, options.disk, *segments);
+  if (auto done = disk.drop_ballast_if_full(); !done.has_value()) return fail(done.error());
   auto mark = DurableMark::open(directory->root);
   if (!mark.has_value()) return fail(mark.error());
   // Older programs stage snapshots there.
@@ -104,8 +107,7 @@ Result<Ground> open_ground(const Options& options, LogSink& log) {
   std::filesystem::permissions(directory->root / "db", std::filesystem::perms::others_all, std::filesystem::perm_options::remove, ignored);
   auto connection = open_database(directory->root / "db", options, log);
   if (!connection.has_value()) return fail(connection.error());
-  auto segments = std::make_unique<SegmentDirectory>(directory->root / "log", options.log_file_bytes);
-  return Ground{std::move(*directory), std::move(*mark), std::move(segments), std::move(*connection), {options.directory, options.disk}};
+  return Ground{std::move(*directory), std::move(*mark), std::move(segments), std::move(*connection), std::move(disk)};
 }
 
 /// What is read from log and database, and the handles to go on with.

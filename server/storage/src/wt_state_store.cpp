@@ -251,6 +251,7 @@ void WtStateStore::note_time() {
 
 Result<bool> WtStateStore::step_to_clean() {
   if (writer().clean()) return false;
+  room();  // gives up the ballast if another program fills the disk meanwhile
   if (auto done = writer().write_chunk(); !done.has_value()) return fail(done.error());
   return !writer().clean();
 }

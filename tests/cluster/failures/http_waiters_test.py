@@ -50,6 +50,7 @@ class Waiters(ClusterTest):
         self.assertEqual(status_of(member, "/v3/lock/lock", {"name": encode("other"), "lease": lease}), 503)
         self.assertEqual(status_of(member, "/v2/keys/k?wait=true"), 503)
         member.await_output("limit reached")
+        self.assertIn("limit of HTTP connections", self.cluster.ctl("doctor", "--accept", "no-backup", code=1).stdout)
 
         waiters.pop().close()
         wait_for("a new waiter gets the free place", lambda: status_of(member, "/v3/watch", watch) == 200)

@@ -6,24 +6,17 @@ import random
 import shutil
 import stat
 import subprocess
-import sys
 import urllib.error
 
-from harness import TIMEOUT, Cluster, TestCase, main, skip, wait_for
-
-MIB = 1 << 20
-UNSHARE = ["unshare", "--user", "--map-root-user", "--mount"]
+from harness import TIMEOUT, Cluster, TestCase, main, wait_for
+from volumes import MIB, enter_mount_namespace, mount_volume
 
 
 class SmallVolume(TestCase):
     def deploy(self, mebibytes, members=1, *flags):
         self.cluster = cluster = Cluster(self.programs, members, ["--preallocate-bytes", "8MiB", *flags])
         for member in cluster.members:
-            volume = self.folder / f"volume-{member.peer}"
-            volume.mkdir()
-            subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={mebibytes}m", "none", volume], check=True)
-            self.addCleanup(subprocess.run, ["umount", "--lazy", volume], check=True)
-            member.directory = volume / "data"
+            member.directory = mount_volume(self, str(member.peer), mebibytes) / "data"
         self.own(cluster)
         self.keys = set()
 
@@ -157,8 +150,5 @@ class SmallVolume(TestCase):
 
 
 if __name__ == "__main__":
-    if "CONCLAVE_OWN_MOUNTS" not in os.environ:
-        if subprocess.run([*UNSHARE, "true"], check=False).returncode != 0:
-            skip("this system forbids user namespaces")
-        os.execvpe(UNSHARE[0], [*UNSHARE, *sys.orig_argv], {**os.environ, "CONCLAVE_OWN_MOUNTS": "1"})
+    enter_mount_namespace()
     main()

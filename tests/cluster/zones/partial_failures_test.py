@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """partial_failures_test.py BIN_DIR [TEST...]: members that have moved, that only the operator reaches, or that respond but cannot store."""
 import json
+import shutil
 import time
 
 from harness import Certificates, MemberGroup, TestCase, free_ports, main, wait_for
@@ -95,6 +96,31 @@ class LiveQuorum(ThreeMembers):
         self.n3.flags[2:] = self.peer_tls("foreign")
         self.n3.start()
         self.check_advice(self.group.endpoints(), "peer certificate")
+
+    def test_the_doctor_names_a_clone_that_has_taken_a_client_address(self):
+        self.n3.flags.append("--never-lead")
+        self.found()
+        self.group.kill(self.n3)
+        clone = self.group.add("clone", "--name", "n3", *self.n3.flags)
+        clone.is_named = False
+        shutil.copytree(self.n3.directory, clone.directory)
+        self.n3.start()
+        wait_for("n3 serves", self.n3.is_healthy)
+
+        def doctor():
+            return self.group.ctl("doctor", "--accept", "no-backup", endpoints=self.n1.endpoint, code=None).stdout
+
+        def is_named_after_a_start():
+            # The address is that of the process that reported last, which may be the real n3.
+            self.group.kill(clone)
+            clone.start()
+            wait_for("the clone runs", lambda: self.group.ctl("status", endpoints=clone.endpoint, code=None).returncode == 0)
+            return any(f"sends its clients to {clone.endpoint}; stop the clone" in doctor() for _ in range(10))
+
+        wait_for("the doctor names the clone", is_named_after_a_start, details=doctor)
+        self.group.kill(clone, self.n3)
+        self.n3.start()
+        wait_for("the doctor is content", lambda: "Healthy" in doctor(), details=doctor)
 
     def test_copied_options_recover_nothing_while_the_backup_grows(self):
         self.group.flags += ["--backup-to", self.folder / "backup", "--recover-after", "5s"]

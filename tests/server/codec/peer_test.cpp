@@ -83,6 +83,15 @@ TEST_CASE("what members say beside raft comes back as it was sent") {
   CHECK(news.memory_low);
 }
 
+TEST_CASE("the state of a full disk reaches the peers") {
+  engine::MemberNews sent;
+  sent.disk_full = true;
+  sent.disk_exhausted = GENERATE(false, true);
+  const auto received = std::get<engine::MemberNews>(over_the_wire(sent));
+  CHECK(received.disk_full);
+  CHECK(received.disk_exhausted == sent.disk_exhausted);
+}
+
 TEST_CASE("batches are parts of the frame on the way out and slices of it on the way in, at multiples of eight") {
   const Bytes batch(std::string(100'001, 'b'));
   raft::AppendRequest append{Term(5), {Term(5), Index(10)}, {}, Index(9), raft::Stamp(1)};

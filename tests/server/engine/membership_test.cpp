@@ -198,13 +198,23 @@ TEST_CASE("a declaration decides who is added, in which role, and who is removed
   CHECK(std::ranges::count(membership(bench, kept).members, true, &raft::Member::replica) == 1);
 }
 
+TEST_CASE("a removal does not rely on the reserve of a full disk") {
+  Bench bench(3);
+  const std::size_t leader = bench.elect();
+  bench[(leader + 1) % 3].engine->deliver(DiskSpace{true, true, false});
+  bench.run(seconds(1));
+  const RequestId removal = bench.ask(leader, MemberRemoveRequest{name_of((leader + 2) % 3)});
+  bench.run(3 * bench[leader].config.election_timeout);
+  CHECK(bench.refusal(leader, removal) == Errc::invalid_argument);
+}
+
 TEST_CASE("a removal does not rely on a member that answers heartbeats but cannot store") {
   Bench bench(3);
   const std::size_t leader = bench.elect();
   const std::size_t broken = (leader + 1) % 3;
   bench.run(seconds(1));
   SECTION("its disk hangs") { bench[broken].disk_stopped = true; }
-  SECTION("its disk is full") { bench[broken].engine->deliver(DiskSpace{true, true}); }
+  SECTION("its disk is full") { bench[broken].engine->deliver(DiskSpace{true, true, true}); }
   const RequestId wrong = bench.ask(leader, MemberRemoveRequest{name_of((leader + 2) % 3)});
   bench.run(3 * bench[leader].config.election_timeout);
   CHECK(bench.refusal(leader, wrong) == Errc::invalid_argument);

@@ -260,6 +260,45 @@ TEST_CASE("growth is refused while the leader's disk is low and no other can lea
   CHECK(bench.response(0, del) != nullptr);
 }
 
+TEST_CASE("full followers store deletes while their reserve lasts, and the leader refuses at once what they cannot store") {
+  Bench bench(3);
+  const std::size_t leader = bench.elect();
+  const std::size_t first = (leader + 1) % 3;
+  const std::size_t second = (leader + 2) % 3;
+  const std::size_t asked = GENERATE(false, true) ? leader : second;
+  const auto set_disk = [&](std::size_t member, DiskSpace space) {
+    bench[member].engine->deliver(space);
+    bench.run(5 * bench[leader].config.election_timeout);  // longer than one report counts
+  };
+  const auto passes = [&](const std::string& command) {
+    WriteRequest write;
+    write.request = Bytes(std::string(command));
+    write.adds_data = command.starts_with("put");
+    const RequestId request = bench.ask(asked, std::move(write));
+    bench.run(milliseconds(100));
+    if (bench.refusal(asked, request) == Errc::no_space) return false;
+    REQUIRE(bench.response(asked, request) != nullptr);
+    return true;
+  };
+  set_disk(first, {true, true, false});
+  CHECK(passes("put a 1"));
+  set_disk(second, {true, true, false});
+  CHECK_FALSE(passes("put a 2"));
+  CHECK(passes("del a"));
+
+  set_disk(first, {true, true, true});
+  CHECK(passes("del a"));
+  bench.run(seconds(1));
+  const RequestId sent_on = bench.write(first, "del a");
+  bench.settle();
+  CHECK(bench.refusal(first, sent_on) == Errc::no_leader);
+  set_disk(second, {true, true, true});
+  CHECK_FALSE(passes("del a"));
+
+  set_disk(second, {});
+  CHECK(passes("put a 3"));
+}
+
 TEST_CASE("a member that has much to apply does so in pieces, and hears what comes between them") {
   Bench bench(3, [](Config& config) { config.raft.apply_bytes_max = 1; });
   const std::size_t leader = bench.elect();
@@ -374,4 +413,36 @@ TEST_CASE("a follower tells the leader that a command may wait for company, and 
   bench.run(milliseconds(100));
   CHECK(bench[follower].engine->core().is_leader());
   CHECK(bench.response(follower, third) != nullptr);
+}
+
+TEST_CASE("of equal compactions through etcd's API only the first in the log succeeds") {
+  Bench bench(3);
+  const std::size_t leader = bench.elect();
+  const std::size_t follower = (leader + 1) % 3;
+  for (int i = 0; i < 3; ++i) bench.write(leader, "put a 1");
+  bench.settle();
+  std::uint64_t last_request = 1000;
+  const auto compact = [&](std::size_t node, int revision) {
+    WriteRequest write;
+    write.request = Bytes("compact " + std::to_string(revision));
+    write.must_compact = true;
+    bench[node].engine->deliver(ClientAsked{Bench::connection, RequestId(++last_request), std::move(write)});
+    return RequestId(last_request);
+  };
+  const RequestId first = compact(leader, 2);
+  const RequestId in_same_entry = compact(leader, 2);
+  const RequestId further = compact(leader, 3);
+  bench.step();
+  const RequestId in_later_entry = compact(follower, 3);
+  const RequestId native = bench.write(follower, "compact 3");
+  bench.run(milliseconds(300));
+  const auto succeeded = [&](std::size_t node, RequestId request) {
+    REQUIRE(bench.response(node, request) != nullptr);
+    return !bench.response(node, request)->refused();
+  };
+  CHECK(succeeded(leader, first));
+  CHECK_FALSE(succeeded(leader, in_same_entry));
+  CHECK(succeeded(leader, further));
+  CHECK_FALSE(succeeded(follower, in_later_entry));
+  CHECK(succeeded(follower, native));
 }

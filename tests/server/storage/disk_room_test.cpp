@@ -29,6 +29,20 @@ TEST_CASE("the state leaves room for the log, and work that frees space may use 
   CHECK(divide_mebibytes(100'000, 256).for_reclaim == 192U << 20U);
 }
 
+TEST_CASE("on a full disk the reserve serves the log and work that frees space") {
+  DiskFacts facts{.capacity = 1000, .low_mark = 512, .full_mark = 128, .reserve = 128, .next_segment = 64};
+  CHECK(divide_disk(facts, {}).full);
+  CHECK_FALSE(divide_disk(facts, {}).exhausted);
+  CHECK(divide_disk(facts, {}).for_reclaim == 64);
+  CHECK(divide_disk(facts, {}).for_state == 0);
+  facts.reserve = 79;
+  CHECK(divide_disk(facts, {}).exhausted);
+  facts.next_segment = 0;
+  CHECK_FALSE(divide_disk(facts, {}).exhausted);
+  facts.reserve = 15;
+  CHECK(divide_disk(facts, {}).exhausted);
+}
+
 TEST_CASE("the room of the log does not shrink as the log fills it") {
   CHECK(divide_mebibytes(100'000, 912).for_log == 100U << 20U);
   CHECK(divide_mebibytes(100'000, 712, 0, 200).for_log == 100U << 20U);

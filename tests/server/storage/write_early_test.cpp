@@ -22,7 +22,7 @@ constexpr std::size_t bytes_max = std::size_t{64} << 10;  // then more than 4,09
 /// A writer over an empty table, fed by a state machine.
 class Writing {
  public:
-  void put(std::uint64_t first, std::uint64_t last) {
+  void put(std::uint64_t first, std::uint64_t last, const DiskRoom& room = {}) {
     for (std::uint64_t i = first; i < last; ++i) {
       const std::string key = "key " + std::to_string(i);
       mvcc::PutOp put;
@@ -32,7 +32,7 @@ class Writing {
       writer_.hand_over(machine_.apply(index, Term(1), {MachineVersion(1), {}, commands}).delta);
       writer_.set_durable(index);
     }
-    writer_.merge();
+    writer_.merge(room);
   }
 
   /// Writes about one chunk.
@@ -104,6 +104,13 @@ TEST_CASE("history that is too much is written, and rows that are not too many s
   CHECK(writing.rows(codec::Table::history) > 0);
   CHECK(writing.rows(codec::Table::keys) == 0);
   CHECK_FALSE(writing.is_due());
+}
+
+TEST_CASE("a full disk gets changes in small steps, and an exhausted one gets none") {
+  const bool exhausted = GENERATE(false, true);
+  Writing writing;
+  writing.put(0, 3'000, {.low = true, .full = true, .exhausted = exhausted, .for_state = 0, .for_reclaim = 0});
+  CHECK(writing.is_due() == !exhausted);
 }
 
 TEST_CASE("rows that are too many are written until half as many are left") {

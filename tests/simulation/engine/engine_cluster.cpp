@@ -239,7 +239,7 @@ void EngineCluster::close_link(Endpoint one, Endpoint other) {
 }
 
 void EngineCluster::fill_disk(Endpoint node, Duration span, bool full) {
-  at(node).deliver(engine::DiskSpace{true, full});
+  at(node).deliver(engine::DiskSpace{true, full, full && span / milliseconds(1) % 2 == 0});
   shared_.world.after(span, "room again", [this, node] { at(node).deliver(engine::DiskSpace{}); });
 }
 

@@ -91,7 +91,7 @@ class RemovalsWorld {
       case 0: return node(id).crash();
       case 1: return isolate(id);
       case 2: return node(id).storage().log_disk().hang();
-      default: return node(id).deliver(engine::DiskSpace{true, true});
+      default: return node(id).deliver(engine::DiskSpace{true, true, true});
     }
   }
 

@@ -123,7 +123,7 @@ void ListedMachine::clone(const DataDirectory& original) {
 
 void ListedMachine::set_disk_full(bool is_full) {
   is_full_ = is_full;
-  deliver(engine::DiskSpace{is_full, is_full});
+  deliver(engine::DiskSpace{is_full, is_full, is_full});
 }
 
 void ListedMachine::damage_data() {

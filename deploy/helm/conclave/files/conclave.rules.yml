@@ -203,6 +203,15 @@ groups:
           description: "Writes wait, and leases do not age. Check the disks of the voters and the links between them."
           runbook: "docs/operate/alarms.md#commit-stalled"
 
+      - alert: ConclaveClockSkew
+        expr: conclave_alarm{alarm="clock-skew"} == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} differs from those of the other members"
+          description: "Times in the backup and the history may be wrong. Check the NTP service of the members."
+          runbook: "docs/operate/alarms.md#clock-skew"
+
       - alert: ConclaveLimitReached
         expr: >-
           sum by (instance) (rate(conclave_requests_total{outcome="overloaded"}[5m])

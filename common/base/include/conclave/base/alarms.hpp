@@ -14,7 +14,7 @@ namespace conclave {
 struct Alarm {
   enum Effect : std::uint8_t {
     blocks_writes = 1U,     ///< writes that add data are refused; etcd's API calls that NOSPACE
-    stores_nothing = 2U,    ///< the member does not help a write to its quorum
+    stores_nothing = 2U,    ///< the member does not help a write to its quorum, or soon will not
     forbids_downtime = 4U,  ///< the member may fail next, so no other voter is stopped on purpose
     stops_commits = 8U,     ///< no write of any kind ends, although there is a leader
   };
@@ -23,9 +23,10 @@ struct Alarm {
   std::string_view remedy{};  ///< empty: it depends on the case
 };
 
-inline constexpr std::array<Alarm, 16> all_alarms = {{
+inline constexpr std::array<Alarm, 17> all_alarms = {{
     {"disk-low", Alarm::blocks_writes | Alarm::forbids_downtime, "add disk space, or delete keys and run `conclavectl compact`"},
-    {"disk-full", Alarm::blocks_writes | Alarm::stores_nothing | Alarm::forbids_downtime, "its disk is full; free some space"},
+    {"disk-full", Alarm::blocks_writes | Alarm::stores_nothing | Alarm::forbids_downtime,
+     "its disk is full; free some space, or run `conclavectl compact`"},
     {"disk-stalled", Alarm::stores_nothing | Alarm::forbids_downtime, "a write to its disk has stalled; check the disk"},
     {"memory-low", Alarm::blocks_writes | Alarm::forbids_downtime, "give it more memory, or delete keys"},
     {"quota", Alarm::blocks_writes, "delete keys, or raise the quota"},
@@ -40,6 +41,7 @@ inline constexpr std::array<Alarm, 16> all_alarms = {{
     {"disk-damaged", Alarm::forbids_downtime},
     {"disk-failing", Alarm::forbids_downtime, "replace its disk"},
     {"commit-stalled", Alarm::stops_commits, "nothing commits; check the disks of the voters and the links between them"},
+    {"clock-skew", 0, "its time of day differs from that of the other members; check their NTP service"},
 }};
 
 /// Null for an alarm of a later version.

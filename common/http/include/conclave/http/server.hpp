@@ -36,6 +36,8 @@ class Server {
   /// Of the first address.
   [[nodiscard]] std::uint16_t port() const;
   [[nodiscard]] const Counters& counters() const;
+  /// Whether Limits::connections_max is reached. Any thread may ask the server that accepts.
+  [[nodiscard]] bool is_at_limit() const;
 
   /// Replaces Limits::body_bytes_max and Limits::queued_bytes_max for the connections of this thread.
   void set_size_limits(std::size_t body_bytes, std::size_t queued_bytes);

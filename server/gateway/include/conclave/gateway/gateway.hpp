@@ -59,6 +59,8 @@ class Gateway {
   /// Begins to answer. At most once.
   void start();
   [[nodiscard]] std::uint16_t port() const;
+  /// Further connections are refused, or may make only short calls.
+  [[nodiscard]] bool is_at_limit() const;
   /// For those handlers: what the server had counted when the request came.
   [[nodiscard]] const http::Counters& counters() const;
   [[nodiscard]] const grpc::Counters& grpc_counters() const;

@@ -20,6 +20,7 @@ class RunningMember {
   /// Only on the loop thread, or while the loop does not run.
   [[nodiscard]] virtual const engine::Engine& engine() const = 0;
   [[nodiscard]] virtual transport::Transport& transport() = 0;
+  [[nodiscard]] virtual bool is_http_at_limit() const = 0;
   /// Runs the loop until the member ends. The result has no view.
   [[nodiscard]] virtual action::Stop::Outcome run() = 0;
   /// Ends the loop soon. On the loop thread.

@@ -29,6 +29,7 @@ struct OwnView {
   engine::ScrubStatus scrub{};
   Index membership_index{};
   bool must_replace_log = false;  ///< it lacks entries that it had acknowledged, and the others go on without it
+  bool http_at_limit = false;     ///< all of its HTTP connections are taken
 };
 
 /// Adds the state, the copy and what is stored. The copy has no time.
