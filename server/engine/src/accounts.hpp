@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "certificate_logins.hpp"
 #include "conclave/engine/event.hpp"
 #include "context.hpp"
 #include "lease_keeper.hpp"
@@ -22,8 +23,9 @@ class Accounts {
   Accounts(Context& context, Proposals& proposals, Reads& reads, const LeaseKeeper& leases)
       : context_(context), proposals_(proposals), reads_(reads), tokens_(context, proposals, leases) {}
 
-  void on_connected(ConnectionId connection, std::string address) { addresses_[connection] = std::move(address); }
-  void on_closed(ConnectionId connection) { addresses_.erase(connection); }
+  void on_connected(const ClientConnected& connected);
+  void on_closed(ConnectionId connection);
+  [[nodiscard]] CertificateLogins& certificates() { return certificates_; }
   /// A connection that has a watch keeps its token in use.
   void tick(const WatchFeed& watches);
 
@@ -81,6 +83,7 @@ class Accounts {
   Proposals& proposals_;
   Reads& reads_;
   TokenKeeper tokens_;
+  CertificateLogins certificates_{context_};
   std::map<ConnectionId, std::string> addresses_;
   std::vector<Held> held_;
   Instant next_watch_scan_{};

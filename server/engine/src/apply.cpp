@@ -16,6 +16,13 @@ constexpr std::size_t together_bytes_max = std::size_t{8} << 10;
 /// calls.
 constexpr std::size_t told_at_once_max = 3;
 
+bool erases_history_below(const mvcc::StateDelta& delta, Revision revision) {
+  return std::ranges::any_of(delta.changes, [revision](const mvcc::Change& change) {
+    const auto* erase = std::get_if<mvcc::HistoryErase>(&change);
+    return erase != nullptr && erase->below == revision;
+  });
+}
+
 }  // namespace
 
 void Engine::Parts::queue_to_apply(const std::vector<raft::EntryPtr>& entries) {
@@ -109,7 +116,9 @@ void Engine::Parts::on_membership_applied(const raft::Membership& membership) {
 
 void Engine::Parts::on_access_changed() {
   const std::uint64_t revision = context.machine->access().revision;
-  if (std::exchange(access_revision, revision) != revision) watches.on_access_changed();
+  if (std::exchange(access_revision, revision) == revision) return;
+  accounts.certificates().on_access_changed();
+  watches.on_access_changed();
 }
 
 /// Those who wait for what the entry did, before anything else is done with it. Whoever has the turn now comes first: everybody in
@@ -118,8 +127,15 @@ void Engine::Parts::tell(const mvcc::Batch& batch, mvcc::ApplyResult& result, bo
   const bool at_once = to_apply.empty() && !batch.commands.empty() && batch.commands.size() <= told_at_once_max;
   const bool fired = was_long ? watches.fire_turns() : watches.fire_turns(result.events);
   if (fired && at_once) context.ports.clients.flush();
-  for (std::size_t i = 0; i < batch.commands.size(); ++i)
-    proposals.on_applied(batch.commands[i].envelope, std::move(result.responses[i]));
+  Revision compacted;  // by earlier commands of this batch
+  for (std::size_t i = 0; i < batch.commands.size(); ++i) {
+    bool was_compacted_before = false;
+    if (const auto* done = std::get_if<mvcc::Compacted>(&result.responses[i].body)) {
+      was_compacted_before = done->revision <= compacted || !erases_history_below(result.delta, done->revision);
+      compacted = std::max(compacted, done->revision);
+    }
+    proposals.on_applied(batch.commands[i].envelope, std::move(result.responses[i]), was_compacted_before);
+  }
   if (!fired && at_once) context.ports.clients.flush();
 }
 

@@ -52,7 +52,7 @@ mvcc::CommandBody body_of(std::istringstream& words, Arena& arena) {
     change.rate = second;
     change.user = keep(user, arena);
     change.role = keep(role, arena);
-    change.verifier = keep(verifier, arena);
+    if (verifier != "-") change.verifier = keep(verifier, arena);
     return change;
   }
   if (verb == "renew") return mvcc::LeaseRenew{ids_from(words, arena)};

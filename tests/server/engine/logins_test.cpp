@@ -90,6 +90,21 @@ class Secured {
     bench.ask(node, create);
     finish();
   }
+  void connect_with_certificate(std::size_t node, const std::string& name) {
+    bench[node].engine->deliver(ClientClosed{Bench::connection});
+    bench[node].engine->deliver(ClientConnected{Bench::connection, name});
+  }
+  /// Requires a login at the leader. Ann is added without a password.
+  void change_ann(mvcc::AccessVerb verb) {
+    AccessRequest change;
+    change.verb = verb;
+    change.user = "ann";
+    change.role = "root";
+    change.no_password = verb == mvcc::AccessVerb::user_add;
+    change.password = "pw";
+    bench.ask(leader, change);
+    finish();
+  }
   /// What a reader of a backup can make.
   std::string forge(TimelineId timeline) {
     const mvcc::UserRow& root = *bench[leader].engine->machine().user("root");
@@ -303,4 +318,38 @@ TEST_CASE("an old password that a member without a leader accepts gives nothing 
   CHECK(cluster.bench.refusal(alone, read) == Errc::unauthenticated);
   CHECK(cluster.bench.refusal(alone, put).has_value());
   CHECK(cluster.bench[cluster.leader].engine->machine().key_count() == 0);
+}
+
+TEST_CASE("a certificate does not replace a password") {
+  Secured cluster;
+  cluster.connect_with_certificate(cluster.follower, "root");
+  CHECK_FALSE(cluster.may_read(cluster.follower));
+  const RequestId login = cluster.bench.ask(cluster.follower, LoginRequest{"root", {}, {}});
+  cluster.finish();
+  CHECK(cluster.bench.refusal(cluster.follower, login) == Errc::unauthenticated);
+  cluster.log_in(cluster.follower);
+  cluster.log_in(cluster.leader);
+  cluster.change_ann(mvcc::AccessVerb::user_add);
+  CHECK(cluster.may_read(cluster.follower));
+}
+
+TEST_CASE("a certificate writes exactly while its user has no password, also through a member that lags") {
+  Secured cluster;
+  cluster.log_in(cluster.leader);
+  cluster.connect_with_certificate(cluster.follower, "ann");
+  const auto writes_after = [&](std::initializer_list<mvcc::AccessVerb> missed) {
+    cluster.bench[cluster.follower].cut_off = true;
+    for (const auto verb : missed) cluster.change_ann(verb);
+    cluster.bench[cluster.follower].cut_off = false;
+    const Revision before = cluster.bench[cluster.leader].engine->machine().revision();
+    const RequestId write = cluster.bench.write(cluster.follower, "put a 1");
+    cluster.bench.run(seconds(1));
+    REQUIRE(cluster.bench.reply(cluster.follower, write) != nullptr);
+    return cluster.bench[cluster.leader].engine->machine().revision() > before;
+  };
+  CHECK_FALSE(writes_after({}));
+  CHECK(writes_after({mvcc::AccessVerb::user_add, mvcc::AccessVerb::user_grant}));
+  CHECK(cluster.may_read(cluster.follower));
+  CHECK_FALSE(writes_after({mvcc::AccessVerb::user_password}));
+  CHECK_FALSE(cluster.may_read(cluster.follower));
 }

@@ -24,6 +24,7 @@ struct Config {
   std::string http_address;    ///< HOST:PORT where it serves HTTP, recorded likewise; empty: it does not
   std::string zone;            ///< recorded likewise; empty: unknown
   bool never_lead = false;     ///< it leads only while no other voter can
+  bool certificates_replace_passwords = false;  ///< a certificate also logs in as a user who has a password
   MachineVersion machine_version_max = mvcc::machine_version_max;  ///< less only where an older program is simulated
 
   Duration tick = milliseconds(10);
