@@ -79,6 +79,16 @@ bool has_small_letter(std::string_view name) {
   return std::any_of(name.begin(), name.end(), [](char c) { return c >= 'a' && c <= 'z'; });
 }
 
+/// Whether one character is missing, added or changed, or two are swapped. Short names are often that close by chance.
+bool is_typo_of(std::string_view written, std::string_view name) {
+  constexpr std::size_t length_min = 11;
+  if (name.size() < length_min) return false;
+  for (; !written.empty() && name.starts_with(written.front()); name.remove_prefix(1)) written.remove_prefix(1);
+  for (; !written.empty() && name.ends_with(written.back()); name.remove_suffix(1)) written.remove_suffix(1);
+  if (written.size() == 2 && name.size() == 2) return written[0] == name[1] && written[1] == name[0];
+  return written.size() <= 1 && name.size() <= 1;
+}
+
 /// The flag that a name sets. If several lines set one flag, the lowest rank wins, and among equal ranks the last line.
 struct Meaning {
   std::string flag;
@@ -104,6 +114,8 @@ class Names {
     if (std::find(known_.foreign.begin(), known_.foreign.end(), name) != known_.foreign.end()) return std::nullopt;
     if (const auto flag = flag_of_wrong_prefix(words))
       return fail(Errc::invalid_argument, "unknown variable '" + name + "'; rename it to " + variable_name(known_.prefix, *flag));
+    if (const auto meant = variable_like(name))
+      return fail(Errc::invalid_argument, "unknown variable '" + name + "'; rename it to " + *meant);
     return std::nullopt;
   }
 
@@ -124,6 +136,13 @@ class Names {
   }
   [[nodiscard]] bool is_flag(const std::string& words) const {
     return std::find(known_.flags.begin(), known_.flags.end(), words) != known_.flags.end();
+  }
+  [[nodiscard]] std::optional<std::string> variable_like(const std::string& name) const {
+    for (const std::string& flag : known_.flags)
+      if (std::string variable = variable_name(known_.prefix, flag); is_typo_of(name, variable)) return variable;
+    for (const auto& [variable, flag] : known_.also)
+      if (is_typo_of(name, variable)) return variable;
+    return std::nullopt;
   }
   /// "STRATEGY" and "LOCKSMITH_STRATEGY" are meant for us; "NGINX_GROUP" is not.
   [[nodiscard]] std::optional<std::string> flag_of_wrong_prefix(const std::string& words) const {
@@ -187,6 +206,9 @@ Result<Settings> parse_settings(std::string_view bytes, const std::string& path,
     if (!meaning) return wrong_line(path, line.line, meaning.error().context);
     if (!*meaning) continue;
     const auto& [flag, rank] = **meaning;
+    // TOML forbids a repeated key, but cannot know that client-cert-auth and client_cert_auth are the same.
+    if (kind == FileKind::toml && !flag.empty() && settings.contains(flag) && settings[flag].values != line.values)
+      return wrong_line(path, line.line, line.name + " contradicts " + settings[flag].place + "; remove one of them");
     if (const auto before = ranks.find(flag); before != ranks.end() && before->second < rank) continue;
     ranks[flag] = rank;
     settings[flag] = {std::move(line.values), path + ":" + std::to_string(line.line) + ": " + line.name, line.is_string_list};

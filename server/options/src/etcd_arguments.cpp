@@ -100,7 +100,8 @@ Result<void> apply_config_file(EtcdArguments& read) {
   if (!settings) return fail(settings.error());
   for (auto& [name, value] : *settings) {
     if (const EtcdFlag* const flag = find_etcd_flag(name)) {
-      if (value.text.empty()) continue;
+      if (const auto earlier = read.etcd.find(flag->name); earlier != read.etcd.end() && earlier->second.text != value.text)
+        read.warnings.push_back(earlier->second.origin + " is ignored: " + value.origin + " takes its place");
       if (auto kept = keep_etcd_value(read, *flag, std::move(value)); !kept) return kept;
     } else if (!value.text.empty()) {
       read.own[name] = value.text;  // etcd has it only in the file

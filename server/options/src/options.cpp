@@ -1,5 +1,7 @@
 #include "conclave/options/options.hpp"
 
+#include <algorithm>
+
 #include "command_line.hpp"
 #include "conclave/base/limits.hpp"
 #include "conclave/command_line/quantity.hpp"
@@ -80,6 +82,19 @@ std::string hint_for_etcd_value(const std::map<std::string, std::string>& given,
   return {};
 }
 
+/// In Go, and so in etcd, 0.0.0.0 includes IPv6. This is no error, because a proxy may stand between the two addresses.
+void warn_of_unserved_ipv6(const Options& options, std::vector<std::string>& warnings) {
+  const auto is_ipv4 = [](const std::string& address) { return address.find_first_not_of("0123456789.") == address.rfind(':'); };
+  const auto check = [&](const std::string& advertised, const std::string& first, const std::vector<std::string>& more) {
+    if (!advertised.starts_with('[') || !is_ipv4(first) || !std::ranges::all_of(more, is_ipv4)) return;
+    warnings.push_back("this member advertises the IPv6 address " + advertised + ", but listens on " + first +
+                       ", which accepts only IPv4; listen on [::] to accept both");
+  };
+  check(options.advertise_peer, options.listen_peer, options.more_peer);
+  check(options.advertise_http, options.listen_http, options.more_http);
+  check(options.advertise_client, options.listen_client, {});
+}
+
 Parsed parse_as_etcd(std::span<const std::string> arguments, const std::string& version, std::span<const std::string> environment,
                      const Variables& variables) {
   auto read = read_etcd_arguments(arguments, environment);
@@ -95,7 +110,9 @@ Parsed parse_as_etcd(std::span<const std::string> arguments, const std::string& 
   auto options = assemble(translation->given());
   if (!options) return usage_error(with_origins(*origins, options.error().context));
   translation->adjust(*options);
-  return {std::move(*options), {}, 0, translation->warnings()};
+  std::vector<std::string> warnings = translation->warnings();
+  warn_of_unserved_ipv6(*options, warnings);
+  return {std::move(*options), {}, 0, std::move(warnings)};
 }
 
 }  // namespace
@@ -159,6 +176,7 @@ Parsed parse_options(std::span<const std::string> arguments, const std::string& 
   std::vector<std::string> warnings = unused_etcd_variables(environment);
   warnings.insert(warnings.end(), variables.warnings().begin(), variables.warnings().end());
   if (raised) warnings.push_back(*raised);
+  warn_of_unserved_ipv6(*options, warnings);
   return {std::move(*options), {}, 0, std::move(warnings)};
 }
 

@@ -213,3 +213,16 @@ TEST_CASE("a line is refused if the environment shows that systemd has misread i
   REQUIRE_FALSE(settings.has_value());
   CHECK(settings.error().context.starts_with("a.conf:2: LOCKSMITHD_GROUP: systemd "));
 }
+
+TEST_CASE("a second spelling of a TOML key does not replace the first in silence") {
+  CHECK(refusal("health-hold = 1\nHealth_Hold = 2", FileKind::toml) ==
+        "a.conf:2: Health_Hold contradicts a.conf:1: health-hold; remove one of them");
+  CHECK(read("health-hold = 1\nhealth_hold = 1", FileKind::toml).size() == 1);
+}
+
+TEST_CASE("a variable with a typo is not taken for that of another program") {
+  for (const std::string name : {"LOKSMITHD_GROUP", "LOCKSMTIHD_GROUP", "LOCKSMYTHD_GROUP", "LOCKSSMITHD_GROUP"})
+    CHECK(refusal(name + "=db").ends_with("rename it to LOCKSMITHD_GROUP"));
+  CHECK(refusal("REBOOT_STRATGY=off").ends_with("rename it to REBOOT_STRATEGY"));
+  CHECK(read("BLACKSMITH_GROUP=db\nBOOT_STRATEGY=off").empty());
+}

@@ -46,6 +46,14 @@ void check_refused(const std::string& line, const std::string& error, const Text
   check_mentions(parsed.output, error);
 }
 
+/// Writes a file, and returns the flag that names it.
+std::string config_flag(const test::ScratchDir& folder, const std::string& text) {
+  const std::string path = (std::filesystem::path(folder.path()) / "etcd.yml").string();
+  std::ofstream(path) << text;
+  return "--config-file=" + path;
+}
+
+const std::string yaml_with_tls = "listen-client-urls: https://h:1\nclient-transport-security:\n  cert-file: c\n  key-file: k\n";
 const std::string https_clients = " --listen-client-urls=https://h:1 --cert-file=c --key-file=k ";
 const std::string https_peers = " --listen-peer-urls=https://h:2 --peer-cert-file=c --peer-key-file=k --peer-trusted-ca-file=ca ";
 
@@ -227,4 +235,51 @@ TEST_CASE("without --as-etcd an option of etcd is refused with its counterpart, 
   const Parsed parsed = parse_line("", {"ETCD_NAME=a", "ETCD_SERVICE_HOST=h", "ETCDCTL_API=3"});
   CHECK(parsed.options.value().name == "default");
   CHECK(parsed.warnings == Texts{"ETCD_NAME is ignored: conclaved reads etcd's variables only with --as-etcd"});
+}
+
+TEST_CASE("a slip in etcd's file that would drop a setting stops the start, and is named by its line") {
+  const test::ScratchDir folder;
+  const auto check = [&](const std::string& lines, const std::string& error) {
+    CAPTURE(lines);
+    for (const char* const end : {"", "\n", "\n\n# the end\n"})
+      check_refused("--as-etcd " + config_flag(folder, yaml_with_tls + lines + end), "etcd.yml:" + error);
+  };
+  for (const char* const line :
+       {"  trusted-ca-file:ca", "    trusted-ca-file:ca", "data-dir:d", "data-dir=d", "data-dir d", "data-dir:d\nname: a"})
+    check(line, "5: expected lines of the form");
+  // At the very end of a file the parser refuses these itself, in its own words.
+  for (const char* const line : {"  client-cert-auth", "name=a", "name:a", "--name a"}) check(line, "5: ");
+  check("initial-cluster-token: 'shop\ndata-dir: d", "5: the value has a quote that is never closed");
+  check("data-dir: \"d", "5: the value has a quote that is never closed");
+  check("initial-cluster-token: 'shop\ndata-dir: d'", "6: this setting would be ignored");
+  check("---\ndata-dir: d", "6: this setting would be ignored");
+  check("tls:\n  trusted-ca-file: ca", "6: this setting would be ignored");
+  check("  trusted_ca_file: ca", "5: client-transport-security has no setting 'trusted_ca_file'");
+  check("allowed-cn: [ann]", "5: unknown setting 'allowed-cn'");
+  check("peer-transport-securty: {cert-file: c}", "5: unknown setting");
+  check("  client-cert-auth: true\nclient-cert-auth: false", "6: client-cert-auth contradicts");
+  check("discovery-config:\n  client:\n    endpoints: [h:1]", "5: discovery-config: not supported");
+  check_mentions(warnings_of(config_flag(folder, "data-dir: a\ndata-dir: b")), "etcd.yml:1: data-dir is ignored");
+}
+
+TEST_CASE("etcd's file may have any letter case, line ends and form of numbers") {
+  const test::ScratchDir folder;
+  const auto read = [&](const std::string& text) { return as_etcd(config_flag(folder, text)); };
+  const Options secure = read(yaml_with_tls + "  trusted-CA-file: CA\n  allowed-CN: [Ann]\n  ca-file:\n");
+  CHECK(secure.client_cert_auth);
+  CHECK(secure.client_tls.rules.allowed_common_names == Texts{"Ann"});
+  for (const char* const text : {"# comment\rname: a\rData-Dir: 1_0\r", "{\n\"name\":\"a\",\n\"data-dir\":\"1_0\"\n}",
+                                 "---\ndata-dir : 1_0\ndiscovery-config: {token: ''}\nwal-dir:\n---\n",
+                                 "shared: &s\n  auto-tls: false\npeer-transport-security: *s\ndata-dir:\n  1_0"})
+    CHECK(read(text).data_dir == "1_0");
+  for (const std::string number : {"8_589_934_592", "8.589934592e+09", "+8589934592", "0x200000000"})
+    CHECK(read("quota-backend-bytes: " + number).quota_bytes == 8'589'934'592);
+  check_refused("--as-etcd " + config_flag(folder, "snapshot-count: 1000.5"), "expected a whole number");
+}
+
+TEST_CASE("an advertised IPv6 address that no listener serves is named at the start") {
+  const std::string flags = "--initial-advertise-peer-urls=http://[::1]:2 --listen-peer-urls=";
+  check_mentions(warnings_of(flags + "http://0.0.0.0:2"), "[::1]:2, but listens on 0.0.0.0:2, which accepts only IPv4");
+  for (const char* const urls : {"http://[::]:2", "http://h:2", "http://0.0.0.0:2,http://[::1]:2"})
+    CHECK(warnings_of(flags + urls).empty());
 }

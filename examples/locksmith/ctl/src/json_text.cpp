@@ -2,6 +2,9 @@
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
+#include <optional>
+#include <set>
+#include <vector>
 
 #include "conclave/base/text.hpp"
 
@@ -27,14 +30,25 @@ std::string cause_at(std::string_view text, std::size_t at, std::string said) {
 Result<std::string> read_json_text(std::string_view bytes, std::string_view name) {
   auto text = decode_text(bytes, name);
   if (!text) return text;
+  // The parser would keep only the last of two fields with the same name.
+  std::vector<std::set<std::string>> open;
+  std::optional<std::string> twice;
+  const auto look = [&](int, nlohmann::json::parse_event_t event, const nlohmann::json& value) {
+    using Event = nlohmann::json::parse_event_t;
+    if (event == Event::object_start) open.emplace_back();
+    if (event == Event::object_end) open.pop_back();
+    if (event == Event::key && !open.back().insert(value.get<std::string>()).second) twice = value.get<std::string>();
+    return event != Event::object_end;  // the parser scans an object's siblings at its end, so none are kept
+  };
   try {
-    [[maybe_unused]] const nlohmann::json read = nlohmann::json::parse(*text);
+    [[maybe_unused]] const nlohmann::json read = nlohmann::json::parse(*text, look);
   } catch (const nlohmann::json::parse_error& error) {
     const std::size_t at = error.byte == 0 ? 0 : std::min(error.byte - 1, text->size());
     const auto line = 1 + std::count(text->begin(), text->begin() + static_cast<std::ptrdiff_t>(at), '\n');
     return fail(Errc::malformed,
                 std::string(name) + ":" + std::to_string(line) + ": invalid JSON: " + cause_at(*text, at, error.what()));
   }
+  if (twice) return fail(Errc::malformed, std::string(name) + ": an object has the field \"" + *twice + "\" twice");
   return text;
 }
 

@@ -12,6 +12,8 @@ TEST_CASE("JSON that people saved is read, or refused with its line and its caus
   CHECK(refusal("{\"slots\": 1} # one") == "a.json:1: invalid JSON: comments are not allowed");
   CHECK(refusal("{'slots': 1}") == "a.json:1: invalid JSON: strings need double quotes");
   CHECK(refusal("{\"slots\": 1").starts_with("a.json:1: invalid JSON: unexpected end of input"));
+  CHECK(refusal(R"({"slots": 1, "a": {}, "slots": 9})") == "a.json: an object has the field \"slots\" twice");
+  CHECK(read_json_text(R"({"a": [{"b": 1}, {"b": 2}], "b": 3})", "a.json").has_value());
   CHECK(refusal("").starts_with("a.json:1: invalid JSON: "));
   CHECK(refusal("{\"a\": \"K\xF6ln\"}") == "a.json:1: the byte 0xf6 is not UTF-8; save the file as UTF-8");
 }
