@@ -50,6 +50,16 @@ class Templates(TestCase):
         done = helm("lint", "--strict", "--kube-version", "1.34.0", CHART)
         self.assertEqual((done.returncode, done.stderr), (0, ""), done.stdout)
 
+    def test_with_own_secrets_each_rendering_is_the_same_and_all_pods_select_their_nodes(self):
+        values = {"fleetLock": {"enabled": True, "tlsSecret": "client", "passwordSecret": "own"}, "nodeSelector": {"kubernetes.io/arch": "arm64"}}
+        resources = render(**values)
+        self.assertEqual(render(**values), resources)
+        pods = {name: found["spec"].get("template", found)["spec"] for name, found in resources.items()
+                if found["kind"] in ("StatefulSet", "Deployment", "Job", "Pod")}
+        self.assertIn("own", [volume["secret"]["secretName"] for volume in pods["Deployment/conclave-fleetlock"]["volumes"]])
+        for name, pod in pods.items():
+            self.assertEqual(pod["nodeSelector"], values["nodeSelector"], name)
+
     def test_quota_and_history_follow_from_the_smaller_of_volume_and_memory(self):
         for size, memory, quota, history in [("16Gi", "2Gi", 896, 1388), ("4Gi", "64Gi", 91, 91), ("4096Mi", "384Mi", 64, 91), ("0.5Ti", "1.5Gi", 640, 55000),
                                              ("20G", "2000M", 825, 1671), ("2e10", 2_000_000_000, 825, 1671), ("20000000k", "2000000000000m", 825, 1671),

@@ -40,7 +40,7 @@ Result<void> apply_declaration(const Resources& resources, const Json& release, 
 Result<void> check_placement(Resources& resources, const rollout::Values& values, const rollout::Observation& seen) {
   for (const rollout::PodSet& set : values.sets) {
     if (!rollout::changes_pods(set, seen)) continue;
-    if (auto found = resources.check_zones_exist(set); !found) return found;
+    if (auto found = resources.check_new_zones(set, seen); !found) return found;
     const auto volumes = resources.volume_zones(set);
     const auto zones = volumes ? resources.zone_count(set, *volumes) : fail(volumes.error());
     if (!zones) return fail(zones.error());

@@ -4,6 +4,8 @@
 
 #include <set>
 
+#include "conclave/rollout/checks.hpp"
+
 namespace conclave::kubernetes {
 namespace {
 
@@ -28,6 +30,14 @@ bool has_condition(const Json& pod, const char* type) {
 bool is_terminating(const Json& pod) { return pod.is_null() || pod["metadata"].contains("deletionTimestamp"); }
 bool is_ready(const Json& pod) { return !is_terminating(pod) && has_condition(pod, "Ready"); }
 
+std::vector<std::string> zones_of_set(const Json& set) {
+  const auto required =
+      field<Json>(set, "/spec/template/spec/affinity/nodeAffinity/requiredDuringSchedulingIgnoredDuringExecution");
+  for (const Json& expression : field<std::vector<Json>>(required, "/nodeSelectorTerms/0/matchExpressions"))
+    if (field(expression, "/key") == zone_label) return field<std::vector<std::string>>(expression, "/values");
+  return {};
+}
+
 rollout::Pod pod_state(const std::string& name, const Json& pod, const Json& set) {
   rollout::Pod state{name};
   // After a rollback to chart 0.2.0, Kubernetes replaces the pods.
@@ -50,7 +60,8 @@ Resources::Resources(ApiClient api, const Json& release)
       name_(release.at("name")),
       namespace_(release.at("namespace")),
       selector_("?labelSelector=app.kubernetes.io/name=conclave,app.kubernetes.io/instance=" + field(release, "/instance")),
-      reads_nodes_(field<bool>(release, "/readNodeZone")) {
+      reads_nodes_(field<bool>(release, "/readNodeZone")),
+      allows_empty_zones_(field<bool>(release, "/allowEmptyZones")) {
   for (const auto& [key, value] : field<std::map<std::string, std::string>>(release, "/nodeSelector"))
     node_selector_.append(",").append(key).append("=").append(value);
 }
@@ -78,7 +89,7 @@ Result<rollout::Observation> Resources::read() {
     if (field(set, "/spec/serviceName") != name_ + "-peers") continue;
     const rollout::PodSet& added =
         seen.sets.emplace_back(rollout::PodSet{field(set, "/metadata/name"), field<std::size_t>(set, "/spec/replicas"),
-                                               field(set, "/metadata/annotations/checksum~1pod")});
+                                               field(set, "/metadata/annotations/checksum~1pod"), zones_of_set(set)});
     if (field<int>(set, "/status/observedGeneration") != field<int>(set, "/metadata/generation"))
       return fail(Errc::timeout, "Kubernetes has not yet acted on the StatefulSet " + added.name);
     const auto first = std::ssize(seen.pods);
@@ -153,14 +164,14 @@ Result<void> Resources::check_fleetlock(bool wanted) {
               name + " is not ready; see `kubectl logs deployment/" + name + "`, and restart it if its user is gone");
 }
 
-Result<void> Resources::check_zones_exist(const rollout::PodSet& set) {
-  if (!reads_nodes_ || set.count == 0) return {};
-  for (const std::string& zone : set.zones) {
+Result<void> Resources::check_new_zones(const rollout::PodSet& set, const rollout::Observation& seen) {
+  if (!reads_nodes_ || allows_empty_zones_ || set.count == 0) return {};
+  for (const std::string& zone : rollout::new_zones(set, seen)) {
     const auto nodes = call("GET", std::string("/api/v1/nodes?limit=1&labelSelector=") + zone_label + "=" + zone + node_selector_);
     if (!nodes) return fail(nodes.error());
     if (field<Json>(*nodes, "/items/0").is_null())
-      return fail(Errc::invalid_argument,
-                  "no node for " + set.name + " is in the zone " + zone + "; correct the zones, or start one there");
+      return fail(Errc::invalid_argument, "no node for " + set.name + " is in the zone " + zone +
+                                              "; correct the zones, start a node there, or set allowEmptyZones");
   }
   return {};
 }

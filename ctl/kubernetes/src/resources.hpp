@@ -34,7 +34,7 @@ class Resources {
   /// An eviction, so that the disruption budget orders it with the drains of nodes. `force` deletes the pod instead.
   [[nodiscard]] Result<void> restart(const std::string& pod, bool force);
 
-  [[nodiscard]] Result<void> check_zones_exist(const rollout::PodSet& set);
+  [[nodiscard]] Result<void> check_new_zones(const rollout::PodSet& set, const rollout::Observation& seen);
   /// The zones of those pods of `set` that have a volume, as far as they can be found.
   [[nodiscard]] Result<std::map<std::string, std::string>> volume_zones(const rollout::PodSet& set);
   /// The number of zones that `set` may use. It stops counting at one for each pod.
@@ -54,6 +54,7 @@ class Resources {
   std::string selector_;
   std::string node_selector_;
   bool reads_nodes_;
+  bool allows_empty_zones_;
   std::map<std::string, Json> pods_;
 };
 

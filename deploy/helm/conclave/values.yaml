@@ -23,6 +23,8 @@ zones: []
 # Other zones for spares and for replicas. Default: the same as `zones`.
 spareZones: []
 replicaZones: []
+# Accept a new zone that has no node yet, because an autoscaler will add one. Otherwise an upgrade takes it for a misspelling.
+allowEmptyZones: false
 # required: a pod waits until it can be placed evenly over the zones. preferred: for nodes without a zone label, as on a laptop.
 zoneSpread: required
 # The zone in which the leader should be. Default: any.
@@ -123,6 +125,8 @@ fleetLock:
   enabled: false
   # With tls.existingSecret: a Secret with its client certificate, under the same keys.
   tlsSecret: ""
+  # A Secret with the password for its user under the key `password`. Default: generated, by `helm template` anew each time.
+  passwordSecret: ""
   # A fixed address for its Service, because nodes do not resolve the names of Services.
   clusterIP: ""
 
@@ -164,6 +168,7 @@ clusterDomain: cluster.local
 # Listen on IPv6 as well. Required where pods have only IPv6 addresses.
 ipv6: false
 priorityClassName: ""
+# For all pods. Where nodes have several architectures, name that of the image, such as {kubernetes.io/arch: amd64}.
 nodeSelector: {}
 tolerations: []
 podLabels: {}

@@ -131,6 +131,13 @@ TEST_CASE("a spare that never ran holds up neither the repair of a member nor it
   CHECK(refusal(with_members(3, "old"), seen).empty());
 }
 
+TEST_CASE("only a zone that no installed set lists needs a node") {
+  Observation seen;
+  seen.sets.push_back({"c", 3, "old", {"a", "b", "c", "d"}});
+  CHECK(new_zones({"c", 3, "new", {"a", "b", "c", "d"}}, seen).empty());
+  CHECK(new_zones({"c-spare", 1, "new", {"c", "d", "x"}}, seen) == std::vector<std::string>(1, "x"));
+}
+
 TEST_CASE("volumes must fit the zones and their even spread") {
   const auto fits = [](const std::string& placed, std::size_t count, const std::vector<std::string>& zones, bool required = true) {
     std::map<std::string, std::string> volumes;

@@ -76,6 +76,13 @@ std::string refusal(const Values& wanted, const Observation& seen) {
   return {};
 }
 
+std::vector<std::string> new_zones(const PodSet& wanted, const Observation& seen) {
+  std::vector<std::string> zones = wanted.zones;
+  for (const PodSet& set : seen.sets)
+    for (const std::string& zone : set.zones) std::erase(zones, zone);
+  return zones;
+}
+
 std::string placement_refusal(const PodSet& wanted, bool spread_required, const std::map<std::string, std::string>& volumes,
                               std::size_t zone_count) {
   constexpr const char* way_out = "; move members first, with zoneSpread=preferred (docs/operate/kubernetes.md#change-the-zones)";

@@ -26,7 +26,7 @@ leader-zone = {{ toJson . }}
 
 {{/* The same, with the values that the hooks compare with the cluster. */}}
 {{- define "conclave.hookValues" -}}
-{{- $all := pick .Values "zoneSpread" "readNodeZone" "nodeSelector" "minReadySeconds" | merge (include "conclave.release" . | fromJson) -}}
+{{- $all := pick .Values "zoneSpread" "readNodeZone" "allowEmptyZones" "nodeSelector" "minReadySeconds" | merge (include "conclave.release" . | fromJson) -}}
 {{- $sets := list -}}
 {{- range $component := list "member" "spare" "replica" -}}
   {{- $set := get (include "conclave.sets" $ | fromYaml) $component -}}

@@ -7,11 +7,11 @@
 {{- fail "FleetLock must not have the members' certificate; put a client certificate into a Secret, and set fleetLock.tlsSecret" -}}
 {{- end -}}
 {{- $certificate := .Values.fleetLock.tlsSecret | default (print $fullname "-client-tls") -}}
-{{- $own := dict "tls" (ternary $certificate "" .Values.tls.enabled) "fleetlock" (ternary $name "" .Values.auth.enabled) -}}
+{{- $own := dict "tls" (ternary $certificate "" .Values.tls.enabled) "fleetlock" (ternary (.Values.fleetLock.passwordSecret | default $name) "" .Values.auth.enabled) -}}
 {{- $all := merge (dict) $own (include "conclave.loginSecrets" . | fromYaml) -}}
 {{- $endpoints := dict "name" "CONCLAVE_ENDPOINTS" "value" (print (include "conclave.serviceHost" .) ":7400") | toJson -}}
 {{- $annotations := merge (dict) .Values.podAnnotations -}}
-{{- if .Values.auth.enabled }}
+{{- if and .Values.auth.enabled (not .Values.fleetLock.passwordSecret) }}
 {{- $password := lookup "v1" "Secret" .Release.Namespace $name | dig "data" "password" (randAlphaNum 32 | b64enc) }}
 {{- /* `helm template` makes a new one each time, which the next pod sets. */}}
 {{- $_ := set $annotations "checksum/password" (sha256sum $password) }}

@@ -14,6 +14,10 @@ namespace conclave::rollout {
 
 [[nodiscard]] std::string refusal(const Values& wanted, const Observation& seen);
 
+/// The zones of `wanted` that no installed set lists. Only these can be misspelt: another zone without nodes is down, or scaled to
+/// zero.
+[[nodiscard]] std::vector<std::string> new_zones(const PodSet& wanted, const Observation& seen);
+
 /// A volume ties its pod to a zone, so a pod that restarts outside its zones, or in one with more than its share, stays Pending.
 /// `volumes` has the zone of each pod that has one. `zone_count` is the number of zones that the set may use.
 [[nodiscard]] std::string placement_refusal(const PodSet& wanted, bool spread_required,
