@@ -79,6 +79,7 @@ Result<std::filesystem::path> ControlGroups::make(std::string_view run, const Re
   std::vector<std::pair<std::string, std::string>> limits;
   if (has("memory") && resources.memory_mib != 0) {
     limits.emplace_back("memory.max", std::to_string(resources.memory_mib << 20U));
+    limits.emplace_back("memory.swap.max", "0");  // memory.max does not count what is swapped out
     limits.emplace_back("memory.oom.group", "1");
   }
   if (has("cpu") && resources.cpu_milli != 0)
@@ -87,6 +88,7 @@ Result<std::filesystem::path> ControlGroups::make(std::string_view run, const Re
   if (has("pids") && pids_max_ != 0) limits.emplace_back("pids.max", std::to_string(pids_max_));
   for (const auto& [file, value] : limits)
     if (const auto set = put(path / file, value); !set) {
+      if (file == "memory.swap.max" && !std::filesystem::exists(path / file, failed)) continue;  // a kernel without swap accounting
       remove_group(path);
       return fail(set.error());
     }

@@ -48,6 +48,7 @@ TEST_CASE("a run enters a control group of its own that has its limits") {
   CHECK(park.verb({"logs", "job"}).out == "unlimited\n");
   const auto group = park.directory() / "groups" / "run-job@1";
   CHECK(content_of(group / "memory.max") == "67108864");
+  CHECK(content_of(group / "memory.swap.max") == "0");
   CHECK(content_of(group / "memory.oom.group") == "1");
   CHECK(content_of(group / "cpu.max") == "50000 100000");
   CHECK(content_of(group / "pids.max") == "64");
