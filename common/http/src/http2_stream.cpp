@@ -224,7 +224,7 @@ void Http2Stream::finish(const Exchange&, std::string_view text, const Fields& t
 }
 
 void Http2Stream::abort() {
-  if (const auto connection = open()) reset_stream(*connection, Http2Reset::internal_error);
+  if (const auto connection = open()) reset_stream(*connection, Http2Reset::cancel);
 }
 
 void Http2Stream::reset_stream(Http2Connection& connection, Http2Reset why) {

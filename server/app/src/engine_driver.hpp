@@ -39,6 +39,9 @@ class EngineDriver final : public transport::Driven {
   /// From now on it is flushed after each pass; it outlives this.
   void serve(gateway::Gateway& gateway) { gateway_ = &gateway; }
 
+  /// `then` is called once, when the member first knows a leader and has a revision.
+  void when_serving(std::function<void()> then) { serving_ = std::move(then); }
+
   void deliver(engine::Event event) override {
     if (backup_ != nullptr && backup_->take(event)) return;
     meter_.saw(event);
@@ -57,6 +60,7 @@ class EngineDriver final : public transport::Driven {
       gateway_->follow(engine_.core().membership().settings, engine_.header());
       gateway_->flush();
     }
+    if (serving_ && engine_.core().leader() && !engine_.machine().revision().is_zero()) std::exchange(serving_, nullptr)();
     meter_.pass_ended(engine_.machine().applied());
     if (backup_ != nullptr) backup_->run_requests(now);
   }
@@ -92,6 +96,7 @@ class EngineDriver final : public transport::Driven {
   monitoring::Meter& meter_;
   MemoryGuard memory_;
   std::function<void()> started_;
+  std::function<void()> serving_;
   BackupFeed* backup_ = nullptr;  // null: without backup
   gateway::Gateway* gateway_ = nullptr;  // null: without HTTP
   std::optional<Error> stopped_;

@@ -90,6 +90,7 @@ class Reads {
   /// Takes the first read out of the group, and answers it unless its client has had its share of this pass.
   void serve_first(Group& group);
   [[nodiscard]] bool local_is_enough(const ReadRequest& read) const;
+  [[nodiscard]] bool awaits_first_revision() const;
   void await_index(Group&& reads, Index index);
   void gather(Group&& reads);
   void execute_all(Group& group);
@@ -113,6 +114,7 @@ class Reads {
   Index leaders_index_;
   LongReads long_;
   std::optional<Instant> leader_heard_;
+  Instant leader_changed_{};
 };
 
 }  // namespace conclave::engine

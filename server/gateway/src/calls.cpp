@@ -59,6 +59,7 @@ void carry_out(const CallContext& context, const Identity& identity, const mvcc:
   auto decoded = codec::decode_request(protocol::FrameKind::write, bytes, context.settings.limits);
   if (!decoded.has_value()) return then(tl::make_unexpected(undecodable(decoded.error(), bytes.size(), context.settings.limits)));
   std::get<engine::WriteRequest>(*decoded).streamed = true;  // one previous value may be more than a frame holds
+  std::get<engine::WriteRequest>(*decoded).must_compact = std::holds_alternative<mvcc::Compact>(command);
   context.link.ask_patiently(
       identity, [request = std::get<engine::WriteRequest>(std::move(*decoded))] { return engine::ClientBody(request); },
       [context, then = std::move(then)](const engine::ReplyHeader& header, const engine::ReplyBody& body) {

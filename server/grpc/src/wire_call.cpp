@@ -13,6 +13,7 @@ constexpr std::size_t small_message_bytes_max = 2 << 20;
 constexpr std::size_t small_bytes_waiting_max = 16 << 20;
 constexpr std::size_t piece_bytes = 64 << 10;
 constexpr Duration stall_max = seconds(30);
+constexpr Duration deadline_grace = seconds(2);
 const Status not_reading{Code::resource_exhausted, "the client is not reading its responses"};
 
 http::Fields status_fields(const Status& status) {
@@ -45,6 +46,12 @@ void WireCall::start(std::optional<Duration> timeout) {
 
 void WireCall::deadline_passed() {
   deadline_.reset();
+  // Older releases of grpc-go report any end within a message, even a reset, as INTERNAL. The client's own timer is due now, so it
+  // gets the time to cancel the call itself.
+  if (is_within_message() && !std::exchange(had_grace_, true)) {
+    deadline_ = deadlines_.add(deadline_grace, *this);
+    return;
+  }
   abort({Code::deadline_exceeded, "context deadline exceeded"});
 }
 
@@ -208,7 +215,11 @@ void WireCall::count_end(Code code) {
 }
 
 void WireCall::send_status(const Status& status) {
+  // A status after a part of a message looks like a broken server. But a client that has stopped reading gets no reset: etcd's Go
+  // client resumes its watches after INTERNAL, and gives them up after CANCELLED.
+  const bool resets = is_within_message() && status.code != not_reading.code;
   count_end(status.code);
+  if (resets) return exchange_->abort();
   if (exchange_->begun()) return exchange_->finish({}, status_fields(status));
   // A call without response messages ends with a single header block ("Trailers-Only" in gRPC's specification).
   exchange_->reply({200, {}, std::string(grpc_type), status_fields(status)});

@@ -60,6 +60,7 @@ class WireCall final : public Call, private Deadlines::Owner {
   void deadline_passed() override;
   void send_later(Outgoing message);
   void pump();
+  [[nodiscard]] bool is_within_message() const { return !outbox_.empty() && outbox_.front().written > 0; }
   void end_stall_timer();
   void take(Result<std::string> piece);
   void deliver();
@@ -81,6 +82,7 @@ class WireCall final : public Call, private Deadlines::Owner {
   bool reading_ = false;                   // a read of the exchange is pending
   bool ended_ = false;                     // the client has half-closed the stream
   bool over_ = false;
+  bool had_grace_ = false;  // the deadline was extended
   std::function<void()> on_gone_;
   std::optional<Duration> timeout_;
   std::optional<Deadlines::Handle> deadline_;

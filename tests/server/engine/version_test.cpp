@@ -48,6 +48,26 @@ TEST_CASE("the first write of a new cluster makes revision 2, whoever is asked a
   }
 }
 
+TEST_CASE("the first linearizable read of a new cluster has revision 1, also while a founder is missing") {
+  raft::Timeline timeline;
+  timeline.founding = true;
+  Bench bench(2, {}, 1, true, timeline);
+  bench.elect();
+  Revision expected(1);
+  SECTION("it does not come") {}
+  SECTION("it is too old for that rule") {
+    bench.run(milliseconds(300));
+    arrives(bench, MachineVersion(1));
+    bench.run(seconds(3));
+    expected = Revision();
+  }
+  const RequestId first = bench.get(0, "a");
+  const RequestId second = bench.get(1, "a");
+  bench.run(seconds(2));
+  CHECK(revision_of(bench, 0, first) == expected);
+  CHECK(revision_of(bench, 1, second) == expected);
+}
+
 TEST_CASE("the first write waits for a member that has not said what it knows") {
   const auto bench = two_of_three();
   const std::size_t leader = bench->elect();

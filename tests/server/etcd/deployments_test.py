@@ -69,6 +69,14 @@ class Deployments(LikeEtcd):
             file.write_text(text)
             self.assertIn(message, self.refusal("--config-file", file))
 
+    def test_the_output_is_json_and_says_in_etcds_words_when_the_member_serves(self):
+        client, member = self.start_alone()
+        wait_for("it serves", lambda: member.check_runs() and "ready to serve client requests" in member.output())
+        self.assertEqual(json.loads(until_done(client, "get", "k", "--consistency=s", "-w", "json"))["header"]["revision"], 1)
+        member.stop()
+        for line in member.output().splitlines():
+            self.assertIn("level", json.loads(line))
+
     def test_auto_tls_keeps_its_certificate(self):
         client, peer = (url.replace("http", "https") for url in local_urls(2))
         made, pinned = self.group.directory / "default.etcd/fixtures/client", self.folder / "pinned.pem"
@@ -125,6 +133,7 @@ class Deployments(LikeEtcd):
         ids = {member["name"]: f"{member['ID']:x}" for member in json.loads(until_done(follower, "-w", "json", "member", "list"))["members"]}
         self.assertEqual(set(ids), set(peers))
         self.assertIn("begin with http://", etcdctl(follower, "member", "update", ids["c"], "--peer-urls", "https://127.0.0.1:1").stderr)
+        self.assertIn("only one peer URL", etcdctl(follower, "member", "add", "d", "--peer-urls", "http://127.0.0.1:1,http://127.0.0.1:2").stderr)
         until_done(follower, "member", "remove", ids["c"])
 
     def test_an_import_with_other_peer_addresses_stops_the_start(self):

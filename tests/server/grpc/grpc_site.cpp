@@ -70,6 +70,9 @@ void GrpcSite::add_methods() {
       kept_.reset();
     });
   });
+  services_.unary("/test.Echo/Large", [](const CallPtr& call, const std::string&) {
+    call->reply_in_pieces(std::size_t{8} << 20U, [](std::size_t bytes) { return std::string(bytes, 'x'); });
+  });
   grpc::add_health(services_);
   grpc::add_reflection(services_, io_);
   services_.bidi_stream("/test.Echo/All", grpc::as_handler(io_, echo_all));

@@ -98,6 +98,23 @@ TEST_CASE("a call ends at its deadline, and when the client cancels it") {
   CHECK(site.counters("Wait").handled[4] == 1);
 }
 
+TEST_CASE("a deadline in the middle of a message leaves the client time to cancel, and then resets the stream") {
+  GrpcSite site;
+  Http2Client client(site.port());
+  client.stop_reading();
+  // On a busy machine a short deadline can pass before the response has begun.
+  for (const char* const timeout : {"100m", "1S", "5S"}) {
+    const auto began = std::chrono::steady_clock::now();
+    const Http2Reply& reply = client.wait_for(client.ask("POST", "/test.Echo/Large", grpc_fields(timeout), as_message("")));
+    if (reply.fields.get("grpc-status") == "4") continue;
+    CHECK(std::chrono::steady_clock::now() - began >= std::chrono::seconds(2));
+    CHECK(reply.reset == NGHTTP2_CANCEL);
+    CHECK(reply.trailers.find("grpc-status") == nullptr);
+    return;
+  }
+  FAIL("no response began before its deadline");
+}
+
 TEST_CASE("a stream of messages goes both ways until the client ends its half") {
   GrpcSite site;
   Http2Client client(site.port());

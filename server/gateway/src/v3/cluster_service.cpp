@@ -9,6 +9,7 @@ namespace conclave::gateway {
 namespace {
 
 const ApiError bad_urls{Code::invalid_argument, "etcdserver: given member URLs are invalid"};
+const ApiError several_urls{Code::invalid_argument, "conclave: given member URLs are invalid: a member has only one peer URL"};
 
 /// Extracts HOST:PORT from a member's URL. Returns an empty string for an invalid URL.
 std::string address_in(std::string_view url) {
@@ -98,6 +99,7 @@ void member_list(const CallContext& context, const RequestPtr<etcdserverpb::Memb
 }
 
 void member_add(const CallContext& context, const RequestPtr<etcdserverpb::MemberAddRequest>& request, const CallerPtr& caller) {
+  if (request->peerurls_size() > 1) return caller->refuse(several_urls);
   const std::string address = request->peerurls_size() == 1 ? address_in(request->peerurls(0)) : "";
   if (address.empty()) return caller->refuse(bad_urls);
   // Scripts that add http:// to a cluster with TLS get what is safer, and see it in the response.
@@ -109,6 +111,7 @@ void member_add(const CallContext& context, const RequestPtr<etcdserverpb::Membe
 
 void member_update(const CallContext& context, const RequestPtr<etcdserverpb::MemberUpdateRequest>& request,
                    const CallerPtr& caller) {
+  if (request->peerurls_size() > 1) return caller->refuse(several_urls);
   const std::string address = request->peerurls_size() == 1 ? address_in(request->peerurls(0)) : "";
   if (address.empty()) return caller->refuse(bad_urls);
   if (const Problem wrong = check_scheme(request->peerurls(0), context.settings.urls)) return caller->refuse(*wrong);

@@ -7,7 +7,8 @@
 namespace conclave::gateway {
 
 void GrpcStream::begin() {
-  open(context_, method_, {identity_of(*call_)});
+  const bool is_etcds_go_client = call_->metadata("client-api-version") != nullptr;
+  open(context_, method_, {identity_of(*call_), is_etcds_go_client});
   call_->on_gone([weak = weak_from_this()] {
     if (const auto self = std::static_pointer_cast<GrpcStream>(weak.lock())) self->close();
   });

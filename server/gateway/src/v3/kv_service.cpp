@@ -154,23 +154,13 @@ void txn(const CallContext& context, const RequestPtr<etcdserverpb::TxnRequest>&
   write_txn(context, planned, caller);
 }
 
-/// The state machine accepts a revision that is already compacted, but etcd rejects it. The response is sent only after the entry
-/// was applied, so `physical` makes no difference.
+/// The response is sent only after the entry was applied, so `physical` makes no difference.
 void compact(const CallContext& context, const RequestPtr<etcdserverpb::CompactionRequest>& request, const CallerPtr& caller) {
   const mvcc::Compact command{Revision(static_cast<std::uint64_t>(std::max<std::int64_t>(request->revision(), 0)))};
-  context.link.ask(caller->identity(), engine::StatusRequest{},
-                   [&context, command, caller](const engine::ReplyHeader&, const engine::ReplyBody& body) {
-                     const auto* status = std::get_if<engine::StatusReply>(&body);
-                     // The command changes nothing then, but it checks the permission, which etcd does first.
-                     const bool is_old = status != nullptr && command.revision <= status->compacted;
-                     carry_out(context, caller->identity(), command, [command, is_old, caller](const Outcome& outcome) {
-                       if (!outcome.has_value()) return caller->refuse(outcome.error());
-                       // Another client compacted further, or this member was behind.
-                       if (is_old || std::get<mvcc::Compacted>(outcome->body).revision > command.revision)
-                         return caller->refuse(api_error(Errc::compacted, {}));
-                       caller->respond(answer_of<etcdserverpb::CompactionResponse>(outcome->head));
-                     });
-                   });
+  carry_out(context, caller->identity(), command, [caller](const Outcome& outcome) {
+    if (!outcome.has_value()) return caller->refuse(outcome.error());
+    caller->respond(answer_of<etcdserverpb::CompactionResponse>(outcome->head));
+  });
 }
 
 }  // namespace conclave::gateway

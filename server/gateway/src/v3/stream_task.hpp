@@ -45,6 +45,8 @@ class StreamTask {
 /// The client that opened a stream.
 struct StreamOpening {
   Identity identity;
+  /// etcd's Go client drops the reason when a running watch is cancelled, and closes the watch's channel without an error.
+  bool hides_cancel_reason = false;
 };
 
 /// A streaming method.

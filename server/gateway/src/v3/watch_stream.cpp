@@ -42,7 +42,10 @@ std::string access_reason(const ApiError& why) {
 }  // namespace
 
 WatchStream::WatchStream(const CallContext& context, const StreamOpening& opening, MessageSink& out)
-    : context_(context), out_(out), connection_(context.link.open(opening.identity, *this)) {}
+    : context_(context),
+      out_(out),
+      hides_cancel_reason_(opening.hides_cancel_reason),
+      connection_(context.link.open(opening.identity, *this)) {}
 
 WatchStream::~WatchStream() { context_.link.close(connection_); }
 
@@ -206,11 +209,14 @@ void WatchStream::end_partial() {
 }
 
 void WatchStream::cancel_too_large(std::int64_t id) {
+  const std::string reason = "conclave: the events of one revision are too large for one message; create the watch with fragment=true";
+  // Not UNAVAILABLE: the client would resume at the same revision for ever.
+  if (hides_cancel_reason_) return fail({Code::resource_exhausted, reason});
   watches_.erase(id);
   ask(Dropped{}, engine::WatchCancel{engine_id(id)});
   auto message = message_to(id, revision_);
   message.set_canceled(true);
-  message.set_cancel_reason("conclave: the events of one revision are too large for one message; create the watch with fragment=true");
+  message.set_cancel_reason(reason);
   send(message);
 }
 
@@ -239,6 +245,8 @@ void WatchStream::on_watch_ended(engine::WatchId watch, const engine::WatchEnded
   const std::int64_t id = id_of(watch);
   if (watches_.erase(id) == 0) return;
   if (is_about_access(why.reason)) {
+    // The client then logs in and creates its watches again, and it does report a failure of either (docs/decisions/0318).
+    if (hides_cancel_reason_) return fail({Code::unavailable, "conclave: the user's login or permissions have changed; watch again"});
     auto message = message_to(id, revision_);
     message.set_canceled(true);
     message.set_cancel_reason(access_reason(api_error(why.reason, {})));

@@ -80,6 +80,7 @@ class WatchStream final : public StreamTask, public StreamSink {
 
   const CallContext& context_;
   MessageSink& out_;
+  bool hides_cancel_reason_;
   engine::ConnectionId connection_;
   engine::RequestId last_request_;
   std::map<engine::RequestId, Asked> asked_;

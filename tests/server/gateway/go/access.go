@@ -136,6 +136,11 @@ func asRootAlone(ann *clientv3.Client) {
 	denied(err, "another user")
 }
 
+func endsWith(watching clientv3.WatchChan, text string) {
+	told := <-watching
+	expect(len(told.Events) == 0 && told.Err() != nil && strings.Contains(told.Err().Error(), text), "a watch ends with "+text, told.Err())
+}
+
 // A client whose password was changed by root goes on with the new one, and its watch ends with the grant.
 func changesCountAtOnce(endpoints string, root *clientv3.Client) {
 	ann := openAs(endpoints, "ann", "ann-secret")
@@ -144,16 +149,22 @@ func changesCountAtOnce(endpoints string, root *clientv3.Client) {
 	expect((<-watching).Created, "a watch")
 	_, err := root.RoleRevokePermission(ctx, "team", "team/", "team0")
 	check(err)
-	for told := range watching {
-		expect(len(told.Events) == 0, "an event after the grant was taken away", told)
-	}
+	endsWith(watching, "permission denied")
 	_, err = ann.Put(ctx, "team/a", "x")
 	denied(err, "a put after the grant was taken away")
 	_, err = root.RoleGrantPermission(ctx, "team", "team/", "team0", clientv3.PermissionType(clientv3.PermReadWrite))
 	check(err)
 	put(ann, "team/a", "x")
+	awaitApplied(root)
+	watching = ann.Watch(ctx, "team/watched")
+	_, err = root.UserChangePassword(ctx, "ann", "ann-secret")
+	check(err)
+	put(root, "team/watched", "x")
+	told := <-watching
+	expect(len(told.Events) == 1, "an event after the same password was set again", told)
 	_, err = root.UserChangePassword(ctx, "ann", "new")
 	check(err)
+	endsWith(watching, "authentication failed")
 	_, err = ann.Put(ctx, "team/a", "x")
 	expect(err != nil, "a put with the old password")
 	renewed := openAs(endpoints, "ann", "new")
