@@ -5,6 +5,7 @@ import ssl
 
 from fleet.case import CREDENTIALS, MEMBER_SETTINGS, MachineTest, identity, member_settings, member_tls
 from fleet.guest import slow_wait
+from fleet.image import DEBIAN_13
 from harness import Certificates, Group
 
 KEYS = "/etc/conclave/tls/conclaved"
@@ -108,3 +109,9 @@ class Member(MachineTest):
         self.await_writable()
         slow_wait("the backup fails", lambda: "backup fails" in self.guest.journal("conclaved"))
         self.assertEqual(self.guest.run("ls -A /mnt/backup"), "")
+
+
+class MemberOnDebian13(Member):
+    """Its systemd mounts a unit's credentials differently."""
+
+    releases = [DEBIAN_13]

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """run.py BUILD_DIR [WORD...]: runs the tests of this folder, or those with one of the words in their names. Needs root.
 
-BUILD_DIR has the programs in bin and the Debian packages in packages. The image is kept in machines/image, and the logs of the last
+BUILD_DIR has the programs in bin and the Debian packages in packages. The images are kept in machines/images, and the logs of the last
 run in machines/logs.
 """
 import fcntl
@@ -51,7 +51,8 @@ def prepare(tests: list[unittest.TestCase]) -> None:
     """Does what needs the machine's network."""
     require("qemu-system-x86_64", "qemu-img", "mmdebstrap", "mkfs.ext4", "ip", "haproxy", "prometheus")
     files = {file for test in tests if isinstance(test, MachineTest) for file in test.packages()}
-    provide_image(MachineTest.image, packages.dependencies_of([*files, *MachineTest.new_packages]))
+    for release in sorted({release for test in tests if isinstance(test, MachineTest) for release in test.releases}):
+        provide_image(MachineTest.images / release, release, packages.dependencies_of([*files, *MachineTest.new_packages]))
     shutil.rmtree(MachineTest.home, ignore_errors=True)
     MachineTest.home.mkdir()
 
@@ -61,7 +62,7 @@ def main() -> int:
         sys.exit(__doc__)
     build, tests = pathlib.Path(sys.argv[1]).resolve(), select(sys.argv[2:])
     MachineTest.programs, MachineTest.new_packages = build / "bin", packages.files_in(build / "packages")
-    MachineTest.image, MachineTest.home = build / "machines/image", build / "machines/logs"
+    MachineTest.images, MachineTest.home = build / "machines/images", build / "machines/logs"
     if network.is_inside():
         network.make_bridge()
         result = unittest.TextTestRunner(sys.stdout, verbosity=0, resultclass=TimedResult).run(unittest.TestSuite(tests))

@@ -1,8 +1,9 @@
 """Debian machines with a live systemd and real reboots, under software emulation.
 
-    image      the disk image and the kernel
+    image      the disk image and the kernel of each Debian release
     network    the closed network of the guests and the test
     guest      one machine: boot, commands, files, reboot
+    share      a folder that all guests mount
     packages   the Debian packages under test
     case       the base class of the tests, with the settings that they share
     web_fleet  the base class of the tests with a web service behind a balancer

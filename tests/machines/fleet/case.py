@@ -10,6 +10,7 @@ from harness import Certificates, Failure, Group, TestCase
 
 from . import recorder
 from .guest import COMMAND_SECONDS, Guest, slow_wait
+from .image import HOST_RELEASE
 
 PACKAGES = "/root/packages"  # in a guest
 MEMBER_SETTINGS = "/etc/conclave/conclaved.toml"
@@ -50,9 +51,10 @@ def member_tls(prefix: str = "") -> dict[str, str]:
 class MachineTest(TestCase):
     """Each class gets new guests, with `packages()` installed. The consoles, journals and logs stay in a folder named after it."""
 
-    image = home = pathlib.Path()
+    images = home = pathlib.Path()
     new_packages: list[pathlib.Path] = []
     guest_count = 1
+    releases = [HOST_RELEASE]  # of Debian; the guests take them in turn
     group: Group[Any]
     guests: list[Guest]
 
@@ -61,10 +63,15 @@ class MachineTest(TestCase):
         return cls.new_packages
 
     @classmethod
+    def add_devices(cls) -> None:
+        """Runs before the guests start."""
+
+    @classmethod
     def setUpClass(cls) -> None:
         (cls.home / cls.__name__).mkdir()
         cls.group = Group(cls.home / cls.__name__)
-        cls.guests = [Guest(cls.group, number + 1, cls.image) for number in range(cls.guest_count)]
+        cls.guests = [Guest(cls.group, number + 1, cls.images / cls.releases[number % len(cls.releases)]) for number in range(cls.guest_count)]
+        cls.add_devices()
         cls.addClassCleanup(cls._cut_power)
         cls.group.start()
 

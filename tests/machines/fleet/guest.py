@@ -18,6 +18,7 @@ T = TypeVar("T")
 
 COMMAND_SECONDS = 600
 BOOT_SECONDS = 1200
+MEMORY = "1G"
 AGENT_PORT = 7000  # plus the guest's number, on the test's loopback interface
 # With random addresses qemu translates a program anew at each start.
 KERNEL_OPTIONS = "root=/dev/nvme0n1 rootwait rw console=ttyS0 quiet norandmaps mitigations=off tsc=reliable no_timer_check cryptomgr.notests"
@@ -45,18 +46,19 @@ class Guest(Process):
     def __init__(self, group: Group[Any], number: int, image: pathlib.Path) -> None:
         super().__init__(group, f"g{number}")
         self.number, self.image, self.address = number, image, address_of(number)
+        self.devices: list[str] = []  # further options of qemu
         self.disk = group.directory / f"{self.name}.qcow2"
         subprocess.run(["qemu-img", "create", "-q", "-f", "qcow2", "-F", "raw", "-b", image / "base.img", self.disk], check=True, timeout=60)
 
     def command(self) -> list[object]:
-        return ["qemu-system-x86_64", "-accel", "tcg", "-m", "1024", "-nodefaults", "-display", "none", "-serial", "stdio",
+        return ["qemu-system-x86_64", "-accel", "tcg", "-m", MEMORY, "-nodefaults", "-display", "none", "-serial", "stdio",
                 "-kernel", self.image / "vmlinuz", "-append", f"{KERNEL_OPTIONS} systemd.hostname={self.name}",
                 # The disk is thrown away, so the guest's flushes need not reach the host's disk.
                 "-drive", f"file={self.disk},if=none,id=disk,cache=unsafe", "-device", "nvme,drive=disk,serial=root", "-device", "virtio-rng",
                 "-netdev", f"tap,id=net,ifname=tap{self.number},script=no,downscript=no",
                 "-device", f"virtio-net,netdev=net,romfile=,mac=52:54:00:77:00:0{self.number}",
                 "-chardev", f"socket,id=agent,host=127.0.0.1,port={AGENT_PORT + self.number},server=on,wait=off",
-                "-device", "virtio-serial", "-device", "virtserialport,chardev=agent,name=agent"]
+                "-device", "virtio-serial", "-device", "virtserialport,chardev=agent,name=agent", *self.devices]
 
     def attempt(self, command: str, seconds: int = COMMAND_SECONDS, stdin: bytes = b"") -> Result:
         """Runs a bash script as root, which ends at its first failure. Raises OSError if the guest does not respond."""

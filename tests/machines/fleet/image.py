@@ -1,17 +1,19 @@
-"""Builds the disk image and the kernel that every guest boots."""
+"""Builds the disk images and the kernels that the guests boot."""
 import os
 import pathlib
 import platform
 import shutil
 import subprocess
-from collections.abc import Iterable
 
-PACKAGES = ("linux-image-cloud-amd64", "systemd", "systemd-sysv", "udev", "dbus", "libpam-systemd", "iproute2", "procps", "curl", "nginx-light")
+PACKAGES = ("linux-image-cloud-amd64", "systemd", "systemd-sysv", "udev", "dbus", "libpam-systemd", "iproute2", "passwd", "procps", "curl",
+            "openssl", "nginx-light")
 # Under emulation each unit costs seconds of every boot.
 MASKED = ("apt-daily.timer", "apt-daily-upgrade.timer", "dpkg-db-backup.timer", "e2scrub_all.timer", "e2scrub_reap.service", "fstrim.timer",
           "getty.target", "keyboard-setup.service", "modprobe@.service", "sys-fs-fuse-connections.mount", "sys-kernel-config.mount",
           "sys-kernel-debug.mount", "sys-kernel-tracing.mount", "dev-hugepages.mount", "systemd-binfmt.service", "systemd-pstore.service",
           "systemd-repart.service", "systemd-resolved.service", "systemd-timesyncd.service")
+DEBIAN_12, DEBIAN_13 = "bookworm", "trixie"
+HOST_RELEASE = platform.freedesktop_os_release().get("VERSION_CODENAME", "")
 GUESTS_MAX = 9
 BUILD_SECONDS = 3600
 
@@ -35,6 +37,20 @@ RestartSec=3
 [Install]
 WantedBy=multi-user.target
 """
+# A hook of mmdebstrap, where $1 is the guest's root. The programs are linked against the host's libraries, so one that the guest's
+# release lacks comes from the host's release.
+INSTALL_DEPENDENCIES = """set -e
+mkdir "$1/tmp/lacking"; cd "$1/tmp/lacking"
+for name in {names}; do
+  if chroot "$1" apt-get --simulate install "$name" >/dev/null 2>&1; then
+    wanted="$wanted $name"
+  else
+    echo "taking $name from the host's release" >&2
+    apt-get -qq download "$name"
+    wanted="$wanted /tmp/lacking/$(ls "$name"_*.deb)"
+  fi
+done
+chroot "$1" apt-get -qq --no-install-recommends install $wanted >/dev/null"""
 
 
 def address_of(number: int) -> str:
@@ -61,11 +77,12 @@ def _run(*words: object) -> str:
                           env={**os.environ, "INITRD": "No"}).stdout
 
 
-def _build(folder: pathlib.Path, packages: set[str]) -> None:
+def _build(folder: pathlib.Path, release: str, dependencies: set[str]) -> None:
     root = folder / "root"
     sources = _run("apt-get", "indextargets", "--format", "deb $(REPO_URI) $(RELEASE) $(COMPONENT)", "Origin: Debian", "Identifier: Packages")
-    _run("mmdebstrap", "--quiet", "--variant=apt", "--dpkgopt=force-unsafe-io", "--include=" + ",".join(sorted(packages)),
-         platform.freedesktop_os_release()["VERSION_CODENAME"], root, *sorted(set(sources.splitlines())))
+    _run("mmdebstrap", "--quiet", "--variant=apt", "--dpkgopt=force-unsafe-io", "--include=" + ",".join(PACKAGES),
+         "--customize-hook=" + INSTALL_DEPENDENCIES.format(names=" ".join(sorted(dependencies))),
+         release, root, *sorted(set(sources.replace(HOST_RELEASE, release).splitlines())))
     files = _files()
     for name in ("etc/hostname", "var/lib/dbus/machine-id", *files):
         (root / name).unlink(missing_ok=True)
@@ -77,12 +94,12 @@ def _build(folder: pathlib.Path, packages: set[str]) -> None:
     _run("systemctl", "--root", root, "--quiet", "mask", *MASKED)
     shutil.copy(max(root.glob("boot/vmlinuz-*")), folder / "vmlinuz")
     _run("mkfs.ext4", "-q", "-d", root, folder / "base.img", "4G")
-    (folder / "installed").write_text(_run("dpkg-query", f"--admindir={root}/var/lib/dpkg", "--show", "--showformat=${Package}\n"))
+    (folder / "installed").write_text(_run("dpkg-query", f"--admindir={root}/var/lib/dpkg", "--show", "--showformat=${Package} ${Provides}\n"))
     shutil.rmtree(root)
 
 
-def provide_image(folder: pathlib.Path, more: Iterable[str]) -> None:
-    """Leaves `base.img` and `vmlinuz` in `folder`, with the Debian packages `more`. An image that has all that is asked for is kept."""
+def provide_image(folder: pathlib.Path, release: str, more: set[str]) -> None:
+    """Leaves `base.img` and `vmlinuz` of a Debian release in `folder`, with the packages `more`. An image that has all that is asked for is kept."""
     packages = {*PACKAGES, *more}
     recipe, done, installed = repr((_files(), MASKED)), folder / "recipe", folder / "installed"
     if done.exists() and done.read_text() == recipe and packages <= set(installed.read_text().split()):
@@ -91,5 +108,5 @@ def provide_image(folder: pathlib.Path, more: Iterable[str]) -> None:
     # An interrupted mmdebstrap may have left mounts below.
     _run("rm", "-rf", "--one-file-system", folder)
     folder.mkdir(parents=True)
-    _build(folder, packages)
+    _build(folder, release, more)
     done.write_text(recipe)
