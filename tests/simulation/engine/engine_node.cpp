@@ -114,7 +114,7 @@ void EngineNode::add_disk(const raft::Membership& bootstrap) {
 EngineNode::~EngineNode() = default;
 
 void EngineNode::boot() {
-  if (gone_) return;
+  if (gone_ || is_up()) return;  // two faults may each have planned its start
   auto recovered = storage().open(config_.machine, shared_.batches);
   require(recovered.has_value(), [&] { return "member " + to_string(id()) + " does not start: " + recovered.error().message(); });
   shared_.raft.booted(id());

@@ -128,6 +128,7 @@ class MembersWorld {
     cluster_.prove_life();
     const Instant bound = world_.now() + seconds(60);
     while (!cluster_.converged()) {
+      staff_.switch_off_stranded();
       require(world_.now() < bound, [&] { return "liveness: a healed cluster does not get anywhere" + cluster_.explain(); });
       world_.run_until(world_.now() + milliseconds(100));
     }

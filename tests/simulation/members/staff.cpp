@@ -203,6 +203,13 @@ void Staff::upgrade_all() {
   for (const auto& [id, member] : cluster_.shared().nodes) upgrade(*member);
 }
 
+void Staff::switch_off_stranded() {
+  const EngineNode* leader = settled_leader();
+  if (leader == nullptr) return;
+  for (const auto& [id, member] : cluster_.shared().nodes)
+    if (member->is_up() && !raft::is_member(leader->engine()->core().membership(), id) && !member->finds(*leader)) member->leave();
+}
+
 bool Staff::is_busy(const raft::Membership& now) const {
   const auto leaves = [&](const raft::Member& member) {
     return oracle_.dead.contains(member.id) || oracle_.unloved.contains(member.id);

@@ -24,6 +24,8 @@ class Staff {
   bool lose_one();
   /// Every member gets the newest program.
   void upgrade_all();
+  /// Nobody can tell a removed member so if it does not know where the leader has moved.
+  void switch_off_stranded();
   /// Nobody, while nobody leads.
   [[nodiscard]] std::vector<Endpoint> voters() const;
   /// Why the cluster is not as it should be; empty: it is.

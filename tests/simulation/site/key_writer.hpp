@@ -23,13 +23,14 @@ class KeyWriter {
   /// Stops once a write that is submitted from now on is acknowledged.
   void finish() { last_from_ = keys_; }
   [[nodiscard]] bool finished() const { return finished_; }
+  void pause_until(Instant when) { paused_until_ = when; }
 
  private:
   void write_later() {
     site_.world.after(prng_.between(milliseconds(10), pause_max_), "write", [this] {
       if (finished_) return;
       restart_if_refused();
-      if (under_way_ < 3) write();
+      if (under_way_ < 3 && site_.world.now() >= paused_until_) write();
       write_later();
     });
   }
@@ -66,6 +67,7 @@ class KeyWriter {
   const ClusterLife* life_ = nullptr;  // that has acknowledged writes of this process
   std::uint64_t keys_ = 0;
   std::optional<std::uint64_t> last_from_;
+  Instant paused_until_{};
   int under_way_ = 0;
   bool refused_ = false;
   bool finished_ = false;

@@ -59,6 +59,9 @@ void SiteWorld::await(const std::function<std::string()>& trouble) {
       for (const auto& machine : site_.machines) text += "\n  " + machine->describe();
       return text;
     });
+    // A learner that may be sent one entry at a time never catches up with a busy leader.
+    if (swarm_.tiny_raft_limits && world_.now() > bound - seconds(60) && world_.now() < bound - seconds(20))
+      for (KeyWriter& writer : writers_) writer.pause_until(world_.now() + milliseconds(200));
     world_.run_until(world_.now() + milliseconds(100));
   }
 }
