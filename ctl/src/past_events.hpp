@@ -33,7 +33,8 @@ using RevisionTime = RevisionTimePage::Row;
 /// Maps between times and revisions, from the samples that a member records about once a second.
 class RevisionTimeIndex {
  public:
-  /// Reads the samples of the endpoint whose record goes back furthest. One with a suspect clock is the last choice, with a warning.
+  /// Reads the samples of the endpoint whose record goes back furthest. One with a suspect clock is the last choice, with a
+  /// warning.
   [[nodiscard]] static Result<RevisionTimeIndex> read(const Session& session);
 
   /// The latest revision at `time`. Errors: invalid_argument, naming the earliest recorded time.

@@ -221,8 +221,7 @@ std::optional<std::string> revocation_above(X509_STORE_CTX* store, const Certifi
       return certificate_text(sk_X509_value(sent, at)) + " " + violation->why;
   }
   for (const auto& certificate : above) {
-    if (const auto violation = rules.check(certificate.get(), 1))
-      return certificate_text(certificate.get()) + " " + violation->why;
+    if (const auto violation = rules.check(certificate.get(), 1)) return certificate_text(certificate.get()) + " " + violation->why;
   }
   return std::nullopt;
 }
@@ -392,7 +391,8 @@ bool TlsContext::may_load(const std::string& digest) const { return digest == di
 void TlsContext::add_revocations() {
   if (settings_.rules.crl_file.empty()) return;
   crl_stamp_ = stamp_of(settings_.rules.crl_file.c_str());
-  if (auto rules = CertificateRules::load(settings_.rules)) latest_rules_->set(std::make_shared<CertificateRules>(std::move(*rules)));
+  if (auto rules = CertificateRules::load(settings_.rules))
+    latest_rules_->set(std::make_shared<CertificateRules>(std::move(*rules)));
 }
 
 /// Returns whether the contents differ from those that were in force. The stamps are taken first, so that a file which changes
@@ -444,8 +444,7 @@ std::optional<std::string> revocation_of(SSL* ssl) {
   const auto* chain = SSL_get0_verified_chain(ssl);  // null, with a count of -1, if no certificate was presented
   for (int depth = 0; depth < sk_X509_num(chain); ++depth) {
     X509* certificate = sk_X509_value(chain, depth);
-    if (const auto violation = rules->check(certificate, depth))
-      return certificate_text(certificate) + " " + violation->why;
+    if (const auto violation = rules->check(certificate, depth)) return certificate_text(certificate) + " " + violation->why;
   }
   if (chain == nullptr) return std::nullopt;
   const std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)> store(X509_STORE_CTX_new(), X509_STORE_CTX_free);

@@ -56,12 +56,14 @@ void LeaderLatency::probe(std::span<const MemberId> peers) {
   next_round_ = context_.now + prng_.between(timeout * 3 / 10, timeout * 7 / 10);
   const raft::Membership& membership = context_.core.membership();
   const bool judges_other = !judged_.is_zero() && judged_ != context_.config.self;
-  if (!judges_other || membership.voters.size() < 3 || !raft::is_voter(membership, context_.config.self)) return round_trips_.clear();
+  if (!judges_other || membership.voters.size() < 3 || !raft::is_voter(membership, context_.config.self))
+    return round_trips_.clear();
   slow_rounds_ <<= 1U;
   slow_rounds_[0] = was_slow(judged_);
   reports_ = slow_rounds_.count() >= slow_rounds_min && context_.now >= quiet_until_;
   // Two rounds, so that a pause of this member itself is not held against the leader.
-  const bool is_late = slow_rounds_[0] && slow_rounds_[1] && !unanswered_.empty() && context_.now - unanswered_.begin()->second >= timeout;
+  const bool is_late =
+      slow_rounds_[0] && slow_rounds_[1] && !unanswered_.empty() && context_.now - unanswered_.begin()->second >= timeout;
   if (is_late && context_.now >= quiet_until_) late_until_ = context_.now + 3 * timeout;
   round_trips_.clear();
   round_began_ = context_.now;
@@ -83,7 +85,8 @@ void LeaderLatency::replace_late_leader() {
   const auto agrees = [&](MemberId voter) { return voter == context_.config.self || has_reported(voter); };
   const auto could_lead = [&](const raft::Member& member) { return agrees(member.id) && !member.never_leads; };
   if (!raft::is_quorum(membership, agrees) || std::ranges::none_of(membership.members, could_lead)) return;
-  context_.log.warning("electing another leader", {{"why", "the leader responds later than the election timeout, and the others do not"}});
+  context_.log.warning("electing another leader",
+                       {{"why", "the leader responds later than the election timeout, and the others do not"}});
   ignored_until_ = context_.now + 2 * timeout;
   next_replacement_ = context_.now + 10 * timeout;
   context_.core.on_link_closed(judged_);

@@ -44,7 +44,7 @@ class LeaderLatency {
   std::bitset<10> slow_rounds_;
   bool reports_ = false;
   Instant quiet_until_{};
-  std::map<MemberId, Instant> reported_;  // when by whom
+  std::map<MemberId, Instant> reported_;         // when by whom
   std::map<std::uint64_t, Instant> unanswered_;  // the rounds that the leader has not echoed, and when they began
   Instant late_until_{};
   Instant ignored_until_{};

@@ -145,8 +145,8 @@ Result<std::string> Doctor::answer(const Task& task) {
   if (action == OperatorAction::rehearse) {
     std::vector<std::string> problems = rehearse(options_, view);
     problems.insert(problems.begin(), task.call.tls_problems.begin(), task.call.tls_problems.end());
-    return nlohmann::json{{"problems", problems}, {"scrub", scrub_json(view.scrub)}}.dump(
-        -1, ' ', false, nlohmann::json::error_handler_t::replace);
+    return nlohmann::json{{"problems", problems}, {"scrub", scrub_json(view.scrub)}}.dump(-1, ' ', false,
+                                                                                          nlohmann::json::error_handler_t::replace);
   }
   const std::scoped_lock lock(mutex_);
   if (!view.report.leads || !post_) return fail(Errc::not_leader, view.self.name + " no longer leads; retry");

@@ -36,7 +36,9 @@ void ScrubRecord::write(const std::filesystem::path& directory) const {
 
 bool ScrubRecord::forget_old() {
   // A case that a wrong clock has dated far in the future would keep the alarm up until then.
-  const auto is_old = [at = now()](std::int64_t millis) { return std::chrono::abs(milliseconds(at - millis)) > std::chrono::days(1); };
+  const auto is_old = [at = now()](std::int64_t millis) {
+    return std::chrono::abs(milliseconds(at - millis)) > std::chrono::days(1);
+  };
   return std::erase_if(mends, is_old) + std::erase_if(rejoins, is_old) != 0;
 }
 

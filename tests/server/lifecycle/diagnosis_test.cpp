@@ -68,7 +68,8 @@ bool is_newer(const StateCopy& one, const StateCopy& other) {
 }  // namespace
 
 TEST_CASE_METHOD(Outage, "a closed directory is a voter only if the membership names it") {
-  has("n1", log_ending_at(5, 50)).voters = {{Incarnation(11), "n1", {}, {}}, {Incarnation(12), "n2", {}, {}}, {Incarnation(13), "n3", {}, {}}};
+  has("n1", log_ending_at(5, 50)).voters = {
+      {Incarnation(11), "n1", {}, {}}, {Incarnation(12), "n2", {}, {}}, {Incarnation(13), "n3", {}, {}}};
   has("n2", log_ending_at(4, 40), false);
   survey.answers.back().incarnation = Incarnation(12);
   CHECK(diagnose(survey).step == DoctorStep::start);

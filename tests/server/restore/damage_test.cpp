@@ -73,7 +73,8 @@ class BackedUp {
 
   /// The leader's clock was ahead by `millis` when it wrote the segment that begins with entry `first`.
   void misdate(std::uint64_t first, std::int64_t millis) {
-    std::string& file = archive.files.at(text_of(backup::ArchiveFiles(archive.list().value()).segments.at(first / entries_in_segment)));
+    std::string& file =
+        archive.files.at(text_of(backup::ArchiveFiles(archive.list().value()).segments.at(first / entries_in_segment)));
     const backup::Segment segment = backup::read_segment(file).value();
     backup::LogEnd end{{}, segment.previous};
     file = backup::make_segment({cluster}, segment.entries, {segment.time.made + millis, segment.time.stamp}, end);
@@ -82,7 +83,8 @@ class BackedUp {
     const backup::ArchiveFiles files(archive.list().value());
     std::vector<backup::Segment> all;
     all.reserve(files.segments.size());
-    for (const auto& name : files.segments) all.push_back(backup::read_segment(archive.files.extract(text_of(name)).mapped()).value());
+    for (const auto& name : files.segments)
+      all.push_back(backup::read_segment(archive.files.extract(text_of(name)).mapped()).value());
     const backup::SegmentName merged{Index(1), Term(), true, log_.entries().back()->id.index, true};
     archive.files[text_of(merged)] = backup::merge_segments(all).value();
   }
@@ -217,7 +219,8 @@ TEST_CASE("a time during or after a period with the clock ahead is refused, with
   backed.misdate(26, 3'600'000);
   if (GENERATE(false, true)) backed.merge_log();
   for (const std::uint64_t entry : {28U, 37U})
-    check_mentions(backed.refusal_of(millis_of(Index(entry))), {"ahead until then, use --to-revision " + backed.revision_of(entry) + ";"});
+    check_mentions(backed.refusal_of(millis_of(Index(entry))),
+                   {"ahead until then, use --to-revision " + backed.revision_of(entry) + ";"});
   const auto before = restore::state_of_archive(backed.archive, {{}, 23'000}).value();
   CHECK(before.millis == 23'000);
   check_mentions(before.warnings.at(0), {"times go back from 1970-01-01T01:00:31Z to 1970-01-01T00:00:31Z"});

@@ -102,7 +102,8 @@ ScheduleSummary summarize(const Picture& picture, const std::string& name, const
   std::tie(summary.blocker, summary.why) = blocker_of(picture, summary, runs, ignored_time(state.record, offset, now_ms));
   // The leader never repeats a time that is marked as done, even if a wrong clock has marked it.
   const std::int64_t done_ms = state.record.done_ms;
-  if (summary.blocker == Blocker::none && done_ms > now_ms + due_late_ms_max && !summary.due.empty() && summary.due.front() <= done_ms) {
+  if (summary.blocker == Blocker::none && done_ms > now_ms + due_late_ms_max && !summary.due.empty() &&
+      summary.due.front() <= done_ms) {
     summary.blocker = Blocker::stalled;
     summary.why = "the times up to " + run_stamp(done_ms) +
                   " are already marked as done; check the clocks, then wait, or remove the schedule and add it again";

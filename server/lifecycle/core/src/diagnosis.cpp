@@ -119,7 +119,8 @@ VoterCensus Examination::count_voters() const {
       (may_run ? census.unknown : census.silent).push_back(voter.name + (may_run ? " (" + answer->failure + ")" : ""));
     } else if (has_newest_history(voter.name)) {
       // Another directory than the membership names does not have that voter's vote, be it a newer or an outdated one.
-      const bool is_known = !voter.incarnation.is_zero() && !answer->incarnation.is_zero() && answer->incarnation != unknown_incarnation;
+      const bool is_known =
+          !voter.incarnation.is_zero() && !answer->incarnation.is_zero() && answer->incarnation != unknown_incarnation;
       if (!is_known || voter.incarnation == answer->incarnation)
         (data_of(voter.name)->open ? census.running : census.stopped).push_back(voter.name);
     }

@@ -19,7 +19,7 @@ struct Survivor {
   std::string name;
   std::string token;  ///< of its cluster
   raft::Membership membership;
-  RestoredState state;  ///< with every entry of its log, even uncommitted ones
+  RestoredState state;        ///< with every entry of its log, even uncommitted ones
   Incarnation incarnation{};  ///< of its directory
 };
 /// Reads the directory and changes nothing in it. `log` is thread-safe. Errors: those of storage::read_stopped_member(), and
