@@ -1,4 +1,5 @@
 #include "other_members.hpp"
+#include <algorithm>
 #include <utility>
 
 namespace conclave::lifecycle {
@@ -19,7 +20,9 @@ action::Probe::Outcome probe(const Options& options, const Identity& self, const
   std::vector<transport::ProbeTarget> targets = other_members(self, request.peers);
   if (targets.empty()) return std::vector<PeerAnswer>();
   for (transport::ProbeTarget& target : targets) target.roll_call = request.roll_call;
-  return transport::probe_peers(inquiry_settings(options, self), targets, probe_timeout);
+  // Where machines or links need a longer election timeout, so does a TLS handshake. A stop waits for the probe, hence the limit.
+  const Duration timeout = std::clamp<Duration>(options.election_timeout, probe_timeout, 5 * probe_timeout);
+  return transport::probe_peers(inquiry_settings(options, self), targets, timeout);
 }
 
 /// The member list stands in for the answer to a probe, which members of 0.1.0 do not give.
