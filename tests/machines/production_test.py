@@ -8,7 +8,7 @@ import subprocess
 
 from fleet import share
 from fleet.case import PACKAGES, SLOW_MEMBER, MachineTest
-from fleet.guest import COMMAND_SECONDS
+from fleet.guest import COMMAND_SECONDS, slow_wait
 from fleet.image import DEBIAN_12, DEBIAN_13, address_of
 from fleet.packages import TREE
 from harness import Failure, Group
@@ -56,6 +56,7 @@ class Production(MachineTest):
         environment = {**os.environ, "PATH": f"{self.programs}:{os.environ['PATH']}", "CONCLAVE_TIMEOUT": "60s"}
         ran = subprocess.run(["bash", "-ec", script], cwd=self.folder, env=environment, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                              stderr=subprocess.STDOUT, text=True, timeout=COMMAND_SECONDS, check=False)
+        print(f"$ {script.strip()}\n{ran.stdout}", flush=True)
         if ran.returncode != 0:
             raise Failure(f"`{script}` exited with code {ran.returncode}:\n{ran.stdout}")
         return ran.stdout
@@ -72,7 +73,8 @@ class Production(MachineTest):
         guest.run(f"cd {PACKAGES}; mkdir bundle; tar -x -m -C bundle\n{script}", archive)
 
     def check_healthy(self):
-        self.assertIn("Healthy", self.shell(CHECK))
+        """Emulated machines can need more than the page's minute."""
+        slow_wait("the doctor says Healthy", lambda: "Healthy" in self.shell(CHECK), ignore=Failure)
 
     def check_certificate(self, guest):
         """The member serves the certificate of its bundle, to conclave's clients and to etcd's."""
