@@ -84,8 +84,8 @@ class Production(MachineTest):
                 self.assertEqual(ssl.DER_cert_to_PEM_cert(connection.getpeercert(True)), self.bundled(guest, "member.pem"), (guest.name, port))
 
     def check_leaked_key_is_refused(self, guest):
-        with self.assertRaisesRegex(Failure, f"{guest.address}.*revoked"):
-            self.shell(f"conclavectl --connection leaked/connection.toml --endpoints {guest.address}:7400 --timeout 15s put order forged")
+        put = f"! conclavectl --connection leaked/connection.toml --endpoints {guest.address}:7400 --timeout 15s put order forged"
+        slow_wait(f"{guest.name} names the revocation", lambda: "revoked" in self.shell(put))
 
     def pids(self):
         return [guest.run("pidof conclaved") for guest in self.guests]

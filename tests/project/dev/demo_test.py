@@ -106,7 +106,8 @@ class Endings(DemoTest):
     def test_a_lost_job_fails_the_demo(self):
         self.start()
         self.await_job()
-        self.type("for machine in m1 m2 m3; do conclave-scheduler drain $machine --within 1ms; done")
+        # The first lost job ends the demo and its cluster, so a later drain may fail.
+        self.type("for machine in m1 m2 m3; do conclave-scheduler drain $machine --within 1ms || break; done")
         self.check_exit(1, "The demo failed: a job was lost")
 
     def test_a_bad_update_that_goes_on_fails_the_demo(self):

@@ -65,7 +65,10 @@ TEST_CASE("the backup fails, and the lag grows, until the new copy is there") {
   leader.holds_copies = true;
   leader.start().await_healthy();
   std::filesystem::remove(place.path() / text_of(files_in(place.path()).parts.front()));
-  check_mentions(leader.await_failing(), {"the backup has no snapshot"});
+  // A read of the file may fail before the next listing shows that it is gone.
+  leader.await([](const auto& report) {
+    return report.status.failing && report.status.error.find("the backup has no snapshot") != std::string::npos;
+  });
   CHECK(leader.await([](const auto& report) { return report.behind > milliseconds(300); }).status.first_millis == 0);
   leader.allow_copies();
   leader.await_healthy();
