@@ -136,7 +136,7 @@ def check_with(prometheus, cluster, root, leader):
     prometheus.until("all rules were evaluated", lambda: all(rule["health"] != "unknown" for rule in prometheus.rules()))
     rules = prometheus.rules()
     ill = [rule for rule in rules if rule["health"] != "ok"]
-    assert len(rules) == 29 and not ill, ill or len(rules)
+    assert len(rules) == 30 and not ill, ill or len(rules)
     assert prometheus.alerts() == {("ConclaveCertificateExpiry", "pending")}, prometheus.alerts()
     cluster.kill((leader + 1) % 3)
     prometheus.until("the dead member", lambda: {("ConclaveMemberDown", "pending"), ("ConclaveMajorityAtRisk", "pending")} <= prometheus.alerts())
