@@ -20,7 +20,7 @@ class Reach(Bench):
         port = member.client
         heard = [(self.here / f"heard.{number}").open("wb") for number in range(len(ENDLESS))]
         for words, file in zip(ENDLESS, heard):
-            self.start("--endpoints", f"127.0.0.1:{port}", *words, stdout=subprocess.DEVNULL, stderr=file)
+            self.start("--endpoints", f"127.0.0.1:{port}", "--timeout", "60s", *words, stdout=subprocess.DEVNULL, stderr=file)
             file.close()
 
         def lines(number):

@@ -51,7 +51,8 @@ Words line_for(CLI::App& app, const Path& path, std::size_t number, const Words&
   for (std::size_t i = 0; i < options.size(); ++i) {
     const CLI::Option& option = *options[i];
     const bool before = option.get_positional() && i < number && options[number]->get_positional();
-    if (i != number && !option.get_required() && !before) continue;
+    const bool is_needed = option.get_required() || options[number]->get_needs().contains(options[i]);
+    if (i != number && !is_needed && !before) continue;
     const Words given = i == number ? values : Words{filler};
     if (option.get_positional()) {
       positionals.insert(positionals.end(), given.begin(), given.end());
