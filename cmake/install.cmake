@@ -21,6 +21,7 @@ set(api_headers
   clients/cpp/include/conclave/asio_operation.hpp
   clients/cpp/include/conclave/client.hpp
   clients/cpp/include/conclave/client_asio.hpp
+  clients/cpp/include/conclave/connection_file.hpp
   clients/cpp/include/conclave/io_thread.hpp
   clients/cpp/include/conclave/range_scan.hpp
   clients/testing/include/conclave/testing/cluster.hpp)

@@ -54,7 +54,7 @@ class FullDisk(TestCase):
         self.cluster.start()
         self.await_full(3)
         self.assertEqual(self.ctl("get", "kept").stdout, "kept\n1\n")
-        self.assertIn("no space", self.ctl("put", "more", "1", code=1).stderr)
+        wait_for("the refusal names the disk", lambda: "no space" in self.cluster.ctl(*self.login, "put", "more", "1", code=1).stderr)
         deleted = json.loads(self.ctl("-w", "json", "del", "--prefix", "large/").stdout)
         self.ctl("compact", deleted["header"]["revision"])
         wait_for("the space is free", lambda: all(shutil.disk_usage(member.directory).free > 30 * MIB for member in self.cluster.members))
