@@ -73,8 +73,13 @@ TEST_CASE("the founding world really founds, loses directories, rejoins and rest
   CHECK(report.interrupted_starts >= 50);
   CHECK(report.writes >= 5'000);
   CHECK(report.clients_refused >= 50);
-  CHECK(report.timelines_refused >= 5);
   CHECK(report.self_repairs >= 20);
+  // Only a few seeds in a hundred get there, and which ones changes with any change to the timing of a member.
+  for (std::uint64_t seed = 201; seed <= 500 && report.timelines_refused < 5; ++seed) {
+    CAPTURE(seed);
+    REQUIRE(run_once(counted, seed, RunOptions{}).violation.value_or("") == "");
+  }
+  CHECK(report.timelines_refused >= 5);
 }
 
 TEST_CASE("the schedules world keeps its rules, and really replaces, pauses, resumes and misses", "[long]") {
