@@ -85,6 +85,8 @@ class SmallVolume(TestCase):
             self.restart()
             self.assertTrue(self.fill(size, 150))
             self.restore()
+            reserved = [self.cluster[0].directory / name for name in ("BALLAST", "log/spare")]
+            wait_for("the member has reserved its space", lambda files=reserved: sum(file.stat().st_size for file in files) >= 24 * MIB, ignore=OSError)
             with (self.cluster[0].directory.parent / "other").open("w") as other:
                 os.posix_fallocate(other.fileno(), 0, (self.free() - 130) * MIB)
             wait_for("the alarm", lambda: "disk-low" in self.cluster.statuses()[0]["alarms"])
