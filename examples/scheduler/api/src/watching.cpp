@@ -76,9 +76,7 @@ void Service::Parts::follow_logs(const AskPtr& ask, const Board::LogAsk& wanted,
     recipes::run<Board::LogStep>(
         self->base.loop, recipes::Wait{self->options.store_timeout, {}},
         [board = self->board(), wanted, tail](Call call) { return board.log(wanted, tail, std::move(call)); },
-        [weak, post = http::post_once(self->io, std::move(then))](Result<Board::LogStep> step) {
-          if (const auto here = weak.lock()) post(std::move(step));
-        });
+        http::post_once(self->io, std::move(then)));
   };
   const auto follower = std::make_shared<LogFollower>(io, ask->exchange, wanted.job, follows, next);
   followers.insert(follower);
