@@ -222,6 +222,8 @@ void Links::tell_outage() {
 
 void Links::on_leader(MemberId leader) {
   leader_ = leader;
+  // A busy client always waits for something. If that counted, it would repeat its requests elsewhere at a mere handover.
+  if (leader.is_zero() && main_ && main_->has_leader && main_->waiting_since) main_->waiting_since = shared_.now;
   if (main_) main_->has_leader = !leader.is_zero();
   if (leader.is_zero()) return;
   if (main_ && shared_.now - main_->since >= shared_.options.backoff_max) failures_ = 0;

@@ -102,7 +102,7 @@ class Links {
     Instant since;
     Instant last_received;
     std::optional<Instant> pinged{};
-    std::optional<Instant> waiting_since{};     ///< responses have been due without a break
+    std::optional<Instant> waiting_since{};     ///< responses have been due without a break; restarts when the leader is lost
     std::optional<Instant> unanswered_since{};  ///< a response was due then, and nothing has been received since
     Instant until{};                            ///< retired: for how long at most
   };

@@ -110,6 +110,29 @@ TEST_CASE("requests do not wait at a member without a leader if another one has 
   CHECK(bench.is_closed(leaderless));
 }
 
+TEST_CASE("a busy client gives its member 250 ms from the loss of the leader") {
+  AtSilentLeader bench;
+  bench.put("a");
+  bench.run(milliseconds(400));
+  bench.leader = 0;
+  for (int response = 0; response < 2; ++response) {
+    bench.say_leader();
+    bench.run(milliseconds(120));
+  }
+  REQUIRE(bench.connects.size() == 1);
+  SECTION("the write is not repeated if there is a leader by then") {
+    bench.leader = 1;
+    bench.say_leader();
+    bench.run(milliseconds(400));
+    CHECK(bench.connects.size() == 1);
+    CHECK(bench.count("put a") == 1);
+  }
+  SECTION("otherwise the client tries another member") {
+    bench.run(milliseconds(20));
+    CHECK(bench.connects.size() == 2);
+  }
+}
+
 TEST_CASE("a single address that is silent is tried again beside the first attempt, since it may be a load balancer") {
   Bench bench(behind_one_name());
   bench.run(milliseconds(1'010));
