@@ -34,6 +34,9 @@ void LeaseKeeper::on_applied_stamp(ClusterTime stamp) {
 }
 
 void LeaseKeeper::advance(bool stalled) {
+  // on_leader_changed() comes later in the pass that deposes a leader. By then raft may hold the next leader's time, which this
+  // clock must not raise (decision 0026).
+  if (!context_.core.is_leader()) clock_.stop();
   if (!clock_.running()) return;
   clock_.advance(context_.now, context_.core.quorum_confirmed_tick());
   context_.core.set_stamp(to_stamp(clock_.time()));

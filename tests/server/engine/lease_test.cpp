@@ -96,6 +96,23 @@ TEST_CASE("a paused leader burns no lease when it wakes") {
   CHECK(bench[0].engine->machine().lease_count() == 1);
 }
 
+TEST_CASE("a lease lasts its whole TTL if a leader that was replaced during a pause leads again") {
+  Bench bench(3);
+  const std::size_t first = bench.elect();
+  bench.run(seconds(1));
+  bench[first].paused = true;
+  const std::size_t second = bench.elect();
+  bench[first].paused = false;
+  bench.settle();
+  CHECK(bench[first].engine->core().stamp() <= bench[second].engine->core().stamp());
+
+  (void)grant(bench, second, 5000);
+  (void)bench.ask(second, MoveLeaderRequest{MemberId(first + 1)});
+  bench.run(milliseconds(4900));
+  REQUIRE(bench.leader() == first);
+  CHECK(bench[first].engine->machine().lease_count() == 1);
+}
+
 TEST_CASE("a TTL survives leaders that die every few seconds on an idle cluster") {
   Bench bench(3);
   std::size_t leader = bench.elect();

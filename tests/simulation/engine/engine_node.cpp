@@ -286,7 +286,8 @@ void EngineNode::observe(raft::Stamp before) {
   // What others stamped is in the machine or was heard; the rest a leader added itself.
   const auto machine = raft::Stamp(static_cast<std::uint64_t>(to_millis(engine_->machine().stamp())));
   const std::uint64_t from = engine_->core().is_leader() ? before.value() : std::max(before, machine).value();
-  const auto limit = static_cast<std::uint64_t>(std::chrono::ceil<milliseconds>(config_.election_timeout).count()) + 1;
+  const bool follows = engine_->core().leader().value_or(id()) != id();
+  const auto limit = follows ? 0 : static_cast<std::uint64_t>(std::chrono::ceil<milliseconds>(config_.election_timeout).count()) + 1;
   require(engine_->core().stamp().value() <= from + limit, [&] {
     return "member " + to_string(id()) + " lets " + std::to_string(engine_->core().stamp().value() - from) +
            " ms of cluster time pass at once";

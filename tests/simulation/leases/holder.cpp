@@ -56,7 +56,8 @@ void LeaseHolder::check_trust(const engine::Engine& leader) const {
     const auto lease = leader.machine().lease(id, false);
     require(trusted <= Duration() || (lease && trusted <= lease->remaining - ahead), [&] {
       return "client " + std::to_string(client_.endpoint()) + " trusts lease " + to_string(id) +
-             " for longer than the leader's clock allows";
+             " for longer than the leader's clock allows: for " + std::to_string(trusted / milliseconds(1)) + " ms, where " +
+             (lease ? std::to_string((lease->remaining - ahead).count()) : "0") + " ms are left";
     });
   }
 }
