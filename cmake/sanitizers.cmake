@@ -3,6 +3,8 @@ set(CONCLAVE_SANITIZE "" CACHE STRING "address, thread or empty")
 if(CONCLAVE_SANITIZE STREQUAL "address")
   add_compile_options(-fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer)
   add_link_options(-fsanitize=address,undefined)
+  # The sanitizers' tables hold millions of pointers, which a position-independent program would relocate at every start.
+  add_link_options($<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-no-pie>)
   # The same checks, as calls and with little inlining: for code whose speed does not matter.
   set(CONCLAVE_QUICK_ASAN -Og --param=asan-instrumentation-with-call-threshold=0)
 elseif(CONCLAVE_SANITIZE STREQUAL "thread")
