@@ -1,6 +1,8 @@
 # ./dev fuzz: the fuzz targets under libFuzzer.
 
-readonly FUZZ_PACKAGES=(clang libclang-rt-dev)
+# The version of the test `tidy`, which so keeps the sources valid for this compiler. Debian 12's default clang lacks parts of C++20.
+readonly FUZZ_CLANG=22
+readonly FUZZ_PACKAGES=("clang-$FUZZ_CLANG" "libclang-rt-$FUZZ_CLANG-dev")
 
 # fuzz [TARGET|all [SECONDS]]: what a fuzzer found stays in build/fuzz/found, and its inputs in build/fuzz/inputs for the next time.
 verb_fuzz() {
@@ -11,9 +13,9 @@ verb_fuzz() {
     names=("$chosen")
   fi
   install_packages "${BUILD_PACKAGES[@]}" "${FUZZ_PACKAGES[@]}"
-  [ -f "$dir/build.ninja" ] ||
-    cmake -S . -B "$dir" -G Ninja -DCMAKE_BUILD_TYPE=RelWithDebInfo -DCMAKE_CXX_FLAGS_RELWITHDEBINFO="-O1 -gline-tables-only" \
-      -DCONCLAVE_FUZZ=ON -DCMAKE_C_COMPILER=clang -DCMAKE_CXX_COMPILER=clang++
+  grep -qsF "clang++-$FUZZ_CLANG" "$dir/CMakeFiles/rules.ninja" ||
+    cmake --fresh -S . -B "$dir" -G Ninja -DCMAKE_BUILD_TYPE=RelWithDebInfo -DCMAKE_CXX_FLAGS_RELWITHDEBINFO="-O1 -gline-tables-only" \
+      -DCONCLAVE_FUZZ=ON -DCMAKE_C_COMPILER="clang-$FUZZ_CLANG" -DCMAKE_CXX_COMPILER="clang++-$FUZZ_CLANG"
   "${NINJA[@]}" -C "$dir" "${names[@]/#/fuzz_}"
   for name in "${names[@]}"; do
     mkdir -p "$dir/found/$name" "$dir/inputs/$name"

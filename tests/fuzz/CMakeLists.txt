@@ -35,7 +35,7 @@ conclave_fuzz(NAME gateway_v2 LAYERS gateway_core http_core)
 conclave_fuzz(NAME frames LAYERS codec session_core RUNS 5000 INCLUDES "${client_core}")
 conclave_fuzz(NAME records LAYERS codec)
 conclave_fuzz(NAME etcd_files LAYERS restore_core)
-# Not the whole layer: its coroutines need a newer clang than Debian 12 has.
+# Not the whole layer: its coroutines parse nothing, and take minutes to compile.
 set(recipes "${CMAKE_SOURCE_DIR}/recipes/core")
 conclave_fuzz(NAME recipes_json LAYERS session_core SOURCES "${recipes}/src/record.cpp" "${recipes}/src/item_record.cpp"
   "${recipes}/src/service_record.cpp" INCLUDES "${recipes}/include")
