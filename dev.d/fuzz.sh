@@ -2,7 +2,7 @@
 
 # The version of the test `tidy`, which so keeps the sources valid for this compiler. Debian 12's default clang lacks parts of C++20.
 readonly FUZZ_CLANG=22
-readonly FUZZ_PACKAGES=("clang-$FUZZ_CLANG" "libclang-rt-$FUZZ_CLANG-dev")
+readonly FUZZ_PACKAGES=("clang-$FUZZ_CLANG" "libclang-rt-$FUZZ_CLANG-dev" "llvm-$FUZZ_CLANG")  # llvm names the functions in reports
 
 # fuzz [TARGET|all [SECONDS]]: what a fuzzer found stays in build/fuzz/found, and its inputs in build/fuzz/inputs for the next time.
 verb_fuzz() {

@@ -144,15 +144,17 @@ Result<PeerMessage> message(const wire::Forward& wire, const Bytes& tail) {
 Result<PeerMessage> message(const wire::LeaseQuery& wire, const Bytes&) {
   engine::LeaseQuery query{wire.request(), std::string(view_of(wire.identity())), wire.credential(), {}};
   if (wire.leases() == nullptr) return fail(Errc::malformed, "a query for leases names none");
-  for (const std::uint64_t id : *wire.leases()) query.ids.emplace_back(id);
+  for (flatbuffers::uoffset_t i = 0; i < wire.leases()->size(); ++i) query.ids.emplace_back(protocol::number_at(*wire.leases(), i));
   return PeerMessage(std::move(query));
 }
 Result<PeerMessage> message(const wire::LeaseAnswer& wire, const Bytes&) {
   engine::LeaseAnswer answer{wire.request(), {}};
   if (wire.rows() == nullptr) return fail(Errc::malformed, "an answer about leases names none");
   const auto span_of = [](std::uint64_t millis) { return milliseconds(static_cast<std::int64_t>(std::min(millis, millis_max))); };
-  for (const wire::LeaseAge* row : *wire.rows())
-    answer.ages.rows.push_back({LeaseId(row->lease()), span_of(row->ttl_millis()), span_of(row->age_millis())});
+  for (flatbuffers::uoffset_t i = 0; i < wire.rows()->size(); ++i) {
+    const wire::LeaseAge row = protocol::struct_at(*wire.rows(), i);
+    answer.ages.rows.push_back({LeaseId(row.lease()), span_of(row.ttl_millis()), span_of(row.age_millis())});
+  }
   return PeerMessage(std::move(answer));
 }
 Result<PeerMessage> message(const wire::LatencyProbe& wire, const Bytes&) {

@@ -168,8 +168,8 @@ MemberList member_list(const wire::MemberList& from) {
   const auto* learners = from.membership()->learners();
   for (const auto* member : *from.membership()->members()) {
     bool voter = true;
-    if (learners != nullptr)
-      for (const std::uint64_t id : *learners) voter = voter && id != member->id();
+    for (flatbuffers::uoffset_t i = 0; learners != nullptr && i < learners->size(); ++i)
+      voter = voter && protocol::number_at(*learners, i) != member->id();
     list.members.push_back({MemberId(member->id()), text(member->name()), text(member->peer_address()),
                             text(member->client_address()), voter, member->standby(), member->replica(), member->never_leads(),
                             text(member->zone())});
@@ -224,7 +224,8 @@ Result<WireReply> reply_of(const wire::Reply& from) {
       if (body.age_millis() == nullptr) return reply;
       if (body.rows() == nullptr || body.rows()->size() != body.age_millis()->size())
         return fail(Errc::malformed, "the response has not one age for each lease");
-      for (const std::uint64_t age : *body.age_millis()) reply.lease_ages.push_back(millis(age));
+      for (flatbuffers::uoffset_t i = 0; i < body.age_millis()->size(); ++i)
+        reply.lease_ages.push_back(millis(protocol::number_at(*body.age_millis(), i)));
       return reply;
     }
     case wire::ReplyBody::SessionOpened: {
