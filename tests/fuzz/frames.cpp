@@ -11,6 +11,7 @@
 #include "conclave/codec/peer_codec.hpp"
 #include "conclave/mvcc/machine.hpp"
 #include "conclave/protocol/handshake.hpp"
+#include "conclave/protocol/operator.hpp"
 #include "fuzz.hpp"
 #include "wire.hpp"
 
@@ -117,6 +118,8 @@ void read_handshake(const Frame& frame) {
   static_cast<void>(protocol::decode_peer_hello(frame.payload));
   static_cast<void>(protocol::decode_peer_welcome(frame.payload));
   static_cast<void>(protocol::decode_farewell(frame.payload));
+  static_cast<void>(protocol::decode_operator_request(frame.payload));
+  static_cast<void>(protocol::decode_operator_reply(frame.payload));
 }
 
 void read_peer(const Frame& frame) {

@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
+#include <set>
 
 #include "conclave/codec/batch_codec.hpp"
 #include "conclave/codec/client_codec.hpp"
@@ -13,6 +14,7 @@
 #include "conclave/codec/row_codec.hpp"
 #include "conclave/codec/snapshot_codec.hpp"
 #include "conclave/protocol/handshake.hpp"
+#include "conclave/protocol/operator.hpp"
 #include "conclave/test/catch.hpp"
 #include "samples.hpp"
 
@@ -36,6 +38,22 @@ class Seeds {
   int count_ = 0;
 };
 
+engine::LeaseAges lease_ages() { return {{{LeaseId(4), seconds(10), seconds(2)}, {LeaseId(5)}}}; }
+
+std::vector<engine::PeerMessage> peer_messages_of_every_kind() {
+  auto messages = test::peer_messages();
+  messages.emplace_back(engine::MemberChangeForward{7, {}});
+  messages.emplace_back(engine::MemberChangeDone{7, {}, test::membership()});
+  messages.emplace_back(engine::RepairMessage{7, true, Bytes(std::string("rows"))});
+  messages.emplace_back(engine::LeaseQuery{7, "someone", 3, {LeaseId(4), LeaseId(5)}});
+  messages.emplace_back(engine::LeaseAnswer{7, lease_ages()});
+  messages.emplace_back(engine::LatencyProbe{});
+  std::set<std::size_t> kinds;
+  for (const engine::PeerMessage& message : messages) kinds.insert(message.index());
+  REQUIRE(kinds.size() == std::variant_size_v<engine::PeerMessage>);
+  return messages;
+}
+
 void write_client_frames(const std::filesystem::path& directory) {
   const auto add = [&](const char* name, FrameKind kind, const std::vector<Bytes>& payloads) {
     Seeds seeds(directory, name);
@@ -55,6 +73,7 @@ void write_client_frames(const std::filesystem::path& directory) {
   for (const engine::ReplyBody& body : test::replies()) {
     replies.add(encoder.reply(engine::RequestId(7), {MemberId(1), MemberId(2), Term(3), Revision(4)}, body).view());
   }
+  replies.add(encoder.reply(engine::RequestId(7), {}, lease_ages()).view());
   Seeds pushes(directory, "push");
   const engine::WatchId watch(5);
   const Bytes events = codec::EventEncoder().encode(test::events(), {}, true, false);
@@ -67,7 +86,7 @@ void write_client_frames(const std::filesystem::path& directory) {
 void write_member_frames(const std::filesystem::path& directory) {
   codec::PeerEncoder encoder;
   Seeds messages(directory, "peer");
-  for (const engine::PeerMessage& message : test::peer_messages()) messages.add(test::joined(encoder.encode(message)));
+  for (const engine::PeerMessage& message : peer_messages_of_every_kind()) messages.add(test::joined(encoder.encode(message)));
   Seeds hellos(directory, "hello");
   hellos.add(protocol::encode(protocol::ClientHello{}).view());
   hellos.add(protocol::encode(protocol::ServerHello{}).view());
@@ -75,6 +94,14 @@ void write_member_frames(const std::filesystem::path& directory) {
   hellos.add(protocol::encode(protocol::PeerWelcome{}).view());
   hellos.add(protocol::encode_farewell(Error{Errc::overloaded, "why"}).view());
   hellos.add(protocol::encode_ping(8).view());
+  StateCopy copy;
+  copy.branch = {Term(1), Index(2), Revision(3)};
+  PeerReport report;
+  report.copies = {copy, copy};
+  report.waits_for = "n2";
+  Seeds operators(directory, "operator");
+  operators.add(protocol::encode(protocol::OperatorRequest{protocol::OperatorRequest::Action::recover, "root", "secret", "plan"}).view());
+  operators.add(protocol::encode(protocol::OperatorReply{"{}", report}).view());
 }
 
 void write_records(const std::filesystem::path& directory) {
