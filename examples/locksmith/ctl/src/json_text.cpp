@@ -47,6 +47,8 @@ Result<std::string> read_json_text(std::string_view bytes, std::string_view name
     const auto line = 1 + std::count(text->begin(), text->begin() + static_cast<std::ptrdiff_t>(at), '\n');
     return fail(Errc::malformed,
                 std::string(name) + ":" + std::to_string(line) + ": invalid JSON: " + cause_at(*text, at, error.what()));
+  } catch (const nlohmann::json::out_of_range&) {
+    return fail(Errc::malformed, std::string(name) + ": invalid JSON: a number is too large");
   }
   if (twice) return fail(Errc::malformed, std::string(name) + ": an object has the field \"" + *twice + "\" twice");
   return text;

@@ -149,6 +149,8 @@ Result<Json> parse_json(std::string_view text) {
     json = Json::parse(text, seen);
   } catch (const Json::parse_error& error) {
     return fail(Errc::malformed, "the submission: invalid JSON: " + explain(text, error));
+  } catch (const Json::out_of_range&) {
+    return fail(Errc::malformed, "the submission: invalid JSON: a number is too large");
   }
   if (deep) return fail(Errc::malformed, "the submission: the JSON is nested too deeply");
   if (twice) return fail(Errc::invalid_argument, *twice + ": given more than once");

@@ -9,6 +9,7 @@ TEST_CASE("JSON that people saved is read, or refused with its line and its caus
   const auto refusal = [](const char* bytes) { return read_json_text(bytes, "a.json").error().context; };
   CHECK(refusal("{\n \"command\": [\"true\"],\n}") == "a.json:3: invalid JSON: trailing comma before }");
   CHECK(refusal("{\n // slots\n \"slots\": 1}") == "a.json:2: invalid JSON: comments are not allowed");
+  CHECK(refusal("{\"slots\": 1e999}") == "a.json: invalid JSON: a number is too large");
   CHECK(refusal("{\"slots\": 1} # one") == "a.json:1: invalid JSON: comments are not allowed");
   CHECK(refusal("{'slots': 1}") == "a.json:1: invalid JSON: strings need double quotes");
   CHECK(refusal("{\"slots\": 1").starts_with("a.json:1: invalid JSON: unexpected end of input"));

@@ -110,6 +110,7 @@ TEST_CASE("what is wrong with a text that is no JSON is said with its line") {
   says("{\n  # nightly\n}", "line 2: comments are not allowed in JSON");
   says("{\n\n  // nightly\n}", "line 3: comments are not allowed in JSON");
   says(" \n", "the input is empty");
+  says(R"({"command": ["true"], "priority": 1e999})", "a number is too large");
 }
 
 TEST_CASE("what is given beside a submission counts for each of its jobs") {
