@@ -27,11 +27,9 @@ class ServedProgram final : public MortalProgram {
 
   void judge(Revision) const override {
     std::set<std::string> places;
-    const bool disks_fill = shared_.swarm.weights[static_cast<std::size_t>(Fault::fill_disk)] != 0;
-    const auto is_receipt = [](const auto& event) { return !event.deleted && event.key.starts_with(gone_key("")); };
     for (const auto& batch : shared_.store.reference()) {
       // On a full disk a place ends without a receipt, so a later attempt may queue up anew.
-      const bool may_return = disks_fill && std::ranges::none_of(batch.events, is_receipt);
+      const bool may_return = had_no_room_for_receipt(batch.events);
       for (const auto& event : batch.events) {
         if (may_return && event.deleted && !event.key.starts_with(keys_.claims())) places.erase(event.key);
         if (!event.is_create() || event.key.find("-request") == std::string::npos) continue;
@@ -42,6 +40,21 @@ class ServedProgram final : public MortalProgram {
   }
 
  private:
+  [[nodiscard]] bool had_no_room_for_receipt(const std::vector<test::WatchedEvent>& events) const {
+    const bool disks_fill = shared_.swarm.weights[static_cast<std::size_t>(Fault::fill_disk)] != 0;
+    const auto is_receipt = [](const auto& event) { return !event.deleted && event.key.starts_with(gone_key("")); };
+    return disks_fill && std::ranges::none_of(events, is_receipt);
+  }
+
+  /// The manual allows the repeat of such a release to report "fenced".
+  [[nodiscard]] bool was_released_without_receipt(const Guard& guard) const {
+    const auto is_release = [&](const auto& event) { return event.deleted && event.key == guard.key; };
+    for (const auto& batch : shared_.store.reference())
+      if (batch.revision > guard.create_revision && std::ranges::any_of(batch.events, is_release))
+        return had_no_room_for_receipt(batch.events);
+    return false;
+  }
+
   void live(const LifePtr& life) override {
     for (int callers = 0; callers < 3; ++callers) work(life);
   }
@@ -180,7 +193,9 @@ class ServedProgram final : public MortalProgram {
       return served::release(std::move(each), directory_of(wanted.kind, wanted.name), *guard);
     });
     const Result<bool> released = co_await std::move(releasing);
-    require(released || !is_current(life) || !lease->is_alive(), [&] { return "a release fails: " + released.error().message(); });
+    if (released || !is_current(life) || !lease->is_alive()) co_return true;
+    require(released.error().code == Errc::fenced && was_released_without_receipt(*guard),
+            [&] { return "a release fails: " + released.error().message(); });
     co_return true;
   }
 
