@@ -15,7 +15,9 @@ for name in "${bugs[@]}"; do
   world=$(awk -F ' *[|] *' -v bug="\`$name\`" '$2 == bug { print $3 }' "$PAGE")
   [ -n "$world" ] || { miss "IS NOT IN THE TABLE OF docs/internals/simulation.md"; continue; }
   output=$(CONCLAVE_PLANT=$name timeout "$BOUND_SECONDS" "$PROGRAM" --world "$world" --seeds "$SEEDS" --until-failure 2>&1)
-  [ $? = 1 ] || { miss "NOT FOUND in $SEEDS seeds"; continue; }
+  status=$?
+  [ "$status" != 0 ] || { miss "NOT FOUND in $SEEDS seeds"; continue; }
+  [ "$status" = 1 ] || { miss "THE SIMULATOR CRASHED OR TIMED OUT (exit status $status)"; continue; }
   printf '%-26s found: %s\n' "$name" "$(grep -m 1 -oE 'seed [0-9]+ fails.*|an assertion fails.*' <<<"$output" | cut -c 1-150)"
   read -ra repeat <<<"$(grep -m 1 -oE 'repeat: .*' <<<"$output")"
   "$PROGRAM" "${repeat[@]:2}" >/dev/null || miss "BUT THAT SEED FAILS WITHOUT THE BUG, TOO"

@@ -304,6 +304,7 @@ bool WatchFeed::catch_up_one(const Key& key, Connection& connection, Watch& watc
   if (watch.next < machine.compacted()) {
     if (mutants::lose_event_at_compaction) {
       watch.next = machine.compacted();
+      watch.position = {};
       return true;
     }
     end(key, {Errc::compacted, machine.compacted()});

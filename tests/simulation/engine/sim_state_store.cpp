@@ -93,6 +93,7 @@ void SimStateStore::read_history(std::uint64_t token, const mvcc::WatchSpec& wan
         if (read.rest || (!read.batches.empty() && bytes > limits.bytes_max)) break;
         std::vector<mvcc::Event> events = mvcc::filtered(*batch, wanted);
         const std::size_t skipped = batch->revision == from ? limits.start.event : 0;
+        require(skipped <= events.size(), [&] { return "a history read starts beyond the events of revision " + to_string(from); });
         events.erase(events.begin(), events.begin() + static_cast<std::ptrdiff_t>(skipped));
         if (read.batches.empty() && bytes > limits.revision_bytes_max && events.size() > 1) {
           events.resize(1);
