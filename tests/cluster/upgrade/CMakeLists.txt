@@ -22,8 +22,8 @@ set_tests_properties(upgrade_rolling upgrade_released PROPERTIES FIXTURES_REQUIR
 set_property(TEST upgrade_released PROPERTY ENVIRONMENT_MODIFICATION "PYTHONPATH=path_list_append:${CMAKE_CURRENT_SOURCE_DIR}/../disaster")
 
 # The latest release. Those in between are only recorded, because each build takes minutes.
-set(latest_version 0.3.0)
-set(latest_commit 21a77af3)
+set(latest_version 0.4.0)
+set(latest_commit b15f48fd)
 conclave_release_programs(upgrade_latest_programs ${latest_commit} conclaved conclavectl)
 conclave_script_test(upgrade_latest_rolling rolling.py TIMEOUT 600 DISK ARGS "${old_bin}" "${bin}" --members)
 conclave_script_test(upgrade_latest_snapshots snapshots.py TIMEOUT 600 ARGS "${old_bin}" "${bin}" ${latest_version})
