@@ -12,7 +12,8 @@ raft::Config draw_raft_config(const Swarm& swarm, MemberId self, Prng& prng) {
   config.snapshot_retry_ticks = swarm.election_ticks;
   config.snapshot_window = 1 + (swarm.election_ticks + static_cast<std::uint32_t>(self.value() % 2)) % 4;
   // Tiny windows, slow links and slow disks together make each commit take half a second, and then no workload ends in time.
-  const bool is_slow = swarm.network.delay_spread > milliseconds(30) && swarm.disk.flush_spread > milliseconds(30);
+  const bool has_slow_links = swarm.network.delay_spread > milliseconds(30);
+  const bool is_slow = has_slow_links && swarm.disk.flush_spread > milliseconds(30);
   if (!swarm.tiny_raft_limits || is_slow) return config;
   config.append_bytes_max = prng.between(64, 4096);
   config.append_entries_max = prng.between(1, 8);
@@ -24,6 +25,9 @@ raft::Config draw_raft_config(const Swarm& swarm, MemberId self, Prng& prng) {
   config.memory_log_bytes_max = prng.between(512, 16'384);
   config.snapshot_chunk_bytes = prng.between(50, 1000);
   config.uncommitted_bytes_max = prng.between(4096, 65'536);
+  // One entry for each slow round trip is less than the workloads write, so the backlog would grow without end.
+  const bool sends_single_entries = config.append_entries_max == 1 || config.append_bytes_max < 256;
+  if (has_slow_links && sends_single_entries && config.inflight_messages_max == 1) config.inflight_messages_max = 4;
   return config;
 }
 
