@@ -101,6 +101,7 @@ void StoreOracle::take(const mvcc::StateDelta& delta) {
   }
   if (reference_.empty() && meta.revision == Revision(1)) begin_at_one();
   const auto vanished = keys_of_ended_leases(delta);
+  lease_ends_.insert(vanished.begin(), vanished.end());
   for (const auto& change : delta.changes) {
     const auto* gone = std::get_if<mvcc::LeaseErase>(&change);
     if (gone == nullptr || alive_.erase(gone->id) == 0) continue;

@@ -49,6 +49,8 @@ class StoreOracle {
   [[nodiscard]] Revision newest_rules_since() const { return newest_rules_since_; }
   [[nodiscard]] std::uint64_t leases_granted() const { return granted_; }
   [[nodiscard]] std::uint64_t leases_ended() const { return ended_; }
+  /// Whether the end of `lease` deleted its keys at `revision`.
+  [[nodiscard]] bool lease_ended_at(LeaseId lease, Revision revision) const { return lease_ends_.contains({lease, revision}); }
   /// Called when a lease that is no session ends, for whatever reason: the first time anybody applies it.
   std::function<void(LeaseId lease)> on_lease_ended = [](LeaseId) {};
 
@@ -63,6 +65,7 @@ class StoreOracle {
   void begin_at_one();
 
   World& world_;
+  std::set<std::pair<LeaseId, Revision>> lease_ends_;
   std::map<Index, std::uint64_t> digests_;  // of what each entry changed
   std::map<Index, std::uint64_t> states_;   // state hashes
   std::map<LeaseId, Lease> alive_;

@@ -295,8 +295,8 @@ void CancelProgram::judge_attempts() const {
       if (event.is_create()) require(++claims[id] == 1, [&] { return "item " + id + " has two takers"; });
       if (event.deleted) --claims[id];
       if (!event.deleted || common_->seen_claims.contains(event.key)) continue;
-      const auto ended = common_->lease_ends.find(LeaseId(std::stoull(event.key.substr(slash + 1, 16), nullptr, 16)));
-      const bool has_expired = ended != common_->lease_ends.end() && ended->second <= batch.revision;
+      const LeaseId lease(std::stoull(event.key.substr(slash + 1, 16), nullptr, 16));
+      const bool has_expired = shared_.store.lease_ended_at(lease, batch.revision);
       require(has_expired || (made_ready.contains(id) && made_ready[id] + 1 == attempts[id]),
               [&] { return "the claim " + event.key + ", which no program saw, counts as an attempt"; });
     }

@@ -15,7 +15,6 @@ namespace conclave::sim {
 struct CancelWorld {
   std::set<std::string> seen_claims;  ///< the keys of the claims that a program was given
   std::set<std::string> seen_items;
-  std::map<LeaseId, Revision> lease_ends;
   std::uint64_t cut_short = 0;  ///< calls that were cancelled or timed out
 };
 
@@ -32,7 +31,7 @@ class CancelProgram final : public Program {
   [[nodiscard]] bool alive() const override;
   void judge(Revision revision) const override;
   [[nodiscard]] bool watched_up_to(Revision) const override { return true; }
-  void lease_ended(LeaseId lease) const override { common_->lease_ends[lease] = newest(); }
+  void lease_ended(LeaseId) const override {}
 
  private:
   using Done = recipes::core::Task<Result<bool>>;
