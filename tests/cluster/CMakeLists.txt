@@ -20,41 +20,47 @@ foreach(part grow heal calm settings meet replace)
 endforeach()
 set_tests_properties(members_grow members_heal members_calm PROPERTIES RUN_SERIAL ON)
 conclave_script_test(members_listed members/listed.py TIMEOUT 900 COST 100 ARGS "${bin}")
-
-# Zones, replicas, declared members, and what a member needs in a container.
-file(GLOB scripts CONFIGURE_DEPENDS zones/*_test.py)
-foreach(script IN LISTS scripts)
-  string(REGEX REPLACE ".*/(.*)_test.py$" "\\1" part "${script}")
-  conclave_script_test(cluster_${part} "${script}" TIMEOUT 600 ARGS "${bin}")
+foreach(part node_zone process_one readiness root_user stale_member zones)
+  conclave_script_test(members_${part} members/${part}_test.py TIMEOUT 600 ARGS "${bin}")
 endforeach()
-set_tests_properties(cluster_doctor PROPERTIES TIMEOUT 900 COST 100)
 
-# Hung disks and greedy clients; ./dev bench failures measures the timing. Python cannot load a client library that has sanitizers.
-if(NOT CONCLAVE_SANITIZE)
-  foreach(part clients http_waiters hung_disks renewals)
-    conclave_script_test(failures_${part} failures/${part}_test.py TIMEOUT 600 ARGS "${bin}")
-    conclave_uses_python_package(failures_${part})
+# Lost quorums and lost data.
+conclave_script_test(recovery recovery/recovery_test.py TIMEOUT 600 ARGS "${bin}")
+conclave_script_test(recovery_doctor recovery/doctor_test.py TIMEOUT 900 COST 100 ARGS "${bin}")
+foreach(part partial_failures succession)
+  conclave_script_test(recovery_${part} recovery/${part}_test.py TIMEOUT 600 ARGS "${bin}")
+endforeach()
+# Two rounds of each disaster; by hand with more (docs/internals/testing.md).
+conclave_script_test(recovery_disaster recovery/disaster/disaster.py TIMEOUT 900 COST 100 DISK ARGS "${bin}" --seed 0 --rounds 14)
+
+# Disks that fill, hang, damage files or lose power.
+conclave_script_test(disks_small_volume disks/small_volume_test.py TIMEOUT 600 ALONE ARGS "${bin}")
+conclave_script_test(disks_full disks/full_disk_test.py MEMORY ARGS "${bin}")
+conclave_script_test(disks_damage disks/damage_test.py TIMEOUT 900 DISK ARGS "${bin}")
+if(NOT CONCLAVE_SANITIZE)  # Python cannot load a client library that has sanitizers
+  conclave_script_test(disks_hung disks/hung_disks_test.py TIMEOUT 600 ARGS "${bin}")
+  conclave_uses_python_package(disks_hung)
+  set_property(TEST disks_hung APPEND PROPERTY ENVIRONMENT_MODIFICATION "PYTHONPATH=path_list_append:${CMAKE_CURRENT_SOURCE_DIR}/overload")
+endif()
+# A sample of the moments at which the power can fail; by hand with more (docs/internals/testing.md).
+add_library(report_flushes MODULE disks/power_cuts/report_flushes.c)
+foreach(story writes new_directory snapshot repair rejoin recovery restore backup)
+  conclave_script_test(disks_power_cuts_${story} disks/power_cuts/power_cuts.py ARGS "${bin}" $<TARGET_FILE:report_flushes> ${story} --cuts 8)
+endforeach()
+
+# Greedy clients, and a quota or memory that runs out; ./dev bench failures measures the timing.
+conclave_script_test(overload overload/overload_test.py TIMEOUT 600 ARGS "${bin}")
+if(NOT CONCLAVE_SANITIZE)  # Python cannot load a client library that has sanitizers
+  foreach(part clients http_waiters renewals)
+    conclave_script_test(overload_${part} overload/${part}_test.py TIMEOUT 600 ARGS "${bin}")
+    conclave_uses_python_package(overload_${part})
   endforeach()
 endif()
-
-# Two rounds of each disaster; by hand with more (docs/internals/testing.md).
-conclave_script_test(disaster disaster/disaster.py TIMEOUT 900 COST 100 DISK ARGS "${bin}" --seed 0 --rounds 14)
-
-# The quota or the memory runs out.
 foreach(part quota memory)
-  conclave_script_test(room_${part} quota/room.py ALONE MEMORY ARGS "${bin}" ${part})
+  conclave_script_test(overload_${part} overload/room.py ALONE MEMORY ARGS "${bin}" ${part})
 endforeach()
-
-conclave_script_test(room_disk quota/small_volume_test.py TIMEOUT 600 ALONE ARGS "${bin}")
-conclave_script_test(room_full_disk quota/full_disk_test.py MEMORY ARGS "${bin}")
-conclave_script_test(room_transfers quota/transfers_test.py MEMORY ARGS "${bin}")
-conclave_script_test(room_readers quota/slow_readers_test.py MEMORY ARGS "${bin}")
-conclave_script_test(cluster_damage quota/damage_test.py TIMEOUT 900 DISK ARGS "${bin}")
-
-# A sample of the moments at which the power can fail; by hand with more (docs/internals/testing.md).
-add_library(report_flushes MODULE power_cuts/report_flushes.c)
-foreach(story writes new_directory snapshot repair rejoin recovery restore backup)
-  conclave_script_test(power_cuts_${story} power_cuts/power_cuts.py ARGS "${bin}" $<TARGET_FILE:report_flushes> ${story} --cuts 8)
+foreach(part transfers slow_readers)
+  conclave_script_test(overload_${part} overload/${part}_test.py MEMORY ARGS "${bin}")
 endforeach()
 
 add_subdirectory(upgrade)

@@ -19,7 +19,7 @@ conclave_release_programs(upgrade_programs d3e0663 conclaved conclavectl conclav
 conclave_script_test(upgrade_rolling rolling.py TIMEOUT 600 DISK ARGS "${old_bin}" "${bin}" --initial-cluster)
 conclave_script_test(upgrade_released released.py TIMEOUT 600 DISK ARGS "${old_bin}" "${bin}")
 set_tests_properties(upgrade_rolling upgrade_released PROPERTIES FIXTURES_REQUIRED upgrade_programs)
-set_property(TEST upgrade_released PROPERTY ENVIRONMENT_MODIFICATION "PYTHONPATH=path_list_append:${CMAKE_CURRENT_SOURCE_DIR}/../disaster")
+set_property(TEST upgrade_released PROPERTY ENVIRONMENT_MODIFICATION "PYTHONPATH=path_list_append:${CMAKE_CURRENT_SOURCE_DIR}/../recovery/disaster")
 
 # The latest release. Those in between are only recorded, because each build takes minutes.
 set(latest_version 0.4.0)

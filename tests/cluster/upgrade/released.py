@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """released.py OLD_BIN NEW_BIN [TEST...]: a cluster of the second build of 0.1.0, with every kind of state, is upgraded or restored.
 
-The state and its checks are those of the disaster test, so tests/cluster/disaster must be on PYTHONPATH, too.
+The state and its checks are those of the disaster test, so tests/cluster/recovery/disaster must be on PYTHONPATH, too.
 """
 import copy
 import json

@@ -14,7 +14,7 @@ NOT_IN_DEBIAN = re.compile(r"micromamba|minio|helm|kube.*|etcdutl")
 USES_THEM = re.compile(r"\b(s3_server|find_minio|provide|provide_kubernetes|provide_minio)\(")
 # Each script with its arguments, which select the cases that matter here, and its exit code.
 SCRIPTS = {
-    "cluster/zones/recovery_test.py": (["RecoveryTest.test_the_same_options_restore_from_a_bucket_after_every_total_loss"], 0),
+    "cluster/recovery/recovery_test.py": (["RecoveryTest.test_the_same_options_restore_from_a_bucket_after_every_total_loss"], 0),
     "server/backup/minio_test.py": ([], SKIPPED),
     "kubernetes/templates_test.py": ([], SKIPPED),
     "kubernetes/chart_test.py": (["Everyday"], SKIPPED),
