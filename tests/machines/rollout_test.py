@@ -5,10 +5,10 @@ import time
 
 from fleet.case import SLOW_MEMBER, toml
 from fleet.guest import COMMAND_SECONDS, slow_wait
-from fleet.load import Load
 from fleet.network import HOST_ADDRESS
 from fleet.recorder import COMMAND as REPORT
 from fleet.web_fleet import PAGE, ROLES, WebFleet
+from harness import Load
 
 BREAK_WEB, REPAIR_WEB = f"mv {PAGE} {PAGE}.gone", f"mv {PAGE}.gone {PAGE}"
 # From the next boot on, web fails ten seconds after its first request from the test. Until then it passes its checks.

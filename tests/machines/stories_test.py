@@ -5,11 +5,10 @@ import socket
 
 from fleet.case import MEMBER_SETTINGS, identity, member_settings, member_tls
 from fleet.guest import BOOT_SECONDS, slow_wait
-from fleet.load import Load
 from fleet.packages import TREE
 from fleet.recorder import COMMAND as REPORT
 from fleet.web_fleet import KEYS, WebFleet
-from harness import Failure, http_get
+from harness import Failure, Load, http_get
 
 # Jobs overlap, so that a reboot has to wait for some.
 JOB = f"{REPORT} started $CONCLAVE_JOB; sleep 40; {REPORT} ended $CONCLAVE_JOB"

@@ -10,9 +10,8 @@ import sys
 import tempfile
 
 from drivers import Driver
-from harness import TIMEOUT, Cluster, Group, Member, TestCase, decode, encode, require, wait_for
+from harness import TIMEOUT, Cluster, Group, Member, Network, TestCase, decode, encode, require, wait_for
 from harness.golang import module_environment
-from network import Network
 
 CLIENTS = pathlib.Path(__file__).resolve().parents[1]
 THIN = ("go", "js")

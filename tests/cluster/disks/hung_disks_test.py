@@ -5,8 +5,8 @@ import contextlib
 import threading
 import time
 
-from fixtures import ClusterTest
 from harness import encode, main, wait_for
+from harness.fixtures import ClusterTest
 
 TTL = 8  # seconds
 

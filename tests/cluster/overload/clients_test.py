@@ -2,8 +2,8 @@
 """clients_test.py BIN_DIR [TEST...]: `conclavectl clients` and /ui/clients show who causes the load."""
 import json
 
-from fixtures import LONG_TTL, PASSWORD, ClusterTest, status_of
 from harness import encode, eventually, main
+from harness.fixtures import LONG_TTL, PASSWORD, ClusterTest, status_of
 
 FIELDS = ["member", "protocol", "address", "user", "requests", "bytes_in", "bytes_out", "watches", "leases"]
 

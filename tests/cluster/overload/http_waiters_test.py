@@ -6,8 +6,8 @@ import resource
 import socket
 
 import conclave
-from fixtures import LONG_TTL, ClusterTest, status_of
 from harness import TIMEOUT, cannot_run, encode, main, wait_for
+from harness.fixtures import LONG_TTL, ClusterTest, status_of
 
 WAITERS_MAX = 2000
 DESCRIPTORS = 16384  # a member with too few lowers its limits

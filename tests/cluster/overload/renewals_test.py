@@ -3,8 +3,8 @@
 import concurrent.futures
 import json
 
-from fixtures import LONG_TTL, ClusterTest, status_of
 from harness import encode, main, wait_for
+from harness.fixtures import LONG_TTL, ClusterTest, status_of
 
 
 class Renewals(ClusterTest):

@@ -12,13 +12,12 @@ import subprocess
 import sys
 import urllib.request
 
-from harness import free_ports, http_get, main, require, wait_for
+from harness import Load, free_ports, http_get, main, require, wait_for
 from standin import FleetTest, Machine
 
 TREE = pathlib.Path(__file__).resolve().parents[4]
-sys.path += [str(TREE / "tests/machines/fleet"), str(TREE / "tests/examples/discovery/program")]
+sys.path.append(str(TREE / "tests/examples/discovery/program"))
 from live import WEB  # noqa: E402
-from load import Load  # noqa: E402
 
 
 class Server(Machine):

@@ -3,7 +3,7 @@ import contextlib
 import socket
 import threading
 
-from harness import TIMEOUT
+from .checks import TIMEOUT
 
 
 def in_background(function, *arguments):
