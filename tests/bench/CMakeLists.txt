@@ -13,8 +13,6 @@ endfunction()
 
 # The lower bound of a replicated write: the messages and flushes of one put, and nothing else.
 conclave_bench_program(conclave-least-chain chain)
-# Delays the flushes of every program that is started under it.
-conclave_bench_program(conclave-slow-disk slow_disk Threads::Threads)
 # A scheduler, agents that only pretend to work, and a user.
 conclave_bench_program(conclave-scheduler-bench scheduler/src conclave_recipes conclave_scheduler)
 # Queue items one by one and in batches.

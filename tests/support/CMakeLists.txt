@@ -28,4 +28,7 @@ target_include_directories(conclave_test_http PUBLIC processes)
 target_link_libraries(conclave_test_http PUBLIC conclave_test_support OpenSSL::SSL OpenSSL::Crypto)
 conclave_warnings(conclave_test_http)
 
+# Delays the flushes of every program that is started under it.
+conclave_test_program(conclave-slow-disk faults/slow_disk.c)
+
 conclave_test(support_test self_test UNIT LAYERS base)

@@ -6,11 +6,12 @@ import pathlib
 import socket
 import statistics
 import subprocess
+import sys
 import time
 import timeit
 from typing import Any
 
-from harness import Failure, wait_for
+from harness import TIMEOUT, Failure, wait_for
 from harness.golang import DEBIAN, TREE
 from harness.web import encode
 
@@ -20,6 +21,10 @@ from ..failures.testbed import Needs, Testbed
 from ..failures.tools import Tools
 from .rows import FLOORS, ROLES, Figures, Round, Row
 
+# Only a program that the disk has started feels its delay.
+TIME_FLUSHES = """import os, sys, timeit
+with open(sys.argv[1], "wb", buffering=0) as probe:
+    print(timeit.repeat(lambda: (probe.write(bytes(300)), os.fdatasync(probe)), number=1, repeat=100))"""
 FLUSH_MS, ROUND_TRIP_MS = 3, 1
 PASSWORD = "three zones of a cloud"
 LOGIN = ["--cacert", "ca.pem", "--user", "bench", "--password-file", "password"]
@@ -84,10 +89,6 @@ class World:
 
     def _floors(self) -> Figures:
         """The milliseconds that a flush and a round trip really take."""
-        def flush() -> None:
-            probe.write(bytes(300))
-            os.fdatasync(probe)
-
         def round_trip() -> None:
             with socket.socket() as connection:
                 connection.connect_ex((address(self._leader.host), API_PORT + 1))  # a closed port
@@ -95,8 +96,9 @@ class World:
         bed = self._bed
         between_members = bed.links(bed.roles, bed.roles)
         bed.network.set_late(between_members | bed.both_ways("C", "L"))
-        with (self._leader.disk.path / "probe").open("wb", buffering=0) as probe:
-            floors = {step.__name__: statistics.median(timeit.repeat(step, number=1, repeat=100)) * 1e3 for step in (flush, round_trip)}
+        disk = self._leader.disk
+        flushes = json.loads(subprocess.check_output(disk.wrap(sys.executable, "-c", TIME_FLUSHES, str(disk.path / "probe")), timeout=TIMEOUT))
+        floors = {"flush": statistics.median(flushes) * 1e3, "round_trip": statistics.median(timeit.repeat(round_trip, number=1, repeat=100)) * 1e3}
         bed.network.set_late(between_members)
         return floors
 

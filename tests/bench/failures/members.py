@@ -9,7 +9,7 @@ from typing import Any
 
 from harness import processes
 
-from .disks import Disk
+from .disks import MemoryDisk
 from .network import address
 
 NATIVE_PORT, PEER_PORT, API_PORT = 29500, 29501, 29502
@@ -28,7 +28,7 @@ def etcd_flags(host: int, hosts: range, scheme: str) -> list[str]:
 
 
 class Member:
-    def __init__(self, host: int, command: list[str], disk: Disk, logs: pathlib.Path, tls: ssl.SSLContext | None) -> None:
+    def __init__(self, host: int, command: list[str], disk: MemoryDisk, logs: pathlib.Path, tls: ssl.SSLContext | None) -> None:
         self.host, self.disk, self.name = host, disk, f"n{host}"
         self.api, self.native = f"{address(host)}:{API_PORT}", f"{address(host)}:{NATIVE_PORT}"
         self._command = [*command, "--name", self.name, "--data-dir", disk.path / "data"]

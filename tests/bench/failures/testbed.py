@@ -14,9 +14,10 @@ from collections.abc import Callable
 
 from harness import wait_for
 from harness.certificates import Certificates
+from harness.disk import ALL_FILES, hanging
 
 from .clients import GoClients
-from .disks import HANG_MS, Disk
+from .disks import MemoryDisk
 from .members import Member, conclave_flags, etcd_flags
 from .network import CLIENTS, Links, Network, address
 from .tools import Tools
@@ -35,7 +36,7 @@ def run_isolated(module: str, arguments: list[str], timeout: float) -> subproces
 @dataclasses.dataclass(frozen=True)
 class Needs:
     members: int = 3
-    slow_disks: bool = False
+    slow_disks: bool = False  # costs processor time, so most scenarios do without
     much_data: bool = False
     early_snapshots: bool = False
     tls: bool = False  # with clients and between members; ca.pem is beside the logs
@@ -50,8 +51,9 @@ class Testbed:
         tls, tls_flags = self._issue_certificates(hosts) if needs.tls else (None, [])
         members = []
         for host in hosts:
-            disk = Disk(options.work / "disks" / str(host), tools.slow_flushes() if needs.slow_disks else None)
-            members.append(Member(host, self.network.on(host, *self._command(host, hosts), *tls_flags), disk, logs, tls))
+            disk = MemoryDisk(options.bin, options.work / "disks" / str(host))
+            command = self.network.on(host, *self._command(host, hosts), *tls_flags)
+            members.append(Member(host, disk.wrap(*command) if needs.slow_disks else command, disk, logs, tls))
             members[-1].start()
         wait_for(f"all members take writes; see {logs}", lambda: all(member.takes_writes() for member in members))
         leader = wait_for("a leader", lambda: next(filter(Member.leads, members), None))
@@ -103,12 +105,11 @@ class Testbed:
 
     def set_flush_time(self, roles: str, ms: int) -> None:
         for role in roles:
-            self.members[role].disk.set_flush_time(ms)
+            self.members[role].disk.delay(ms / 1e3)
 
     def stall(self, roles: str, ms: int) -> None:
-        self.set_flush_time(roles, HANG_MS)
-        time.sleep(ms / 1e3)
-        self.set_flush_time(roles, 0)
+        with hanging(*(self.members[role].disk for role in roles), files=ALL_FILES):
+            time.sleep(ms / 1e3)
 
     def spread_out(self, round_trip_ms: int, flush_ms: int = CLOUD_FLUSH_MS) -> None:
         """Gives healthy members the distances and disks of a cloud."""

@@ -16,15 +16,11 @@ class Tools:
     def late_packets(self) -> str:
         return self._build("late_packets", "late_packets.c", 'cc -O1 -Wall -o "$OUT" late_packets.c')
 
-    def slow_flushes(self) -> str:
-        return self._build("slow_flushes", "slow_flushes.c", 'cc -O1 -Wall -o "$OUT" slow_flushes.c $(pkg-config --cflags --libs fuse3)')
-
     def load(self) -> str:
         return self._build("load", "load/*.go", f'GO111MODULE=off GOFLAGS= GOPATH={DEBIAN} go build -o "$OUT" ./load')
 
     def build_all(self) -> None:
         self.late_packets()
-        self.slow_flushes()
         self.load()
 
     def _build(self, name: str, sources: str, script: str) -> str:

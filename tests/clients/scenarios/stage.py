@@ -10,13 +10,13 @@ import sys
 import tempfile
 
 from drivers import Driver
-from harness import TIMEOUT, Cluster, Group, Member, Network, TestCase, decode, encode, require, wait_for
+from harness import TIMEOUT, Cluster, Group, Network, TestCase, decode, encode, require, wait_for
 from harness.golang import module_environment
 
 CLIENTS = pathlib.Path(__file__).resolve().parents[1]
 THIN = ("go", "js")
 SCALE = int(os.environ.get("CONCLAVE_SCENARIO_SCALE", "1"))
-FLUSH_MICROSECONDS = 5000
+FLUSH_SECONDS = 0.005  # widens the time in which a request is under way, so that faults and cancellations fall into it
 LONG_TTL = 20  # seconds; for a lease that must outlast the faults on a busy machine
 
 
@@ -34,22 +34,17 @@ def driver_command(language, build):
     return [f"{folder}/driver"]
 
 
-class SlowMember(Member):
-    """Slow flushes widen the time in which a request is under way, so that faults and cancellations fall into it."""
-
-    def command(self):
-        return [self.group.program("conclave-slow-disk"), FLUSH_MICROSECONDS, *super().command()]
-
-
 class SlowCluster(Cluster):
     """With `network`, the members reach each other through it."""
 
     def __init__(self, programs, flags=(), network=None):
-        super().__init__(programs, ("first-member", "second-member", "third-member"), flags)
+        super().__init__(programs, ("first-member", "second-member", "third-member"), flags, slow_disks=True)
         self._relays = network and ",".join(f"{member.name}={network.relay(member.name, member.peer)}" for member in self.members)
 
     def add(self, name, *flags):
-        return SlowMember(self, name, flags)
+        member = super().add(name, *flags)
+        member.disk.delay(FLUSH_SECONDS)
+        return member
 
     def member_list(self, members=None):
         return self._relays or super().member_list(members)
@@ -79,9 +74,7 @@ class Scenario(TestCase):
         self.cluster.await_ready()
 
     def network(self):
-        network = Network()
-        self.addCleanup(network.close)
-        return network
+        return self.enterContext(Network())
 
     def start_driver(self, language):
         driver = Driver(self.group, f"{language}-{next(self._driver_numbers)}", self.commands[language], is_native=language == "native")

@@ -1,11 +1,10 @@
 #!/usr/bin/env python3
 """hung_disks_test.py BIN_DIR [TEST...]: leases, health checks and clients while flushes hang."""
 import concurrent.futures
-import contextlib
 import threading
 import time
 
-from harness import encode, main, wait_for
+from harness import encode, hanging, main, wait_for
 from harness.fixtures import ClusterTest
 
 TTL = 8  # seconds
@@ -14,20 +13,7 @@ TTL = 8  # seconds
 class HungDisks(ClusterTest):
     def setUp(self):
         super().setUp()
-        library = self.programs.parent / "tests/server/libhanging_disk.so"
-        self.assertTrue(library.exists(), f"{library} is missing: build the target hanging_disk")
-        self.start(3, environment={"LD_PRELOAD": str(library), "CONCLAVE_TEST_HANG": str(self.folder)})
-
-    @contextlib.contextmanager
-    def hanging(self, *members):
-        switches = [self.folder / str(member.pid) for member in members]
-        for switch in switches:
-            switch.touch()
-        try:
-            yield
-        finally:
-            for switch in switches:
-                switch.unlink()
+        self.start(3, slow_disks=True)
 
 
 class NothingCommits(HungDisks):
@@ -89,7 +75,7 @@ class NothingCommits(HungDisks):
         client = self.client()
         self.hold_leases()
         client.put("abandoned", "", lease=client.grant_lease(TTL))
-        with self.hanging(*members):
+        with hanging(*(member.disk for member in members)):
             overdue = time.monotonic() + 1.5 * TTL
             self.check_stall_is_reported()
             wait_for("the disks have hung for longer than the TTL", lambda: self.check_held() and time.monotonic() > overdue)
@@ -112,7 +98,7 @@ class OneFollower(HungDisks):
         watch = self.stream(follower, "/v3/watch")
         watch.request({"create_request": {"key": encode("quiet")}})
         self.assertTrue(watch.result()["created"])
-        with self.hanging(follower):
+        with hanging(follower.disk):
             for number in range(100):
                 client.put("k", str(number))
             wait_for("the follower refuses reads", lambda: "disk hangs" in str(follower.get("/readyz")[1]))

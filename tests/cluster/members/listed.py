@@ -6,8 +6,8 @@ import shutil
 import signal
 import subprocess
 
-from fleet import Fleet, Load
-from harness import TIMEOUT, TestCase, main, wait_for
+from fleet import Fleet
+from harness import TIMEOUT, TestCase, Writer, main, wait_for
 
 
 class ListedTest(TestCase):
@@ -142,7 +142,7 @@ class ListedTest(TestCase):
     def test_lost_members_take_their_places_again_under_load(self):
         nodes = self.cluster()
         self.serve(*nodes)
-        with Load(self.fleet) as load:
+        with Writer(self.fleet) as load:
             for node in nodes:
                 load.await_writes()
                 self.lose(node)

@@ -10,8 +10,8 @@ import sys
 import time
 import urllib.request
 
-from fleet import Fleet, Load
-from harness import Member, wait_for
+from fleet import Fleet
+from harness import Member, Writer, wait_for
 
 ELECTION_SECONDS = 3  # long enough that a busy machine is not taken for an election
 DELAY_SECONDS = 12  # after which a silent voter is replaced; the least calm after a change is ten
@@ -37,7 +37,7 @@ def grow(fleet: Fleet) -> None:
     """From one to five, each moves to another address, each of the first is replaced by a new machine, and down to three."""
     fleet.flags = ["--election-timeout", f"{ELECTION_SECONDS}s", "--heartbeat-interval", "100ms"]
     first(fleet)
-    with Load(fleet) as load:
+    with Writer(fleet) as load:
         for name in ("n2", "n3", "n4", "n5"):
             if name == "n3":
                 announce(fleet, fleet.add(name, "--join", fleet.endpoints())).start()
@@ -71,7 +71,7 @@ def grow(fleet: Fleet) -> None:
         load.await_writes()
     load.check()
     assert not load.refused, f"{len(load.refused)} calls failed: {load.refused[:5]}"
-    assert load.longest < ELECTION_SECONDS, "an orderly change waited for an election"
+    assert load.longest_pause() < ELECTION_SECONDS, "an orderly change waited for an election"
 
 
 def alarms_told(leader: Member) -> list[str]:
@@ -107,7 +107,7 @@ def heal(fleet: Fleet) -> None:
     wait_for("the alarm for a spare", lambda: any("spare-missing" in status["alarms"] for status in fleet.statuses()))
     fleet.join("s1", "--standby")
     fleet.await_members(n1="voter", n2="voter", n3="voter", s1="spare")
-    with Load(fleet) as load:
+    with Writer(fleet) as load:
         leader = fleet.await_leader().name
         for lost in ("n2", leader if leader != "n2" else "n1"):
             node = fleet.nodes[lost]

@@ -146,12 +146,12 @@ class LiveQuorum(ThreeMembers):
 class HungDisk(ThreeMembers):
     def setUp(self):
         super().setUp()
-        self.group.environment = {"LD_PRELOAD": str(self.programs.parent / "tests/server/libhanging_disk.so"), "CONCLAVE_TEST_HANG": str(self.folder)}
+        self.group.slow_disks = True
         self.found()
         self.group.hand_over("n1")
 
     def test_no_removal_relies_on_it(self):
-        (self.folder / str(self.n2.pid)).touch()
+        self.n2.disk.hang()
         self.assertRegex(self.group.ctl("member", "remove", "n3", endpoints=self.n1.endpoint, code=2).stderr, "n2 did not store a new log entry")
         self.assertRegex(self.group.ctl("--timeout", "3s", "upgrade", "check", endpoints=self.n1.endpoint, code=3).stdout, "^no: n2 is down")
         self.assertEqual(set(self.group.roles(endpoints=self.n1.endpoint)), {"n1", "n2", "n3"})
@@ -161,7 +161,7 @@ class HungDisk(ThreeMembers):
         before = self.group.ctl("-w", "json", "get", "k").stdout
         self.group.ctl("upgrade", "check")
         self.assertEqual(*(json.loads(text)["header"]["revision"] for text in (before, self.group.ctl("-w", "json", "get", "k").stdout)))
-        (self.folder / str(self.n2.pid)).touch()
+        self.n2.disk.hang()
         self.assertRegex(self.group.ctl("--timeout", "3s", "upgrade", "check", endpoints=self.n1.endpoint, code=3).stdout, "^no: n2 is down")
 
     def test_a_spare_replaces_it(self):
@@ -169,7 +169,7 @@ class HungDisk(ThreeMembers):
         wait_for("the spare has joined", self.group["s4"].is_healthy)
         (self.folder / "cluster.toml").write_text('replace-after = "10s"\n')
         self.group.ctl("cluster", "apply", self.folder / "cluster.toml")
-        (self.folder / str(self.n2.pid)).touch()
+        self.n2.disk.hang()
         self.group.ctl("put", "k", "not on n2", endpoints=self.n1.endpoint)
         wait_for("s4 votes instead of n2", lambda: self.group.roles(endpoints=self.n1.endpoint) == dict.fromkeys(("n1", "n3", "s4"), "voter"))
 

@@ -13,9 +13,8 @@ import subprocess
 import time
 
 from bucket import CREDENTIALS, Bucket, installed
-from harness import main, resident, wait_for
+from harness import Writer, decode, main, resident, wait_for
 from real import BackupTest
-from writers import Writers, plain
 
 ROUNDS = int(os.environ.get("CONCLAVE_ROUNDS", "1"))
 SEED = int(os.environ.get("CONCLAVE_SEED", "26"))
@@ -45,6 +44,18 @@ class Continuous(BackupTest):
         return revision, keys
 
 
+def random_write(seed, thread, number):
+    chance = random.Random(f"{seed} {thread} {number}")
+    value = None if chance.random() < 0.1 else f"{thread}-{number}" + "x" * chance.choice([0, 10, 3000])
+    return f"w{thread}/{chance.randrange(40)}", value
+
+
+def plain(keys, unsure):
+    """Converts the result of Members.keys to the form of Writer.state_at."""
+    found = {decode(key): decode(row.get("value", "")) for key, row in keys.items()}
+    return {key: value for key, value in found.items() if key.startswith("w") and key not in unsure}
+
+
 class Moments(Continuous):
     """These bound times to a second, and run alone."""
 
@@ -53,7 +64,7 @@ class Moments(Continuous):
         old = self.members(f"old{seed}", token=f"old{seed}",
                            flags=["--backup-to", place, "--backup-copy-every", "2s", "--election-timeout", "500ms", *flags], **how).serve()
         self.await_shipped(place, 0, *flags, **how)  # it reaches back to its first copy, and no further
-        writers = Writers(old.http_ports, seed)
+        writers = Writer(old, 4, lambda thread, number: random_write(seed, thread, number), timeout=3)
         self.addCleanup(writers.stop)
         killed = chance.choice(old.names)
         end = time.monotonic() + 4 + 4 * chance.random()
@@ -67,24 +78,24 @@ class Moments(Continuous):
         old.kill()
         writers.stop()
         shutil.rmtree(old.folder)
-        unsure = writers.unsure()
+        unsure = writers.uncertain
 
         revision, keys = self.restored(place, f"new{seed}", *flags[-2:], **how)
         self.assertEqual(plain(keys, unsure), writers.state_at(revision))
-        written = [row for row in writers.acknowledged if row[0] is not None]
-        missing = [row for row in written if row[0] > revision and row[4] < lost_at - 1]
+        written = writers.writes
+        missing = [row for row in written if row.revision > revision and row.acknowledged < lost_at - 1]
         self.assertEqual(missing, [], "acknowledged more than a second before")
         self.assertGreater(len(written), 50)
-        self.assertLess(len(unsure), len({row[1] for row in written}) / 2, "too few keys are left to compare")
+        self.assertLess(len(unsure), len({row.key for row in written}) / 2, "too few keys are left to compare")
         for number in range(3):
-            at = chance.choice([row[0] for row in written if row[0] <= revision])
+            at = chance.choice([row.revision for row in written if row.revision <= revision])
             reached, then = self.restored(place, f"at{seed}-{number}", "--to-revision", at, *flags[-2:], **how)
             self.assertEqual(reached, at)
             self.assertEqual(plain(then, unsure), writers.state_at(at))
-            moment = chance.uniform(written[0][4], lost_at - 1)
+            moment = chance.uniform(written[0].acknowledged, lost_at - 1)
             reached, then = self.restored(place, f"then{seed}-{number}", "--to-time", text_of(moment), *flags[-2:], **how)
             self.assertEqual(plain(then, unsure), writers.state_at(reached))
-            wrong = [row for row in written if (row[4] < moment - 1 if row[0] > reached else row[3] > moment + 1)]
+            wrong = [row for row in written if (row.acknowledged < moment - 1 if row.revision > reached else row.sent > moment + 1)]
             self.assertEqual(wrong, [], f"more than a second away from {moment}")
 
     def test_everything_is_lost_at_a_random_moment(self):

@@ -10,12 +10,9 @@ import http.client
 import json
 import re
 import select
-import socket
-import socketserver
 import struct
-import threading
 
-from harness import TIMEOUT, main, wait_for
+from harness import TIMEOUT, Network, main, wait_for
 from real import BackupTest
 
 TOKEN_LIFETIME_MS = 70 * 60 * 1000
@@ -49,29 +46,6 @@ def heads_of_files(folder):
         if path.is_file():
             with open(path, "rb") as file:
                 yield file.read(1 << 20)
-
-
-class Recorder(socketserver.ThreadingTCPServer):
-    """Passes connections on to a member and keeps what it answers."""
-
-    def __init__(self, port):
-        recorded = self.recorded = bytearray()
-
-        class Relay(socketserver.BaseRequestHandler):
-            def handle(self):
-                with socket.create_connection(("127.0.0.1", port)) as member:
-                    while ready := select.select([self.request, member], [], [], TIMEOUT)[0]:
-                        try:
-                            if not (data := ready[0].recv(1 << 16)):
-                                return
-                            if ready[0] is member:
-                                recorded.extend(data)
-                            (self.request if ready[0] is member else member).sendall(data)
-                        except ConnectionError:
-                            return
-
-        super().__init__(("127.0.0.1", 0), Relay)
-        threading.Thread(target=self.serve_forever, daemon=True).start()
 
 
 class Logins(BackupTest):
@@ -119,17 +93,16 @@ class Logins(BackupTest):
         token = self.log_in(cluster)
         secret, verifier = self.signing_key(cluster, token)
         self.assertGreater(len(set(secret)), 16, "the secret is not random")
-        recorder = Recorder(cluster["n1"].client)
-        self.addCleanup(recorder.server_close)
-        self.addCleanup(recorder.shutdown)
+        network = self.enterContext(Network(record=True))
+        relayed = network.relay("n1", cluster["n1"].client)
         (self.folder / "settings.toml").write_text('history-retention = "2h"\n')
         for words in (("cluster", "apply", self.folder / "settings.toml"), ("status",), ("member", "list"), ("user", "list"),
                       ("snapshot", "save", self.folder / "copy")):
-            cluster.ctl(*self.root, *words, endpoints=f"127.0.0.1:{recorder.server_address[1]}")
+            cluster.ctl(*self.root, *words, endpoints=relayed)
         self.await_shipped(backup, int(call(cluster, "n1", "kv/put", token, key="YQ==")["header"]["revision"]))
         cluster.kill()
         stored = {"backup": b"".join(path.read_bytes() for path in backup.rglob("*") if path.is_file()),
-                  "copy": (self.folder / "copy").read_bytes(), "replies": bytes(recorder.recorded)}
+                  "copy": (self.folder / "copy").read_bytes(), "replies": b"".join(connection.responses for connection in network.connections)}
         for where, data in stored.items():
             self.assertTrue(verifier in data, f"the search cannot read the {where}")
         for where, data in {**stored, "log": cluster["n1"].log().encode()}.items():

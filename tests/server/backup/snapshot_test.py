@@ -3,11 +3,9 @@
 import random
 import shutil
 import subprocess
-import threading
 import time
 
-from broken_link import BrokenLink
-from harness import main, wait_for
+from harness import Load, Network, main, wait_for
 from real import BackupTest
 
 
@@ -73,11 +71,10 @@ class SnapshotTest(BackupTest):
     def test_a_copy_goes_on_after_broken_connections(self):
         cluster = self.members("one", names=["n1"]).serve()
         self.fill(cluster)
-        link = BrokenLink(cluster["n1"].client, 1_500_000)
-        self.addCleanup(link.close)
+        network = self.enterContext(Network(break_after=1_500_000))
         copy = self.folder / "copy"
-        cluster.ctl("snapshot", "save", copy, endpoints=link.endpoint)
-        self.assertGreater(link.connections, 4)
+        cluster.ctl("snapshot", "save", copy, endpoints=network.relay("n1", cluster["n1"].client))
+        self.assertGreater(len(network.connections), 4)
         self.assertEqual(cluster.json("snapshot", "verify", copy)["keys"], 60)
 
     def test_there_is_no_half_copy_when_the_member_dies(self):
@@ -137,23 +134,13 @@ class SnapshotTest(BackupTest):
     def test_writes_go_on_while_a_copy_is_made_and_it_is_of_one_revision(self):
         cluster = self.members("three").serve()
         self.fill(cluster, 20)
-        over = threading.Event()
-
-        def write():  # both keys always have the same value
-            number = 0
-            while not over.is_set():
-                number += 1
-                cluster.ctl("txn", input=f"\nput a {number}\nput z {number}\n\n")
-
-        writer = threading.Thread(target=write)
-        writer.start()
-        self.addCleanup(writer.join)
-        self.addCleanup(over.set)
+        writes = Load(lambda number: cluster.ctl("txn", input=f"\nput a {number}\nput z {number}\n\n"), 0)  # both keys always have the same value
+        self.addCleanup(writes.stop)
         copy = self.folder / "copy"
         wait_for("the first write", lambda: "a" in cluster.ctl("get", "a").stdout)
         cluster.ctl("snapshot", "save", copy)
-        over.set()
-        writer.join()
+        writes.stop()
+        self.assertEqual(writes.failures, [])
         new = self.members("new", names=["n1"], token="after")
         self.restore(copy, new)
         new.serve()

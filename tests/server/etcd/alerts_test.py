@@ -10,7 +10,7 @@ import time
 import urllib.parse
 
 from harness import Cluster, Group, TestCase, encode, eventually, free_ports, http_get, main, require, wait_for
-from monitored import add_metrics_port, hanging_disk, scrape
+from monitored import add_metrics_port, scrape
 
 QUOTA_BYTES = 4 << 20
 # By alert: what it measures, and the condition on that.
@@ -87,13 +87,12 @@ class AlertsTest(TestCase):
     def check_flushes(self):
         self.prometheus.await_quiet("SlowFlushes", self.try_put)
         slow = self.cluster[(self.cluster.await_leader() + 1) % 3]
-        hang = self.folder / str(slow.pid)
 
         def slow_flush():
-            hang.touch()
-            wait_for("a flush hangs", lambda: hang.read_text() or self.try_put())
+            slow.disk.hang()
+            wait_for("a flush hangs", lambda: slow.disk.delayed_threads() or self.try_put())
             time.sleep(0.6)  # the fault itself
-            hang.unlink()
+            slow.disk.release()
 
         self.prometheus.await_firing("SlowFlushes", [slow.name], slow_flush)
 
@@ -119,7 +118,7 @@ class AlertsTest(TestCase):
 
     def test_alerts_fire_when_they_should(self):
         require("prometheus")
-        self.cluster = self.own(Cluster(self.programs, 3, ["--quota-bytes", QUOTA_BYTES], environment=hanging_disk(self.programs, self.folder)))
+        self.cluster = self.own(Cluster(self.programs, 3, ["--quota-bytes", QUOTA_BYTES], slow_disks=True))
         for member in self.cluster.members:
             add_metrics_port(member)
         self.cluster.start()

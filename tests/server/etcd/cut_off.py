@@ -1,14 +1,9 @@
 #!/usr/bin/env python3
 """cut_off.py BIN_DIR: a follower that is cut off from its peers lets its clients go before their leases expire."""
-import contextlib
-import select
-import socket
-import socketserver
-import threading
 import urllib.error
 import urllib.request
 
-from harness import TIMEOUT, free_ports, main, require, wait_for
+from harness import Network, free_ports, main, require, wait_for
 from like_etcd import LikeEtcd, local_urls, until_done
 from transfer import Store
 
@@ -16,32 +11,12 @@ NAMES = ("first-member", "second-member", "third-member")
 LEASES = 50  # for each kind of client
 
 
-class Relay(socketserver.BaseRequestHandler):
-    """Stands before one member's peer port, and drops all bytes from and to the member that is cut off. A hello has its sender's name."""
-
-    def handle(self):
-        with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", self.server.target)) as member:
-            hello = self.request.recv(4096, socket.MSG_PEEK)
-            while ready := select.select([member, self.request], [], [], TIMEOUT)[0]:
-                if not (data := ready[0].recv(65536)):
-                    return
-                if not any(name == self.server.name or name.encode() in hello for name in self.server.cut):
-                    (self.request if ready[0] is member else member).sendall(data)
-
-
 class CutOff(LikeEtcd):
-    def relay(self, name, target, cut):
-        server = socketserver.ThreadingTCPServer(("127.0.0.1", 0), Relay)
-        server.name, server.target, server.cut, server.daemon_threads = name, target, cut, True
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        self.addCleanup(server.server_close)
-        self.addCleanup(server.shutdown)
-        return f"http://127.0.0.1:{server.server_address[1]}"
-
     def test_no_lease_expires(self):
-        cut, ports, clients = [], dict(zip(NAMES, free_ports(3))), dict(zip(NAMES, local_urls(3)))
+        network = self.enterContext(Network())
+        ports, clients = dict(zip(NAMES, free_ports(3))), dict(zip(NAMES, local_urls(3)))
         native = {name: f"127.0.0.1:{port}" for name, port in zip(NAMES, free_ports(3))}
-        peers = {name: self.relay(name, port, cut) for name, port in ports.items()}
+        peers = {name: f"http://{network.relay(name, port)}" for name, port in ports.items()}
         for name in NAMES:
             self.start(name, *self.flags_of(name, peers, clients[name]), "--listen-peer-urls", f"http://127.0.0.1:{ports[name]}",
                        "--listen-client", native[name], "--zone", name)
@@ -58,7 +33,7 @@ class CutOff(LikeEtcd):
             holders.append(self.group.spawn(f"etcd{lease}", [*etcd, "lease", "keep-alive", f"{lease:x}"]))
             holders.append(self.group.spawn(f"native{lease}", [*own, "lock", "--ttl", "10s", lease]))
             wait_for("both hold their leases", lambda: all(holder.check_runs() and holder.output() for holder in holders[-2:]))
-        cut.append(victim)
+        network.cut_off(victim)
         store.call("lease/grant", ID=7, TTL=20)
         wait_for("an idle lease of 20 s expires", lambda: store.call("lease/timetolive", ID=7).get("TTL") == "-1")
         self.assertEqual([holder.name for holder in holders if not holder.runs()], [])

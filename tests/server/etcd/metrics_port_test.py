@@ -5,7 +5,6 @@
 """
 import http.client
 import json
-import os
 import re
 import shutil
 import socket
@@ -13,7 +12,7 @@ import ssl
 import subprocess
 
 from harness import TIMEOUT, Certificates, Cluster, MemberGroup, TestCase, encode, http_get, main, wait_for
-from monitored import add_metrics_port, hanging_disk, probe, scrape
+from monitored import add_metrics_port, probe, scrape
 
 
 def expiry_of(certificate):
@@ -65,16 +64,15 @@ class MetricsPortTest(TestCase):
         self.assertEqual(probe(first, "/readyz/nothing")[0], 404)
 
     def test_answers_while_loading_and_keeps_connections_open(self):
-        cluster = self.own(Cluster(self.programs, 1, http_host=None, environment=hanging_disk(self.programs, self.folder)))
+        cluster = self.own(Cluster(self.programs, 1, http_host=None, slow_disks=True))
         member = cluster[0]
         add_metrics_port(member)
         member.start()
         cluster.ctl("put", "k", "v")
         cluster.kill()
-        cluster.start_options = {"preexec_fn": lambda: (self.folder / str(os.getpid())).touch()}
+        member.disk.hang()
         member.start()
-        hang = self.folder / str(member.pid)
-        wait_for("the start hangs in a flush", hang.read_text)
+        wait_for("the start hangs in a flush", member.disk.delayed_threads)
         self.check_starting(member, "loads its data")
         host, port = member.metrics_address.split(":")
         connection = http.client.HTTPConnection(host, int(port), timeout=TIMEOUT)
@@ -88,7 +86,7 @@ class MetricsPortTest(TestCase):
             return response.status
 
         self.assertEqual(status_of_readyz(), 503)
-        hang.unlink()
+        member.disk.release()
         wait_for("the same connection says ready", lambda: status_of_readyz() == 200)
         member.await_output(f" metrics {member.metrics_address} ")
         self.assertEqual(member.stop(), 0)

@@ -1,5 +1,4 @@
 """What the tests of metrics, probes and alerts share."""
-import os
 import re
 
 from harness import free_ports, http_get
@@ -20,11 +19,3 @@ def scrape(member):
     status, page = probe(member, "/metrics")
     assert status == 200, f"{member.name}: /metrics: {status} {page}"
     return {name: float(value) for name, value in re.findall(r"^([^#\s].*) (\S+)$", page, re.M)}
-
-
-def hanging_disk(programs, folder):
-    """The environment of a member whose log flushes hang while `folder` has a file named after its pid."""
-    library = programs.parent / "tests/server/libhanging_disk.so"
-    assert library.exists(), f"{library} is missing: build the target hanging_disk"
-    return {"LD_PRELOAD": str(library), "CONCLAVE_TEST_HANG": str(folder),
-            "ASAN_OPTIONS": "verify_asan_link_order=0:" + os.environ.get("ASAN_OPTIONS", "")}

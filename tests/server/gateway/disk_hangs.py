@@ -3,13 +3,12 @@
 the hang lasts, goes on serving what needs no disk, and when the disk comes back it takes part as before,
 whichever of its threads had hung.
 
-    disk_hangs.py CONCLAVED HANGING_DISK_LIBRARY
+    disk_hangs.py CONCLAVED
 """
 import base64
 import os
 import statistics
 import sys
-import tempfile
 import threading
 import time
 
@@ -62,19 +61,17 @@ def another_leads(cluster):
         return False  # asked once more
 
 
-def hang_once(cluster, puts, hangs, lasts):
+def hang_once(cluster, puts, lasts):
     cluster.move_leader(0)
     term = cluster.status(0)["raftTerm"]
     for _ in range(20):
         puts.put(0)
-    pid = cluster[0].pid
-    flag = os.path.join(hangs, str(pid))
-    with open(flag, "w", encoding="utf-8"):
-        pass
+    disk = cluster[0].disk
+    disk.hang()
     stuck = threading.Thread(target=puts.cluster.call, args=(0, "/v3/kv/put", {"key": text("stuck"), "value": ""}, TIMEOUT))
     stuck.start()
     try:
-        wait_for("a flush", lambda: os.path.getsize(flag) > 0)
+        wait_for("a flush", disk.delayed_threads)
         until = time.monotonic() + 1.5
         while time.monotonic() < until:
             assert puts.put(0) and puts.put(1), "a write failed while the leader's disk hung"
@@ -87,30 +84,26 @@ def hang_once(cluster, puts, hangs, lasts):
         for _ in range(20):
             cluster.call(0, "/v3/kv/range", {"key": text(1), "serializable": True}, timeout=5)
         assert time.monotonic() - began < 5, "the member whose disk hangs serves no reads"
-        with open(flag, encoding="utf-8") as told:
-            return told.read().split("\n")[0]
+        return disk.delayed_threads()[0]
     finally:
-        os.remove(flag)
+        disk.release()
         stuck.join()
 
 
 def main(arguments):
     hung = []
-    with tempfile.TemporaryDirectory(prefix="conclave-hangs-") as hangs:
-        environment = {"LD_PRELOAD": os.path.abspath(arguments[1]), "CONCLAVE_TEST_HANG": hangs,
-                       "ASAN_OPTIONS": "verify_asan_link_order=0:" + os.environ.get("ASAN_OPTIONS", "")}
-        with Cluster(arguments[0], environment=environment) as cluster:
-            puts = Puts(cluster)
-            while len(hung) < HANGS or (set(hung) == {"log"} and len(hung) < HANGS_MAX):
-                hung.append(hang_once(cluster, puts, hangs, lasts=len(hung) == 1))
-                wait_for("a write after the disk came back", lambda: puts.put(0))
-            cluster.settle()
-            for i in range(3):
-                kvs = cluster.call(i, "/v3/kv/range", {"key": "AA==", "range_end": "AA==", "serializable": True})["kvs"]
-                lost = set(puts.acknowledged) - {kv["key"] for kv in kvs}
-                assert not lost, f"{len(lost)} acknowledged writes are gone"
-            assert cluster[0].stop() == 0, "a member whose disk hung before does not stop in order"
-            takes = flush_time(cluster.directory)
+    with Cluster(arguments[0], slow_disks=True) as cluster:
+        puts = Puts(cluster)
+        while len(hung) < HANGS or (set(hung) == {"log"} and len(hung) < HANGS_MAX):
+            hung.append(hang_once(cluster, puts, lasts=len(hung) == 1))
+            wait_for("a write after the disk came back", lambda: puts.put(0))
+        cluster.settle()
+        for i in range(3):
+            kvs = cluster.call(i, "/v3/kv/range", {"key": "AA==", "range_end": "AA==", "serializable": True})["kvs"]
+            lost = set(puts.acknowledged) - {kv["key"] for kv in kvs}
+            assert not lost, f"{len(lost)} acknowledged writes are gone"
+        assert cluster[0].stop() == 0, "a member whose disk hung before does not stop in order"
+        takes = flush_time(cluster.directory)
     print(f"hung: {', '.join(hung)}; a flush takes {takes * 1000:.2f} ms")
     assert takes > QUICK or set(hung) != {"log"}, "no loop flushed by itself: what was to be tested did not happen"
 

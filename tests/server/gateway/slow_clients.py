@@ -12,10 +12,9 @@ import os
 import re
 import socket
 import sys
-import threading
 import time
 
-from harness import Cluster, resident, wait_for
+from harness import Cluster, Load, resident, wait_for
 
 DRIBBLERS = 300
 HEAD_SECONDS, BODY_SECONDS, STALL_SECONDS = 10, 60, 30
@@ -42,27 +41,24 @@ def await_refused(port, kind, count, timeout=10):
     wait_for(f"{count} refusals for {kind}", lambda: refused(port, kind) == count, timeout, details=lambda: refused(port, kind))
 
 
-class Others:
+class Others(Load):
     """A client that behaves, asking all the while."""
 
     def __init__(self, port):
         self.connection = http.client.HTTPConnection("127.0.0.1", port, timeout=20)
-        self.waits = []
-        self.ended = threading.Event()
-        self.thread = threading.Thread(target=self._run)
-        self.thread.start()
+        super().__init__(self._put, 0.05)
 
-    def _run(self):
-        while not self.ended.wait(0.05):
-            began = time.monotonic()
-            self.connection.request("POST", "/v3/kv/put", json.dumps({"key": "YQ==", "value": "Yg=="}))
-            answer = self.connection.getresponse()
-            answer.read()
-            self.waits.append(time.monotonic() - began if answer.status == 200 else float("inf"))
+    def _put(self, _number):
+        began = time.monotonic()
+        self.connection.request("POST", "/v3/kv/put", json.dumps({"key": "YQ==", "value": "Yg=="}))
+        answer = self.connection.getresponse()
+        answer.read()
+        return time.monotonic() - began if answer.status == 200 else float("inf")
 
     def end(self):
-        self.ended.set()
-        self.thread.join()
+        self.stop()
+        self.waits = self.values()
+        assert not self.failures, self.failures
         assert len(self.waits) > 20, f"only {len(self.waits)} answers"
         return max(self.waits)
 

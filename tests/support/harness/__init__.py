@@ -11,6 +11,7 @@ from .browser import Browser
 from .certificates import Certificates
 from .checks import TIMEOUT, Failure, cannot_run, eventually, report_skipped, require, require_modules, skip, wait_for
 from .cluster import Cluster, Member, MemberGroup
+from .disk import hanging
 from .etcd import ETCDCTL, Etcd
 from .load import Load
 from .network import Network
@@ -18,7 +19,8 @@ from .ports import free_ports
 from .processes import Group, Process, processor_seconds, resident
 from .unit import TestCase, main
 from .web import Stream, decode, encode, http_get
+from .writer import Writer
 
 __all__ = ["ETCDCTL", "TIMEOUT", "Browser", "Certificates", "Cluster", "Etcd", "Failure", "Group", "Load", "Member", "MemberGroup", "Network", "Process",
-           "Stream", "TestCase", "cannot_run", "decode", "encode", "eventually", "free_ports", "http_get", "main", "processor_seconds", "report_skipped", "require",
-           "require_modules", "resident", "skip", "wait_for"]
+           "Stream", "TestCase", "Writer", "cannot_run", "decode", "encode", "eventually", "free_ports", "hanging", "http_get", "main",
+           "processor_seconds", "report_skipped", "require", "require_modules", "resident", "skip", "wait_for"]

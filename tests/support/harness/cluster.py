@@ -10,6 +10,7 @@ from collections.abc import Iterable
 from typing import Any
 
 from .checks import TIMEOUT, wait_for
+from .disk import Disk
 from .ports import free_ports
 from .processes import Folder, Group, Process
 from .web import http_get
@@ -26,6 +27,7 @@ class Member(Process):
         self.programs = group.programs
         self.flags = list(flags)  # beside those of the group
         self.is_named = True  # whether it gets --name
+        self._disk = Disk(group.programs, group.directory / f"{name}.disk")
         self.move()
 
     def move(self) -> None:
@@ -39,11 +41,17 @@ class Member(Process):
     def url(self) -> str:
         return f"{'https' if self.group.tls else 'http'}://{self.group.http_host}:{self.http}"
 
+    @property
+    def disk(self) -> Disk:
+        assert self.group.slow_disks, "only a group with slow_disks=True controls its members' flushes"
+        return self._disk
+
     def command(self) -> list[object]:
         name = ["--name", self.name] if self.is_named else []
         http = ["--listen-http", f"{self.group.http_host}:{self.http}"] if self.group.http_host else []
-        return [pathlib.Path(self.programs, "conclaved"), *name, "--data-dir", self.directory, "--listen-client", self.endpoint,
-                "--listen-peer", f"127.0.0.1:{self.peer}", *http, *self.group.member_flags(), *self.flags]
+        command = [pathlib.Path(self.programs, "conclaved"), *name, "--data-dir", self.directory, "--listen-client", self.endpoint,
+                   "--listen-peer", f"127.0.0.1:{self.peer}", *http, *self.group.member_flags(), *self.flags]
+        return [*self.disk.wrap(*command)] if self.group.slow_disks else command
 
     def is_healthy(self) -> bool:
         """A linearizable read succeeds."""
@@ -62,12 +70,14 @@ class Member(Process):
 class MemberGroup(Group[Member]):
     """Members that a test adds, configures and starts one by one. `programs` is the folder of conclaved, or conclaved itself."""
 
-    def __init__(self, programs: Folder, flags: Iterable[object] = (), http_host: str | None = "127.0.0.1", **group: Any) -> None:
+    def __init__(self, programs: Folder, flags: Iterable[object] = (), http_host: str | None = "127.0.0.1", slow_disks: bool = False,
+                 **group: Any) -> None:
         super().__init__(**group)
         path = pathlib.Path(programs).absolute()
         self.programs = path.parent if path.is_file() else path
         self.flags = list(flags)  # of every member
         self.http_host = http_host  # None: the members serve no HTTP
+        self.slow_disks = slow_disks  # whether the members that start have a `disk`
         self.tls: ssl.SSLContext | None = None  # for HTTP requests to the members
         self.headers: dict[str, str] = {}  # of every `call`, such as Authorization
 

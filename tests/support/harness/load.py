@@ -1,4 +1,4 @@
-"""Requests, writes and jobs that go on during a rollout."""
+"""Calls that go on in the background while a test does something else."""
 import itertools
 import threading
 import time
