@@ -29,6 +29,7 @@ target_link_libraries(conclave_test_http PUBLIC conclave_test_support OpenSSL::S
 conclave_warnings(conclave_test_http)
 
 # Delays the flushes of every program that is started under it.
-conclave_test_program(conclave-slow-disk faults/slow_disk.c)
+add_executable(conclave-slow-disk faults/slow_disk.c)
+target_compile_options(conclave-slow-disk PRIVATE -Wall -Wextra)
 
 conclave_test(support_test self_test UNIT LAYERS base)
