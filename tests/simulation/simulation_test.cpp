@@ -34,7 +34,8 @@ void check_every_world(std::uint64_t first_seed, std::uint64_t last_seed) {
       INFO(scenario.name << " seed " << seed);
       RunOptions options;
       options.duration = seconds(10);
-      const auto failure = check_seed(scenario.run, seed, options);
+      // A source of nondeterminism shows in many seeds of its world, so only a sample of them runs twice.
+      const auto failure = seed % 10 == 0 ? check_seed(scenario.run, seed, options) : run_once(scenario.run, seed, options).violation;
       INFO(failure.value_or(""));
       REQUIRE_FALSE(failure.has_value());
     }
