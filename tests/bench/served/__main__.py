@@ -18,7 +18,7 @@ def main() -> None:
     options = parser.parse_args()
     processes.end_on_signals(1800)
     with tempfile.TemporaryDirectory(prefix="conclave-bench-") as directory:
-        program = build_recipes_caller("tests/recipes/served/go", pathlib.Path("build").resolve(), pathlib.Path(directory, "load"))
+        program = build_recipes_caller("tests/recipes/served/go", pathlib.Path(directory, "load"))
         with conclave.Conclave(directory, options.programs, http=True) as ours, etcd.Etcd(directory, options.etcd) as theirs:
             loads = [("handoff", ours.http_endpoints()), ("etcd-handoff", theirs.endpoints())]
             print("| callers | conclave | etcd | ratio |\n|---:|---:|---:|---:|")

@@ -36,13 +36,11 @@ class DebianAlone(TestCase):
 
     def test_no_script_fails_without_them(self):
         system = [file for folder in ("/usr/sbin", "/usr/bin") for file in pathlib.Path(folder).iterdir() if not NOT_IN_DEBIAN.fullmatch(file.name)]
-        # The tests keep what they have installed beside the programs' folder and in the user's cache.
-        programs = self.link("bin", self.programs.iterdir())
-        (self.folder / "lib").symlink_to(self.programs.resolve().parent / "lib")
+        # The tests keep what they have installed in the user's cache.
         environment = {**os.environ, "PATH": str(self.link("path", system)), "XDG_CACHE_HOME": str(self.folder / "cache"), "CI": ""}
         for script, (words, code) in SCRIPTS.items():
             with self.subTest(script):
-                ran = subprocess.run([sys.executable, TESTS / script, programs, *words], env=environment, stdout=subprocess.PIPE,
+                ran = subprocess.run([sys.executable, TESTS / script, self.programs, *words], env=environment, stdout=subprocess.PIPE,
                                      stderr=subprocess.STDOUT, text=True, timeout=4 * TIMEOUT, check=False)
                 self.assertEqual(ran.returncode, code, ran.stdout)
                 self.assertRegex(ran.stdout, "skipped: .*(install micromamba|need root|forbids)")

@@ -10,7 +10,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../../.."
 mkdir -p "$tools"
 cp tests/project/lint/javascript/* "$tools"
 if ! cmp -s "$tools/package-lock.json" "$tools/installed.json"; then
-  (cd "$tools" && npm ci --no-audit --no-fund --no-update-notifier --ignore-scripts && cp package-lock.json installed.json)
+  (cd "$tools" && npm ci --prefer-offline --no-audit --no-fund --no-update-notifier --ignore-scripts && cp package-lock.json installed.json)
 fi
 PATH=$tools/node_modules/.bin:$PATH
 

@@ -2,7 +2,7 @@
 # lint.sh: checks the files that came after the released commit: clang-format for C and C++, flake8 for Python and mypy for what of it is no
 # test, shellcheck for scripts. Files that the release had are left as they are. Prints every complaint; exit status 1 if there is any.
 # lint.sh --tidy BUILD_DIRECTORY: clang-tidy instead, which takes minutes the first time.
-# lint.sh --go BUILD_DIRECTORY: gofmt and go vet instead.
+# lint.sh --go: gofmt and go vet instead.
 # lint.sh --javascript BUILD_DIRECTORY: the checkers of javascript.sh instead.
 # lint.sh --format: formats the C and C++ files among them.
 set -euo pipefail
@@ -44,7 +44,7 @@ if [ "${1:-}" = --go ]; then
   differences=$(added '*.go' | xargs -d '\n' gofmt -d) || failed=1
   [ -z "$differences" ] || { printf '%s\n' "$differences"; failed=1; }
   added '*/go.mod' | xargs -d '\n' dirname |
-    GOCACHE=$(realpath "$2")/client_programs/go GOFLAGS=-buildvcs=false GOPROXY=off check -I {} env -C {} go vet ./...
+    GOFLAGS=-buildvcs=false GOPROXY=off check -I {} env -C {} go vet ./...
   exit "$failed"
 fi
 if [ "${1:-}" = --javascript ]; then

@@ -62,8 +62,6 @@ def note_of(batch: Batch) -> pathlib.Path:
 
 def passes(batch: Batch) -> bool:
     note = note_of(batch)
-    if note.exists():
-        return True
     with tempfile.NamedTemporaryFile("w", suffix=".cpp", encoding="utf-8") as source:
         source.writelines(f'#include "{path}"\n' for path in batch.files)
         source.flush()
@@ -80,8 +78,12 @@ def passes(batch: Batch) -> bool:
 
 def main(build: str, *files: str) -> int:
     left = {pathlib.Path(file).resolve() for file in files}
+    found = list(batches(pathlib.Path(build).resolve(), left))
+    changed = [batch for batch in found if not note_of(batch).exists()]
+    if len(changed) < len(found):
+        print(f"skipped: {len(found) - len(changed)} of {len(found)} batches of sources, which have passed and not changed since", flush=True)
     with ThreadPoolExecutor(os.cpu_count()) as pool:
-        results = list(pool.map(passes, batches(pathlib.Path(build).resolve(), left)))
+        results = list(pool.map(passes, changed))
     for path in sorted(left):
         print(f"{path}: {build} has not compiled it, so it cannot be checked")
     return 0 if all(results) and not left else 1

@@ -14,7 +14,7 @@ ROUNDS = int(os.environ.get("ROUNDS", "60"))
 class Grpc(TestCase):
     def setUp(self):
         super().setUp()
-        self.caller = build_recipes_caller("tests/recipes/served/go", self.programs.parent, self.folder / "caller")
+        self.caller = build_recipes_caller("tests/recipes/served/go", self.folder / "caller")
         self.cluster = self.own(Cluster(self.programs))
         self.cluster.start()
         self.cluster.await_ready()
@@ -39,7 +39,6 @@ class Grpc(TestCase):
             victim = random.choice([cluster.await_leader(), random.randrange(3)])
             cluster.kill(victim)
             cluster.start(victim)
-            wait_for("it is back", cluster[victim].is_healthy, ignore=OSError)
         self.assertEqual([worker.wait(120 + ROUNDS) for worker in workers], [0] * 4)
         lines = log.read_text().splitlines()
         self.assertEqual(max(itertools.accumulate({"in": 1, "out": -1}.get(line, 0) for line in lines)), 2)

@@ -4,27 +4,20 @@ import hmac
 import http.client
 import http.server
 import os
-import pathlib
 import re
 import subprocess
 import threading
 import time
 
-from harness import free_ports, http_get, processes, require, wait_for
+from harness import free_ports, http_get, processes, wait_for
+from harness.cache import node_modules
 
 S3RVER = "s3rver@3.7.1"
-INSTALL_SECONDS = 240
 CREDENTIALS = {"AWS_ACCESS_KEY_ID": "S3RVER", "AWS_SECRET_ACCESS_KEY": "S3RVER", "AWS_REGION": "us-east-1"}
 
 
-def installed(build):
-    """The program, fetched once."""
-    require("node", "npm")
-    folder = pathlib.Path(build) / "bucket_program"
-    program = folder / "node_modules/.bin/s3rver"
-    if not program.exists():
-        subprocess.run(["npm", "install", "--no-audit", "--no-fund", "--prefix", folder, S3RVER], timeout=INSTALL_SECONDS, check=True)
-    return program
+def installed():
+    return node_modules(S3RVER) / ".bin/s3rver"
 
 
 def is_signed(asked, body):

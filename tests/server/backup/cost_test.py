@@ -39,7 +39,7 @@ def log_bytes(segments):
 
 class CostTest(BackupTest):
     def test_small_writes_upload_at_most_three_times_their_bytes_in_the_log(self):
-        bucket = CountingBucket(installed(self.programs.parent), self.folder / "bucket")
+        bucket = CountingBucket(installed(), self.folder / "bucket")
         self.addCleanup(bucket.close)
         key = self.folder / "key"
         key.write_text("1" * 64)

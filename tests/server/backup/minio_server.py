@@ -1,41 +1,30 @@
 """A real MinIO on a loopback port. Unlike the mocks it checks signatures and checksums as S3 does. Debian has no package of it."""
 import contextlib
-import fcntl
 import os
 import pathlib
 import shutil
 import subprocess
 
 from harness import Group, Process, free_ports, http_get, report_skipped, require, wait_for
+from harness.cache import MINIO, conda_programs
 from scripted_aws import ScriptedAws
 
 CREDENTIALS = {"AWS_ACCESS_KEY_ID": "conclave", "AWS_SECRET_ACCESS_KEY": "a/secret+with:signs", "AWS_REGION": "eu-north-1"}
-INSTALL_SECONDS = 300
 NO_MINIO = "the checks against a real MinIO; put minio on PATH, or install micromamba so that the tests install it"
 
 
-def find_minio(build):
-    """The program from PATH, else conda-forge's, installed once below `build`, else None."""
+def find_minio():
+    """The program from PATH, else conda-forge's, else None."""
     if found := shutil.which("minio"):
         return pathlib.Path(found)
-    folder = pathlib.Path(build) / "minio"
-    program = folder / "bin/minio"
-    lock = os.open(build, os.O_RDONLY)
-    try:
-        fcntl.flock(lock, fcntl.LOCK_EX)  # another test may be installing it
-        if not program.exists() and shutil.which("micromamba"):
-            shutil.rmtree(folder, ignore_errors=True)  # an installation that was interrupted
-            subprocess.run(["micromamba", "create", "--quiet", "--yes", "--prefix", folder, "--override-channels", "--channel", "conda-forge",
-                            "minio-server"], timeout=INSTALL_SECONDS, check=True)
-    finally:
-        os.close(lock)
-    return program if program.exists() else None
+    folder = conda_programs(*MINIO)
+    return folder / "minio" if folder else None
 
 
 @contextlib.contextmanager
-def s3_server(build):
+def s3_server():
     """Yields the endpoint of a server with the bucket `backups`, and its Minio. Without MinIO that is None, and the server is ScriptedAws."""
-    if program := find_minio(build):
+    if program := find_minio():
         with Minio(program) as minio:
             minio.make_bucket("backups")
             yield minio.endpoint, minio

@@ -12,7 +12,7 @@ from real import BackupTest
 class MinioTest(BackupTest):
     @classmethod
     def setUpClass(cls):
-        cls.endpoint, cls.minio = cls.enterClassContext(s3_server(cls.programs.parent))
+        cls.endpoint, cls.minio = cls.enterClassContext(s3_server())
 
     def require_minio(self):
         if self.minio is None:

@@ -9,10 +9,11 @@ import subprocess
 import sys
 
 from harness import Cluster, encode, require
+from harness.cache import locked, node_modules
 
 HERE = pathlib.Path(__file__).resolve().parent
 GO_PATH = pathlib.Path("/usr/share/gocode")
-BUILD_SECONDS, RUN_SECONDS, INSTALL_SECONDS = 280, 240, 120
+BUILD_SECONDS, RUN_SECONDS = 280, 240
 ETCD3 = "etcd3@1.1.2"
 
 
@@ -23,18 +24,14 @@ def go_program(build):
     directory = pathlib.Path(build).absolute() / "client_programs"
     directory.mkdir(parents=True, exist_ok=True)
     program = directory / "clientv3"
-    environment = {**os.environ, "GOPATH": str(GO_PATH), "GO111MODULE": "off", "GOFLAGS": "", "GOCACHE": str(directory / "go")}
-    subprocess.run(["go", "build", "-o", program, "."], cwd=HERE / "go", env=environment, timeout=BUILD_SECONDS, check=True)
+    environment = {**os.environ, "GOPATH": str(GO_PATH), "GO111MODULE": "off", "GOFLAGS": ""}
+    with locked(program):
+        subprocess.run(["go", "build", "-o", program, "."], cwd=HERE / "go", env=environment, timeout=BUILD_SECONDS, check=True)
     return [str(program)]
 
 
-def node_program(build, script="etcd3.js"):
-    """Likewise; the package is fetched once."""
-    require("node", "npm")
-    directory = pathlib.Path(build).absolute() / "client_programs"
-    if not (directory / "node_modules/etcd3").is_dir():
-        subprocess.run(["npm", "install", "--no-audit", "--no-fund", "--prefix", directory, ETCD3], timeout=INSTALL_SECONDS, check=True)
-    return ["env", f"NODE_PATH={directory / 'node_modules'}", "node", str(HERE / script)]
+def node_program(script="etcd3.js"):
+    return ["env", f"NODE_PATH={node_modules(ETCD3)}", "node", str(HERE / script)]
 
 
 def check_guards(conclaved, go, node):
@@ -53,9 +50,9 @@ def check_guards(conclaved, go, node):
 
 def main(arguments):
     go = go_program(arguments[1])
-    check_guards(arguments[0], go, node_program(arguments[1], "etcd3_guard.js"))
+    check_guards(arguments[0], go, node_program("etcd3_guard.js"))
     failures = 0
-    for name, command in (("clientv3", go), ("etcd3", node_program(arguments[1]))):
+    for name, command in (("clientv3", go), ("etcd3", node_program())):
         for members in (1, 3):
             with Cluster(arguments[0], members=members, flags=["--http-threads", "3"]) as cluster:
                 endpoints = cluster.http_endpoints()

@@ -11,13 +11,13 @@ DEBIAN = pathlib.Path("/usr/share/gocode")
 
 
 def module_environment(build: pathlib.Path) -> dict[str, str]:
-    """For the go command in a module that needs only the standard library. It downloads nothing, and its cache is below `build`."""
+    """For the go command in a module that needs only the standard library. It downloads nothing."""
     return {**os.environ, "GO111MODULE": "on", "GOFLAGS": "-buildvcs=false", "GOPROXY": "off", "GOWORK": "off", "GOTOOLCHAIN": "local",
-            "GOCACHE": str(build / "client_programs/go"), "GOPATH": str(build / "client_programs/gopath")}
+            "GOPATH": str(build / "client_programs/gopath")}
 
 
-def build_recipes_caller(folder: str, build: pathlib.Path, program: pathlib.Path) -> pathlib.Path:
-    """`folder` is relative to the source tree; the compiler's cache is below `build`."""
+def build_recipes_caller(folder: str, program: pathlib.Path) -> pathlib.Path:
+    """`folder` is relative to the source tree."""
     require("go", "protoc")
     if not (DEBIAN / "src/go.etcd.io/etcd/clientv3").is_dir():
         skip("the Go programs need the client of etcd 3.4, from golang-etcd-server-dev of Debian 12")
@@ -25,6 +25,6 @@ def build_recipes_caller(folder: str, build: pathlib.Path, program: pathlib.Path
     with tempfile.TemporaryDirectory() as generated:
         os.mkdir(f"{generated}/src")
         subprocess.run(["protoc", f"--go_out=plugins=grpc:{generated}/src", "recipes.proto"], cwd=TREE / "server/gateway/messages/conclave", check=True)
-        environment = {**os.environ, "GOPATH": f"{generated}:{DEBIAN}", "GO111MODULE": "off", "GOFLAGS": "", "GOCACHE": str(build / "client_programs/go")}
+        environment = {**os.environ, "GOPATH": f"{generated}:{DEBIAN}", "GO111MODULE": "off", "GOFLAGS": ""}
         subprocess.run(["go", "build", "-o", program, "."], cwd=TREE / folder, env=environment, timeout=900, check=True)
     return program
