@@ -1,16 +1,21 @@
-# The ways to add a test. None of them drops a test: missing sources stop the configuration, and a missing program fails the test.
+# The ways to add a test. None of them drops a test: missing sources stop the configuration, a missing program fails the test, and a test
+# that cannot run in this build is reported as skipped. So never put a test inside if(); the test `presets` checks that.
 #
-# Tests run three at a time. A plain ./dev test runs those with one of these two options. They bound no time, and need no server, no
-# privileges and no git history:
+# A plain ./dev test runs the tests with one of these two options. They bound no time, and need no server, no privileges and no git history:
 #   UNIT              tests one layer, without members
 #   SMOKE             is a short test on three real members
 # tests/needs.txt lists the packages and programs that a test needs. All functions also take these options:
 #   TIMEOUT SECONDS   300 unless given, and 900 for UNIT
-#   COST SECONDS      for long tests, which then begin first
-#   ALONE             runs with no other beside it, because it bounds time or memory or uses short leases
-#   MEMORY            bounds a program's memory or processor time, which a sanitizer multiplies: ./dev asan and tsan leave it out
+#   ALONE             bounds time tightly, so it runs at the end, with no other test and no build beside it
+#   BUSY              keeps a processor busy, so no other BUSY test runs beside it
 #   IDLE              has no clock, so it runs at idle priority while the tests with members wait
-#   DISK              is about files or flushes, so it keeps its files on a real disk, as ALONE and IDLE tests do
+#   BUILDS            runs among the IDLE tests, but lowers the priority of its compilers itself, because its other steps have timeouts
+#   AFTER TEST        begins after that test, if both are selected
+#   DISK              is about files or flushes, so it keeps its files on a real disk, as ALONE tests do
+#   MEMORY            bounds a program's memory or processor time, so builds with sanitizers skip it
+#   PYTHON_PACKAGE    imports the Python package of this tree
+#   IMPORTS FOLDER    imports Python modules from this folder of tests/
+#   SKIP_IF VARIABLE REASON   is reported as skipped in builds in which the variable is true
 
 # The other tests keep their files in memory if there is room. On a shared disk one test's writes hold up another's flushes, and a leader
 # whose flush takes half an election timeout hands over.
@@ -22,10 +27,24 @@ if(shm_bytes GREATER 10000000000 AND NOT shm MATCHES "noexec")  # each member re
   set(files_in_memory ON)
 endif()
 
-set(when_idle chrt --idle 0)
+string(COMPARE EQUAL "${CONCLAVE_SANITIZE}" thread thread_sanitizer)
+string(COMPARE NOTEQUAL "${CMAKE_BUILD_TYPE}" Release not_release)
+set(only_in_release SKIP_IF not_release "its result does not depend on the preset, and the preset release runs it")
+
+# Python cannot load an instrumented library by itself. With sanitizers it loads that of the preset release, which ./dev builds first, and
+# the sanitizer watches the members.
+set(python_library "$<TARGET_FILE:conclave_shared>")
+if(CONCLAVE_SANITIZE)
+  set(python_library "${conclave_SOURCE_DIR}/build/lib/libconclave.so")
+endif()
+
+# ctest begins with the longest tests. It learns their times by itself, but a fresh clone has only this table.
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS durations.txt)
+file(STRINGS durations.txt durations REGEX "^[^#]")
+
 set(idle_properties LABELS idle TIMEOUT 7200)
 if(CONCLAVE_SANITIZE)
-  set(idle_properties LABELS idle TIMEOUT 14400)  # each half of the simulation takes nearly an hour of a processor there
+  set(idle_properties LABELS idle TIMEOUT 14400)  # each half of the simulation takes up to an hour of a processor there
 endif()
 
 # conclave_test_needs(NAME TARGET...): ./dev builds the targets before it runs the test (dev.d/needs.py).
@@ -35,21 +54,52 @@ function(conclave_test_needs name)
   file(APPEND "${conclave_BINARY_DIR}/needs.txt" "${targets}: ${name}\n")
 endfunction()
 
+# conclave_skipped_test(NAME REASON). ./dev installs and builds nothing for a test with this label.
+function(conclave_skipped_test name reason)
+  add_test(NAME ${name} COMMAND /bin/sh -c "echo \"skipped: $0\" && exit 77" "${reason}")
+  set_tests_properties(${name} PROPERTIES SKIP_RETURN_CODE 77 LABELS skipped)
+endfunction()
+
 # conclave_command_test(NAME [OPTION...] COMMAND WORD...). Exit status 77 shows as skipped: it is only for what the system forbids
 # or Debian lacks. A line of output that begins with "skipped: " gives the reason, which ./dev test lists at its end.
 function(conclave_command_test name)
-  cmake_parse_arguments(T "UNIT;SMOKE;ALONE;MEMORY;IDLE;DISK" "TIMEOUT;COST" "COMMAND" ${ARGN})
-  if((T_UNIT OR T_SMOKE) AND (T_ALONE OR T_MEMORY OR T_IDLE))
+  cmake_parse_arguments(T "UNIT;SMOKE;ALONE;BUSY;MEMORY;IDLE;BUILDS;DISK;PYTHON_PACKAGE" "TIMEOUT;AFTER;IMPORTS" "SKIP_IF;COMMAND" ${ARGN})
+  if(T_UNPARSED_ARGUMENTS)
+    message(FATAL_ERROR "test '${name}' has unknown options: ${T_UNPARSED_ARGUMENTS}")
+  elseif((T_UNIT OR T_SMOKE) AND (T_ALONE OR T_MEMORY OR T_IDLE))
     message(FATAL_ERROR "test '${name}' cannot be UNIT or SMOKE: ALONE, MEMORY and IDLE tests need a quiet machine")
   endif()
-  string(REGEX MATCHALL "TARGET_FILE:[^>]+" targets "${T_COMMAND}")
+  list(POP_FRONT T_SKIP_IF condition reason)
+  if(${condition})
+    conclave_skipped_test(${name} "${reason}")
+    return()
+  elseif(T_MEMORY AND CONCLAVE_SANITIZE)
+    conclave_skipped_test(${name} "it bounds memory or processor time, which a sanitizer multiplies")
+    return()
+  endif()
+
+  set(python_path "${conclave_SOURCE_DIR}/tests/support")
+  set(environment PYTHONDONTWRITEBYTECODE=1)
+  if(T_IMPORTS)
+    string(APPEND python_path ":${conclave_SOURCE_DIR}/tests/${T_IMPORTS}")
+  endif()
+  if(T_PYTHON_PACKAGE)
+    string(PREPEND python_path "${conclave_SOURCE_DIR}/clients/python/src:")
+    list(APPEND environment "CONCLAVE_LIBRARY=${python_library}")
+  endif()
+  if(files_in_memory AND NOT (T_DISK OR T_ALONE))
+    list(APPEND environment TMPDIR=/dev/shm)
+  endif()
+
+  string(REGEX MATCHALL "TARGET_FILE:[^>]+" targets "${T_COMMAND};${environment}")
   list(TRANSFORM targets REPLACE "TARGET_FILE:" "")
   if("${bin}" IN_LIST T_COMMAND OR "${conclaved}" IN_LIST T_COMMAND)
     list(APPEND targets conclaved conclavectl)
   endif()
   conclave_test_needs(${name} ${targets})
+
   if(T_IDLE)
-    list(PREPEND T_COMMAND ${when_idle})
+    list(PREPEND T_COMMAND chrt --idle 0)
   endif()
   if(NOT T_TIMEOUT AND T_UNIT)
     set(T_TIMEOUT 900)  # they compute, perhaps on a slow and busy machine
@@ -60,29 +110,32 @@ function(conclave_command_test name)
     math(EXPR T_TIMEOUT "${T_TIMEOUT} * 4")
   endif()
   add_test(NAME ${name} COMMAND ${T_COMMAND} WORKING_DIRECTORY "${conclave_BINARY_DIR}")
-  set_tests_properties(${name} PROPERTIES TIMEOUT ${T_TIMEOUT} RUN_SERIAL ${T_ALONE} SKIP_RETURN_CODE 77
-    ENVIRONMENT "PYTHONPATH=${conclave_SOURCE_DIR}/tests/support;PYTHONDONTWRITEBYTECODE=1")
-  if(files_in_memory AND NOT (T_DISK OR T_ALONE OR T_IDLE))
-    set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT TMPDIR=/dev/shm)
+  set_tests_properties(${name} PROPERTIES TIMEOUT ${T_TIMEOUT} RUN_SERIAL ${T_ALONE} SKIP_RETURN_CODE 77 DEPENDS "${T_AFTER}"
+    ENVIRONMENT "PYTHONPATH=${python_path};${environment}")
+  if(";${durations};" MATCHES "([0-9]+) ${name};")
+    set_tests_properties(${name} PROPERTIES COST ${CMAKE_MATCH_1})
   endif()
-  if(T_COST)
-    set_tests_properties(${name} PROPERTIES COST ${T_COST})
+  if(T_BUSY)
+    set_tests_properties(${name} PROPERTIES RESOURCE_LOCK processor)
   endif()
-  foreach(label unit smoke memory)
+  foreach(label unit smoke alone)
     string(TOUPPER ${label} option)
     if(T_${option})
       set_tests_properties(${name} PROPERTIES LABELS ${label})
     endif()
   endforeach()
-  if(T_IDLE)
+  if(T_IDLE OR T_BUILDS)
     set_tests_properties(${name} PROPERTIES ${idle_properties})
   endif()
 endfunction()
 
 # conclave_script_test(NAME SCRIPT [OPTION...] [ARGS WORD...]): a Python or shell script, relative to the current folder.
 # Python is Debian's, because the clients that tests try are modules of it.
+# Two options divide the cases of a script that calls harness.main. The script divides them itself, so a new case is always in one test.
+#   ALONE_CASES REGEX   the cases whose CLASS.METHOD matches are the test <NAME>.alone, which is ALONE
+#   SHARDS N            the other cases are dealt out to the tests <NAME>.1 to <NAME>.<N>, which can run at the same time
 function(conclave_script_test name script)
-  cmake_parse_arguments(T "" "" "ARGS" ${ARGN})
+  cmake_parse_arguments(T "" "ALONE_CASES;SHARDS" "ARGS" ${ARGN})
   cmake_path(ABSOLUTE_PATH script NORMALIZE OUTPUT_VARIABLE command)
   if(NOT EXISTS "${command}")
     message(FATAL_ERROR "test '${name}' has no script ${command}")
@@ -90,7 +143,18 @@ function(conclave_script_test name script)
   if(script MATCHES "\\.py$")
     list(PREPEND command /usr/bin/python3)
   endif()
-  conclave_command_test(${name} ${T_UNPARSED_ARGUMENTS} COMMAND ${command} ${T_ARGS})
+  set(test ${T_UNPARSED_ARGUMENTS} COMMAND ${command} ${T_ARGS})
+  if(T_ALONE_CASES)
+    conclave_command_test(${name}.alone ALONE ${test} --only ${T_ALONE_CASES})
+    list(APPEND test --without ${T_ALONE_CASES})
+  endif()
+  if(T_SHARDS)
+    foreach(shard RANGE 1 ${T_SHARDS})
+      conclave_command_test(${name}.${shard} ${test} --shard ${shard} ${T_SHARDS})
+    endforeach()
+  else()
+    conclave_command_test(${name} ${test})
+  endif()
 endfunction()
 
 # conclave_man_test(NAME FOLDER): the manual pages in FOLDER are well formed.
@@ -111,16 +175,16 @@ function(conclave_paths_for)
   endforeach()
 endfunction()
 
-# conclave_test(NAME FOLDER [OPTION...] [FILES ...] [LAYERS ...] [INTERNALS LAYER] [LIBS ...] [RUNS PROGRAM...] [FORKS] [UNTIMED]):
+# conclave_test(NAME FOLDER [OPTION...] [FILES ...] [LAYERS ...] [INTERNALS LAYER] [LIBS ...] [RUNS PROGRAM...] [FORKS] [ALONE_TAG]):
 # the Catch2 program <NAME>_test, from FOLDER/*.cpp.
 #   FILES      only these sources of a folder that has several programs; the last program of the folder gets the rest
 #   LAYERS     the layers that it links, beside tests/support
 #   INTERNALS  a layer whose private headers it may include
 #   RUNS       programs that it starts; it then links the cluster harness of tests/support/processes
 #   FORKS      its cases fork without running another program
-#   UNTIMED    with ALONE: its cases with the tag [untimed] are the test <NAME>_untimed, which runs beside others
+#   ALONE_TAG  its cases with the tag [alone] are the test <NAME>.alone, which is ALONE
 function(conclave_test name folder)
-  cmake_parse_arguments(T "FORKS;UNTIMED" "INTERNALS" "FILES;LAYERS;LIBS;RUNS" ${ARGN})
+  cmake_parse_arguments(T "FORKS;ALONE_TAG" "INTERNALS" "FILES;LAYERS;LIBS;RUNS" ${ARGN})
   set(target ${name}_test)
   cmake_path(ABSOLUTE_PATH folder NORMALIZE)
   if(T_FILES)
@@ -149,12 +213,12 @@ function(conclave_test name folder)
   conclave_warnings(${target})
   conclave_use_precompiled(${target} tests)
   set(command $<TARGET_FILE:${target}> --order rand --rng-seed time)
-  if(T_FORKS AND CONCLAVE_SANITIZE STREQUAL "thread")  # which cannot follow a process that forks when it has had threads
+  if(T_FORKS AND thread_sanitizer)  # which cannot follow a process that forks when it has had threads
     set(command "${conclave_SOURCE_DIR}/tests/support/one_by_one.sh" $<TARGET_FILE:${target}>)
   endif()
-  if(T_UNTIMED)
-    conclave_command_test(${name}_untimed COST 50 COMMAND ${command} "[untimed]")
-    list(APPEND command "~[untimed]")
+  if(T_ALONE_TAG)
+    conclave_command_test(${name}.alone ALONE ${T_UNPARSED_ARGUMENTS} COMMAND ${command} "[alone]")
+    list(APPEND command "~[alone]")
   endif()
   conclave_command_test(${name} ${T_UNPARSED_ARGUMENTS} COMMAND ${command})
 endfunction()

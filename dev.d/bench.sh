@@ -33,7 +33,7 @@ verb_bench() {
       build_quietly conclaved conclavectl conclave-restore
       exec python3 -m bench.recovery "${@:2}" ;;
     failures | cloud)
-      install_packages etcd-server golang-go golang-etcd-server-dev nftables iproute2 procps pkgconf libfuse3-dev
+      install_packages etcd-server golang-go golang-etcd-server-dev nftables iproute2 procps
       build_quietly conclaved conclavectl conclave_shared conclave-bench conclave-handover-bench conclave-slow-disk
       export CONCLAVE_LIBRARY=${CONCLAVE_LIBRARY:-$PWD/build/lib/libconclave.so}
       PYTHONPATH=$PWD/clients/python/src:$PYTHONPATH exec python3 -m "bench.$1" "${@:2}" ;;

@@ -35,7 +35,7 @@ def read_rules(file: pathlib.Path) -> Iterator[Rule]:
 
 
 def main(section: str, build: str) -> None:
-    tests = sys.stdin.read().split()
+    tests = [name for test in sys.stdin.read().split() for name in (test, test.partition(".")[0])]
     rules = [rule for folder in ("tests", build) for rule in read_rules(pathlib.Path(folder, "needs.txt")) if rule.section == section]
     needs = {need for rule in rules if any(fnmatch.filter(tests, pattern) for pattern in rule.patterns) for need in rule.needs}
     print(*sorted(needs - {package for package, program in UNLESS_ON_PATH.items() if shutil.which(program)}))

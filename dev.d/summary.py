@@ -1,8 +1,10 @@
 #!/usr/bin/python3
-"""summary.py RESULTS...: lists the skipped and failed tests in these JUnit files of ctest, and counts all. Fails unless all passed or were skipped.
+"""summary.py [--step SECONDS NAME]... RESULTS...: prints where the time went, lists the skipped and failed tests in these JUnit files of ctest,
+and counts all. Fails unless all passed or were skipped.
 
 A test gives each reason for a skip in a line of output that begins with "skipped: ", also if it skips only a part and passes.
 """
+import argparse
 import collections
 import pathlib
 import re
@@ -26,12 +28,22 @@ def reasons_of(test: ElementTree.Element) -> list[str]:
     return list(dict.fromkeys(reasons))
 
 
-def main(files: list[pathlib.Path]) -> int:
+def print_times(steps: list[tuple[float, str]], tests: list[ElementTree.Element]) -> None:
+    total = round(sum(seconds for seconds, _ in steps))
+    if total < 60:
+        return
+    durations = [(float(test.get("time", "0")), test.get("name", "")) for test in tests]
+    for title, parts in ((f"The run took {total // 60} min {total % 60} s. Its largest parts:", steps), ("The longest tests in them:", durations)):
+        print(title, *(f"{seconds:6.0f} s  {name}" for seconds, name in sorted(parts, reverse=True)[:10] if seconds >= 1), sep="\n")
+
+
+def main(steps: list[tuple[float, str]], files: list[pathlib.Path]) -> int:
     tests = [test for file in files if file.exists() for test in ElementTree.parse(file).iter("testcase")]
     skips = [f"  {test.get('name')}: {reason}" for test in tests for reason in reasons_of(test)]
     failures = [f"  ./dev test '^{test.get('name')}$'" for test in tests if outcome_of(test) == "failed"]
     unfinished = [file.stem for file in files if not file.exists()]
     print()
+    print_times(steps, tests)
     if skips:
         print("Skipped, wholly or in part:", *sorted(skips), sep="\n")
     if failures:
@@ -44,4 +56,8 @@ def main(files: list[pathlib.Path]) -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main([pathlib.Path(word) for word in sys.argv[1:]]))
+    parser = argparse.ArgumentParser()
+    parser.add_argument("--step", nargs=2, action="append", default=[])
+    parser.add_argument("results", nargs="+", type=pathlib.Path)
+    options = parser.parse_args()
+    sys.exit(main([(float(seconds), name) for seconds, name in options.step], options.results))

@@ -1,13 +1,20 @@
 # ./dev test: selects tests by the labels of cmake/tests.cmake, provides what tests/needs.txt lists for them, and runs them.
 # shellcheck disable=SC2154  # build.sh sets build_dir
 
-# Tests that bound time run alone (RUN_SERIAL). The others wait more than they compute, so three fit on two processors.
-readonly TEST_JOBS=3 TEST_SECONDS=7200
+# Most slow tests wait far more than they compute, so many fit on two processors. The quick suite and the idle tests mostly compute.
+readonly WAITING_JOBS=6 COMPUTING_JOBS=3 TEST_SECONDS=7200
 readonly QUICK_LABELS='unit|smoke'
 
 slowdown=1
 results=()  # a JUnit file for each group of tests that was started
 test_status=0
+steps=() step_began=0
+
+# end_step NAME: notes for the summary how long it took since the step before.
+end_step() {
+  steps+=(--step "$((SECONDS - step_began))" "$1")
+  step_began=$SECONDS
+}
 
 # list_tests [SELECTION...]: a selection consists of options of ctest.
 list_tests() {
@@ -15,11 +22,14 @@ list_tests() {
   ctest --test-dir "$build_dir" --show-only "$@" | sed -nE 's/^ *Test +#[0-9]+: //p'
 }
 
-# prepare_tests SELECTION...: installs and builds what these tests need.
+# prepare_tests DESCRIPTION SELECTION...: installs and builds what these tests need.
 prepare_tests() {
   local names packages targets installer
-  names=$(list_tests "$@")
+  build_quietly build.ninja
+  end_step "installing the compiler and libraries, and configuring"
+  names=$(list_tests "${@:2}")
   [ -n "$names" ] || die "no test has a matching name, or the pattern is no valid regular expression; ./dev test --list prints the names"
+  names=$(comm -23 <(sort <<<"$names") <(list_tests -L skipped | sort))
   packages=$(dev.d/needs.py packages "$build_dir" <<<"$names")
   targets=$(dev.d/needs.py targets "$build_dir" <<<"$names")
   # shellcheck disable=SC2086  # lists of words
@@ -28,58 +38,68 @@ prepare_tests() {
     install_packages $packages &
     installer=$!
     (compile build.ninja $targets) || { wait "$installer"; exit 1; }
+    end_step "building $1"
     wait "$installer"
+    end_step "installing packages for $1, after the build"
   else
     install_packages $packages
+    end_step "installing packages for $1"
     compile build.ninja $targets
+    end_step "building $1"
   fi
 }
 
-# begin_group NAME: sets `ctest` to the command that runs a group of tests and records the results.
+# begin_group NAME JOBS: sets `ctest` to the command that runs a group of tests and records the results.
 begin_group() {
   results+=("$PWD/$build_dir/$1-tests.xml")
   rm -f "${results[-1]}"
   # summary.py finds the reasons for skips in the output of the tests, of which ctest keeps 1 KiB by default.
-  ctest=(ctest --test-dir "$build_dir" --parallel "$TEST_JOBS" --timeout 600 --output-on-failure --no-tests=error --no-label-summary
+  ctest=(ctest --test-dir "$build_dir" --parallel "$2" --timeout 600 --output-on-failure --no-tests=error --no-label-summary
     --test-output-size-passed 300000 --output-junit "${results[-1]}")
 }
 
-# run_group NAME SELECTION...
+# run_group NAME JOBS SELECTION...
 run_group() {
-  begin_group "$1"
-  timeout --foreground "$((TEST_SECONDS * slowdown))" "${ctest[@]}" "${@:2}" || test_status=$?
+  begin_group "$1" "$2"
+  timeout --foreground "$((TEST_SECONDS * slowdown))" "${ctest[@]}" "${@:3}" || test_status=$?
+  end_step "the group of tests \"$1\""
 }
 
-# run_all_except LABELS: the tests with the label idle use the time that the others spend waiting.
-run_all_except() {
+# run_rest JOBS: the tests with the label idle use the time that the others spend waiting. They include whole builds, so the tests with the
+# label alone begin only after them.
+run_rest() {
   local log=$build_dir/idle-tests.log
-  begin_group idle
-  timeout "$((TEST_SECONDS * slowdown))" "${ctest[@]}" -LE "$1" -L idle >"$log" 2>&1 &
+  prepare_tests "the slow tests" -LE "$QUICK_LABELS"
+  say "== the slow tests"
+  begin_group idle "$COMPUTING_JOBS"
+  timeout "$((TEST_SECONDS * slowdown))" "${ctest[@]}" -L idle >"$log" 2>&1 &
   trap 'kill "$!" 2>/dev/null' EXIT
-  run_group slow -LE "$1|idle"
-  say "waiting for the tests that ran beside these"
+  run_group slow "$1" -LE "$QUICK_LABELS|idle|alone"
+  say "== the idle tests, which ran beside these; waiting for their end"
   wait "$!" || test_status=$?
   trap - EXIT
   cat "$log"
+  end_step "the rest of the group \"idle\""
+  say "== the tests that run alone"
+  run_group alone 1 -L alone
 }
 
 run_quick() {
-  prepare_tests -L "$QUICK_LABELS"
+  prepare_tests "the quick suite" -L "$QUICK_LABELS"
   say "== unit tests, property tests and the simulation"
-  run_group unit -L unit
+  run_group unit "$COMPUTING_JOBS" -L unit
   say "== short tests on three real members"
-  run_group smoke -L smoke
+  run_group smoke "$COMPUTING_JOBS" -L smoke
 }
 
-run_rest() {
-  prepare_tests -LE "$QUICK_LABELS"
-  say "== the slow tests"
-  run_all_except "$QUICK_LABELS"
+run_matching() {
+  prepare_tests "the tests" -R "$1"
+  run_group matching "$COMPUTING_JOBS" -R "$1"
 }
 
 # summarize [LAST_LINE]: ends ./dev with the result of all groups.
 summarize() {
-  dev.d/summary.py "${results[@]}" || test_status=$?
+  dev.d/summary.py "${steps[@]}" "${results[@]}" || test_status=$?
   [ $# = 0 ] || say "$1"
   exit "$test_status"
 }
@@ -90,11 +110,11 @@ verb_test() {
     '')
       run_quick
       summarize "./dev test --all adds $(list_tests -LE "$QUICK_LABELS" | wc -l) slow tests (faults, etcd's tools, a browser, upgrades, lint): about an hour and 400 more packages" ;;
-    --all) run_quick; run_rest; summarize ;;
-    --rest) run_rest; summarize ;;
+    --all) run_quick; run_rest "$WAITING_JOBS"; summarize ;;
+    --rest) run_rest "$WAITING_JOBS"; summarize ;;
     --list) list_tests ;;
     -h | --help) grep '^  test ' dev.d/help.txt ;;
     -*) die "test has no option $1; it takes --all, --rest, --list or a pattern" ;;
-    *) prepare_tests -R "$1"; run_group matching -R "$1"; summarize ;;
+    *) run_matching "$1"; summarize ;;
   esac
 }

@@ -2,7 +2,7 @@ conclave_test(session_core cpp/core UNIT LAYERS session_core INTERNALS session_c
 conclave_test(client cpp UNIT FORKS LAYERS client)
 
 # The C library: programs compiled as C11 against its header and shared library alone, and run against real members.
-conclave_test(client_c c TIMEOUT 600 COST 40 RUNS conclaved)
+conclave_test(client_c c TIMEOUT 600 RUNS conclaved)
 target_compile_definitions(client_c_test PRIVATE CONCLAVE_BIN_DIR="${bin}")
 if(NOT CONCLAVE_SANITIZE)  # valgrind cannot run what a sanitizer has instrumented
   target_compile_definitions(client_c_test PRIVATE CONCLAVE_VALGRIND="/usr/bin/valgrind")
@@ -24,47 +24,29 @@ conclave_script_test(client_c_abi_checker c/abi.py ARGS --cc "${CMAKE_C_COMPILER
 # The reference pages of C and C++ are complete and free of warnings.
 conclave_script_test(doxygen "${conclave_SOURCE_DIR}/docs/doxygen/check.sh" ARGS doxygen)
 
-# The Python package, as it is in the tree. Python loads an instrumented library only if the sanitizer's runtime is preloaded, so under
-# the thread sanitizer only tests run that start no other Python.
-function(conclave_uses_python_package name)
-  conclave_test_needs(${name} conclave_shared)
-  set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT "CONCLAVE_LIBRARY=$<TARGET_FILE:conclave_shared>")
-  set_property(TEST ${name} PROPERTY ENVIRONMENT_MODIFICATION "PYTHONPATH=path_list_prepend:${conclave_SOURCE_DIR}/clients/python/src")
-endfunction()
-if(CONCLAVE_SANITIZE STREQUAL "thread")
-  foreach(name client locks)
-    conclave_command_test(python_${name} COMMAND /usr/bin/ld.so --preload libtsan.so.2 /usr/bin/python3
-                          "${CMAKE_CURRENT_SOURCE_DIR}/python/${name}_test.py" "${bin}")
-    conclave_uses_python_package(python_${name})
-  endforeach()
-elseif(NOT CONCLAVE_SANITIZE)
-  # NAME_test.py is the test python_NAME, with the options in the variable python_NAME_options.
-  set(python_cancellation_options TIMEOUT 600 COST 20)
-  set(python_interpreter_lock_options ALONE)
-  file(GLOB scripts CONFIGURE_DEPENDS python/*_test.py)
-  foreach(script IN LISTS scripts)
-    string(REGEX REPLACE ".*/(.*)_test\\.py$" "python_\\1" name "${script}")
-    conclave_script_test(${name} "${script}" ${${name}_options} ARGS "${bin}")
-    conclave_uses_python_package(${name})
-  endforeach()
-
-  # pip makes a release build in batches, for which only such a build has filled the compiler cache.
-  if(CONCLAVE_UNITY AND CMAKE_BUILD_TYPE STREQUAL "Release")
-    conclave_script_test(packaging_python_from_git python/from_git.py ARGS "${bin}")
-    set_tests_properties(packaging_python_from_git PROPERTIES ${idle_properties})
+# The Python package, as it is in the tree. NAME_test.py is the test python_NAME, with the options in the variable python_NAME_options.
+set(python_cancellation_options TIMEOUT 600)
+set(python_interpreter_lock_options ALONE)
+file(GLOB scripts CONFIGURE_DEPENDS python/*_test.py)
+foreach(script IN LISTS scripts)
+  string(REGEX REPLACE ".*/(.*)_test\\.py$" "python_\\1" name "${script}")
+  if(thread_sanitizer AND name MATCHES "^python_(client|locks)$")
+    # These start no other Python, so a preloaded runtime lets the sanitizer watch the client library too.
+    conclave_command_test(${name} PYTHON_PACKAGE COMMAND env "CONCLAVE_LIBRARY=$<TARGET_FILE:conclave_shared>"
+      /usr/bin/ld.so --preload libtsan.so.2 /usr/bin/python3 "${script}" "${bin}")
+  else()
+    conclave_script_test(${name} "${script}" PYTHON_PACKAGE ${${name}_options} ARGS "${bin}")
   endif()
-endif()
+endforeach()
+
+conclave_script_test(packaging_python_from_git python/from_git.py ${only_in_release} BUILDS ARGS "${bin}")
 
 # The thin clients. They need Go or Node, so even their unit tests are not in the quick suite.
 conclave_script_test(go_unit go/unit_test.py TIMEOUT 900 ARGS "${conclave_BINARY_DIR}")
 conclave_script_test(go_install go/install_test.py TIMEOUT 900 ARGS "${bin}")
 conclave_command_test(js_unit COMMAND node "${CMAKE_CURRENT_SOURCE_DIR}/js/client_test.mjs")
 conclave_script_test(js_install js/install_test.py ARGS "${bin}")
-if(NOT CONCLAVE_SANITIZE)  # the native client beside them is the Python package
-  foreach(name workload moments operations)
-    conclave_script_test(scenarios_${name} scenarios/${name}_test.py TIMEOUT 900 COST 50 ARGS "${bin}")
-    conclave_uses_python_package(scenarios_${name})
-    # Only an order: the first of them compiles Go's standard library for the race detector, which takes a minute.
-    set_tests_properties(scenarios_${name} PROPERTIES DEPENDS go_unit)
-  endforeach()
-endif()
+# go_unit compiles Go's standard library for the race detector, which all of these would otherwise do at once.
+foreach(name workload moments operations)
+  conclave_script_test(scenarios_${name} scenarios/${name}_test.py TIMEOUT 900 PYTHON_PACKAGE SHARDS 2 AFTER go_unit ARGS "${bin}")
+endforeach()

@@ -3,7 +3,7 @@
 # Clients, TLS, kill -9.
 add_library(silent_names MODULE integration/silent_names.c)
 target_link_libraries(silent_names PRIVATE ${CMAKE_DL_LIBS})
-conclave_test(integration integration TIMEOUT 600 COST 100 ALONE UNTIMED LIBS nlohmann_json::nlohmann_json RUNS conclaved conclavectl silent_names)
+conclave_test(integration integration TIMEOUT 600 ALONE_TAG LIBS nlohmann_json::nlohmann_json RUNS conclaved conclavectl silent_names)
 target_compile_definitions(integration_test PRIVATE CONCLAVE_SILENT_NAMES="$<TARGET_FILE:silent_names>")
 
 # Every request through every member of a healthy cluster, and not one error; by hand with more requests (docs/internals/testing.md).
@@ -18,30 +18,25 @@ foreach(part grow heal calm settings meet replace)
   conclave_script_test(members_${part} members/members.py TIMEOUT 600 ARGS "${bin}" ${part})
   set_property(TEST members_${part} APPEND PROPERTY ENVIRONMENT "CONCLAVE_SERVICE_RECORDS=$<TARGET_FILE:service_records>")
 endforeach()
-set_tests_properties(members_grow members_heal members_calm PROPERTIES RUN_SERIAL ON)
-conclave_script_test(members_listed members/listed.py TIMEOUT 900 COST 100 ARGS "${bin}")
+conclave_script_test(members_listed members/listed.py TIMEOUT 900 SHARDS 2 ARGS "${bin}")
 foreach(part node_zone process_one readiness root_user stale_member zones)
   conclave_script_test(members_${part} members/${part}_test.py TIMEOUT 600 ARGS "${bin}")
 endforeach()
 
 # Lost quorums and lost data.
 conclave_script_test(recovery recovery/recovery_test.py TIMEOUT 600 ARGS "${bin}")
-conclave_script_test(recovery_doctor recovery/doctor_test.py TIMEOUT 900 COST 100 ARGS "${bin}")
+conclave_script_test(recovery_doctor recovery/doctor_test.py TIMEOUT 900 SHARDS 3 ARGS "${bin}")
 foreach(part partial_failures succession)
   conclave_script_test(recovery_${part} recovery/${part}_test.py TIMEOUT 600 ARGS "${bin}")
 endforeach()
 # Two rounds of each disaster; by hand with more (docs/internals/testing.md).
-conclave_script_test(recovery_disaster recovery/disaster/disaster.py TIMEOUT 900 COST 100 DISK ARGS "${bin}" --seed 0 --rounds 14)
+conclave_script_test(recovery_disaster recovery/disaster/disaster.py TIMEOUT 900 DISK ARGS "${bin}" --seed 0 --rounds 14)
 
 # Disks that fill, hang, damage files or lose power.
-conclave_script_test(disks_small_volume disks/small_volume_test.py TIMEOUT 600 ALONE ARGS "${bin}")
+conclave_script_test(disks_small_volume disks/small_volume_test.py TIMEOUT 600 BUSY ARGS "${bin}")
 conclave_script_test(disks_full disks/full_disk_test.py MEMORY ARGS "${bin}")
 conclave_script_test(disks_damage disks/damage_test.py TIMEOUT 900 DISK ARGS "${bin}")
-if(NOT CONCLAVE_SANITIZE)  # Python cannot load a client library that has sanitizers
-  conclave_script_test(disks_hung disks/hung_disks_test.py TIMEOUT 600 ARGS "${bin}")
-  conclave_uses_python_package(disks_hung)
-  set_property(TEST disks_hung APPEND PROPERTY ENVIRONMENT_MODIFICATION "PYTHONPATH=path_list_append:${CMAKE_CURRENT_SOURCE_DIR}/overload")
-endif()
+conclave_script_test(disks_hung disks/hung_disks_test.py TIMEOUT 600 PYTHON_PACKAGE ARGS "${bin}")
 # A sample of the moments at which the power can fail; by hand with more (docs/internals/testing.md).
 add_library(report_flushes MODULE disks/power_cuts/report_flushes.c)
 foreach(story writes new_directory snapshot repair rejoin recovery restore backup)
@@ -50,14 +45,11 @@ endforeach()
 
 # Greedy clients, and a quota or memory that runs out; ./dev bench failures measures the timing.
 conclave_script_test(overload overload/overload_test.py TIMEOUT 600 ARGS "${bin}")
-if(NOT CONCLAVE_SANITIZE)  # Python cannot load a client library that has sanitizers
-  foreach(part clients http_waiters renewals)
-    conclave_script_test(overload_${part} overload/${part}_test.py TIMEOUT 600 ARGS "${bin}")
-    conclave_uses_python_package(overload_${part})
-  endforeach()
-endif()
+foreach(part clients http_waiters renewals)
+  conclave_script_test(overload_${part} overload/${part}_test.py TIMEOUT 600 PYTHON_PACKAGE ARGS "${bin}")
+endforeach()
 foreach(part quota memory)
-  conclave_script_test(overload_${part} overload/room.py ALONE MEMORY ARGS "${bin}" ${part})
+  conclave_script_test(overload_${part} overload/room.py BUSY MEMORY ARGS "${bin}" ${part})
 endforeach()
 foreach(part transfers slow_readers)
   conclave_script_test(overload_${part} overload/${part}_test.py MEMORY ARGS "${bin}")

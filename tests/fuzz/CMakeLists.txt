@@ -22,8 +22,9 @@ function(conclave_fuzz)
     target_link_options(${target} PRIVATE -fsanitize=fuzzer)
   else()
     target_sources(${target} PRIVATE driver.cpp)
-    conclave_command_test(${target} IDLE COMMAND $<TARGET_FILE:${target}> "${CMAKE_CURRENT_SOURCE_DIR}/corpus/${F_NAME}" ${F_RUNS})
   endif()
+  conclave_command_test(${target} IDLE SKIP_IF CONCLAVE_FUZZ "./dev fuzz runs the programs of this build"
+    COMMAND $<TARGET_FILE:${target}> "${CMAKE_CURRENT_SOURCE_DIR}/corpus/${F_NAME}" ${F_RUNS})
 endfunction()
 
 set(client_core "${CMAKE_SOURCE_DIR}/clients/cpp/core/src")

@@ -1,9 +1,7 @@
 # The chart in a stand-in cluster: installation, upgrades, scaling and a lost volume. ./dev test-kubernetes runs the rest of this folder.
-# The image has no room for a sanitizer's libraries, and Python cannot load a library that needs them.
-if(NOT CONCLAVE_SANITIZE)
-  conclave_script_test(kubernetes chart_test.py ALONE TIMEOUT 900 ARGS "${bin}" Everyday)
-  conclave_script_test(kubernetes_templates templates_test.py TIMEOUT 900 ARGS "${bin}")
-endif()
+conclave_script_test(kubernetes chart_test.py ALONE TIMEOUT 900
+  SKIP_IF CONCLAVE_SANITIZE "the image has no room for a sanitizer's libraries" ARGS "${bin}" Everyday)
+conclave_script_test(kubernetes_templates templates_test.py TIMEOUT 900 PYTHON_PACKAGE ARGS "${bin}")
 
 # The decisions of the hooks and the updater, in a simulated release.
 conclave_test(rollout rollout UNIT LAYERS rollout)

@@ -9,9 +9,8 @@ list(TRANSFORM pure_archives REPLACE "(.+)" "\\1=$<TARGET_FILE:conclave_\\1>")
 conclave_script_test(purity lint/check_purity.py ARGS ${pure_archives})
 conclave_script_test(purity_checker lint/check_purity.py ARGS --self-test)
 conclave_script_test(lint lint/lint.sh IDLE)
-foreach(language go javascript)
-  conclave_script_test(lint_${language} lint/lint.sh IDLE ARGS --${language} "${conclave_BINARY_DIR}")
-endforeach()
+conclave_script_test(lint_go lint/lint.sh IDLE ARGS --go)
+conclave_script_test(lint_javascript lint/lint.sh IDLE ARGS --javascript "${conclave_BINARY_DIR}")
 
 # The options of all programs, in one program.
 conclave_test(command_lines command_lines IDLE
@@ -45,15 +44,13 @@ target_compile_options(example_recipes_awaited PRIVATE -Wno-mismatched-new-delet
 # Every command of the documentation, as it stands there.
 file(GLOB pages CONFIGURE_DEPENDS RELATIVE "${tree}" "${tree}/docs/*/*.md" "${tree}/examples/*/*.md")
 list(FILTER pages EXCLUDE REGEX "^docs/decisions/")
-if(CONCLAVE_SANITIZE)  # Python cannot load a library that needs a sanitizer's
-  list(REMOVE_ITEM pages docs/start/first-lock.md)
-endif()
+set(docs_start_first-lock_options SKIP_IF CONCLAVE_SANITIZE "the page loads this build's library into Python, which lacks the sanitizer's runtime")
 foreach(page README.md CONTRIBUTING.md ${pages})
   string(REGEX REPLACE "^docs/|\\.md$" "" name "${page}")
   string(REPLACE "/" "_" name "docs_${name}")
-  conclave_script_test(${name} docs/page.py TIMEOUT 150 ARGS "${bin}" "${tree}/${page}")
+  conclave_script_test(${name} docs/page.py TIMEOUT 150 ${${name}_options} ARGS "${bin}" "${tree}/${page}")
 endforeach()
-conclave_script_test(docs_operations_commands docs/operations.py ALONE ARGS "${bin}")
+conclave_script_test(docs_operations_commands docs/operations.py ARGS "${bin}")
 conclave_script_test(docs_page_checker docs/page_test.py ARGS "${bin}")
 conclave_script_test(docs_shell_example docs/shell_example_test.py ARGS "${bin}")
 conclave_script_test(docs_links docs/links.py ARGS "${tree}")
@@ -68,50 +65,32 @@ foreach(part progress one_build selection skipped)
   conclave_script_test(dev_${part} dev/${part}.sh ARGS "${tree}")
 endforeach()
 
-# The rest compiles or installs, and runs nothing that a sanitizer could watch.
-if(CONCLAVE_SANITIZE)
-  return()
-endif()
-
-if(NOT CONCLAVE_SANITIZE)  # its scripts load the library into Python
-  conclave_script_test(dev_debian_alone dev/debian_alone.py ARGS "${bin}")
-endif()
-
-# These give the programs an empty environment, without the sanitizers' settings.
-conclave_script_test(dev_demo dev/demo_test.py ALONE ARGS "${bin}" Story)
-conclave_script_test(dev_demo_endings dev/demo_test.py COST 50 ARGS "${bin}" Endings)
-conclave_script_test(docs_use_fleet_commands docs/fleet.py TIMEOUT 600 COST 45 ARGS "${bin}")
-
-conclave_script_test(docs_lock_snippets docs/lock_snippets_test.py TIMEOUT 600 COST 15 ARGS "${bin}")
+conclave_script_test(dev_debian_alone dev/debian_alone.py ${only_in_release} ARGS "${bin}")
 conclave_script_test(dev_needs dev/needs_test.py ARGS "${conclave_BINARY_DIR}")
+conclave_script_test(dev_cases dev/cases_test.py ARGS "${bin}")
+conclave_script_test(dev_release_cache dev/release_cache.sh ARGS "${tree}")
+conclave_script_test(dev_second_clone dev/second_clone.sh IDLE ${only_in_release} ARGS "${tree}")
+conclave_script_test(presets dev/presets_test.py IDLE ${only_in_release} ARGS "${conclave_BINARY_DIR}")
+
+set(empty_environment SKIP_IF CONCLAVE_SANITIZE "it gives the programs an empty environment, without the sanitizer's settings")
+conclave_script_test(dev_demo dev/demo_test.py ALONE_CASES Story ${empty_environment} ARGS "${bin}")
+conclave_script_test(docs_use_fleet_commands docs/fleet.py TIMEOUT 600 ${empty_environment} ARGS "${bin}")
+conclave_script_test(docs_lock_snippets docs/lock_snippets_test.py TIMEOUT 600 ${empty_environment} ARGS "${bin}")
 
 # Headers compile alone: those that are installed, and in a build without batches those of every layer.
-if(CONCLAVE_UNITY)
-  set(alone_headers conclave_package_verify_interface_header_sets)
-  # Without batches clang-tidy would read the same headers for each file.
-  conclave_script_test(tidy lint/lint.sh IDLE ARGS --tidy "${conclave_BINARY_DIR}")
-  set_tests_properties(tidy PROPERTIES RESOURCE_LOCK ninja)
-else()
-  set(alone_headers all_verify_interface_header_sets)
-endif()
-conclave_command_test(headers IDLE COMMAND "${CMAKE_COMMAND}" --build "${conclave_BINARY_DIR}" --target ${alone_headers})
-set_tests_properties(headers PROPERTIES RESOURCE_LOCK ninja)
+set(alone_headers $<IF:$<BOOL:${CONCLAVE_UNITY}>,conclave_package,all>_verify_interface_header_sets)
+conclave_command_test(headers IDLE SKIP_IF CONCLAVE_SANITIZE "it only compiles"
+  COMMAND "${CMAKE_COMMAND}" --build "${conclave_BINARY_DIR}" --target ${alone_headers})
+conclave_script_test(tidy lint/lint.sh IDLE ${only_in_release} ARGS --tidy "${conclave_BINARY_DIR}")
 
 # Programs use what is installed.
-conclave_script_test(packaging_library packaging/library.sh COST 50
+set(installs SKIP_IF CONCLAVE_SANITIZE "it checks installed files, which must not depend on a sanitizer's libraries")
+conclave_script_test(packaging_library packaging/library.sh BUILDS ${installs}
   ARGS "${CMAKE_COMMAND}" "${conclave_BINARY_DIR}" "${CMAKE_CXX_COMPILER}" "${CMAKE_C_COMPILER}")
-set_tests_properties(packaging_library PROPERTIES ${idle_properties})
-conclave_script_test(packaging_examples packaging/examples.py ARGS "${CMAKE_COMMAND}" "${conclave_BINARY_DIR}" "${CMAKE_CXX_COMPILER}")
-set_tests_properties(packaging_examples PROPERTIES RESOURCE_LOCK ninja)
-conclave_script_test(packaging_image packaging/image.py COST 15 ARGS "${bin}")
-conclave_script_test(packaging_symbols packaging/symbols.py ARGS $<TARGET_FILE:conclave_package> $<TARGET_FILE:conclave_shared>)
-conclave_script_test(packaging_programs packaging/programs.sh TIMEOUT 600 ARGS "${CMAKE_COMMAND}" "${conclave_BINARY_DIR}" "${PROJECT_VERSION}")
-conclave_script_test(packaging_debian packaging/debian.sh TIMEOUT 600 COST 100
+conclave_script_test(packaging_examples packaging/examples.py ${installs} ARGS "${CMAKE_COMMAND}" "${conclave_BINARY_DIR}" "${CMAKE_CXX_COMPILER}")
+conclave_script_test(packaging_image packaging/image.py ${installs} ARGS "${bin}")
+conclave_script_test(packaging_symbols packaging/symbols.py ${installs} ARGS $<TARGET_FILE:conclave_package> $<TARGET_FILE:conclave_shared>)
+conclave_script_test(packaging_programs packaging/programs.sh TIMEOUT 600 ${installs} ARGS "${CMAKE_COMMAND}" "${conclave_BINARY_DIR}" "${PROJECT_VERSION}")
+conclave_script_test(packaging_debian packaging/debian.sh TIMEOUT 600 BUSY ${installs}
   ARGS "${conclave_BINARY_DIR}" $<IF:$<BOOL:${files_in_memory}>,in-memory,on-disk>)
-
-conclave_script_test(dev_second_clone dev/second_clone.sh IDLE ARGS "${tree}")
-
-# The builds with sanitizers are seldom made, so at least their configuration is.
-foreach(preset asan tsan)
-  conclave_command_test(preset_${preset} COMMAND "${CMAKE_COMMAND}" -S "${tree}" --preset ${preset} -B "${CMAKE_CURRENT_BINARY_DIR}/preset_${preset}")
-endforeach()
+set_tests_properties(headers tidy packaging_examples PROPERTIES RESOURCE_LOCK ninja)

@@ -30,11 +30,11 @@ target_include_directories(simulation_test PRIVATE "${CMAKE_SOURCE_DIR}/tests/se
 target_link_libraries(simulation_test PRIVATE conclave_simulation conclave_test_main conclave_test_support)
 conclave_warnings(simulation_test)
 conclave_use_precompiled(simulation_test tests)
-conclave_command_test(simulation_short UNIT COST 100 COMMAND $<TARGET_FILE:simulation_test> "~[long]~[later]~[year]")
+set(one_thread SKIP_IF thread_sanitizer "the simulation has one thread")
+conclave_command_test(simulation_short UNIT ${one_thread} COMMAND $<TARGET_FILE:simulation_test> "~[long]~[later]~[year]")
 # The many seeds are in two halves, so that two processors can share them.
-conclave_command_test(simulation IDLE COST 100 COMMAND $<TARGET_FILE:simulation_test> "[long]")
-conclave_command_test(simulation_later IDLE COST 100 COMMAND $<TARGET_FILE:simulation_test> "[later]")
-set_property(TEST simulation_short simulation simulation_later APPEND PROPERTY LABELS one_thread)  # ./dev tsan has nothing to find in them
+conclave_command_test(simulation IDLE ${one_thread} COMMAND $<TARGET_FILE:simulation_test> "[long]")
+conclave_command_test(simulation_later IDLE ${one_thread} COMMAND $<TARGET_FILE:simulation_test> "[later]")
 
 # The simulator with the layers that have planted bugs compiled once more, so that it can switch each bug on (find_mutants.sh).
 # The switch is part of every build, because clang-tidy checks only what was compiled.

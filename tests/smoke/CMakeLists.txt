@@ -1,11 +1,12 @@
 # One short story on three real members for each thing that conclave is for. The test `examples` adds each recipe in C++ and in C.
-foreach(story Keys Backup Locksmith Discovery Scheduler)
+set(stories Backup Locksmith Discovery Scheduler)
+set(script programs_test.py SMOKE IMPORTS examples/locksmith/fleet ARGS "${bin}")
+foreach(story IN LISTS stories)
   string(TOLOWER smoke_${story} name)
-  conclave_script_test(${name} programs_test.py SMOKE ARGS "${bin}" ${story})
-  set_property(TEST ${name} PROPERTY ENVIRONMENT_MODIFICATION "PYTHONPATH=path_list_append:${conclave_SOURCE_DIR}/tests/examples/locksmith/fleet")
+  conclave_script_test(${name} ${script} ${story})
 endforeach()
+# This one also runs a story that the list lacks.
+list(JOIN stories "|" listed)
+conclave_script_test(smoke_keys ${script} --without "^(${listed})[.]")
 
-if(NOT CONCLAVE_SANITIZE)  # Python cannot load a library that needs a sanitizer's
-  conclave_script_test(smoke_python python_test.py SMOKE ARGS "${bin}")
-  conclave_uses_python_package(smoke_python)
-endif()
+conclave_script_test(smoke_python python_test.py SMOKE PYTHON_PACKAGE ARGS "${bin}")

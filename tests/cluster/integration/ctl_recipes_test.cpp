@@ -76,7 +76,7 @@ TEST_CASE("a wait for a lock that a signal ends leaves nothing behind") {
   CHECK(bench.await_waiters("lock", 0));
 }
 
-TEST_CASE("the command is ended when its lock is lost") {
+TEST_CASE("the command is ended when its lock is lost", "[alone]") {
   Bench bench;
   const auto guard = bench.file("guard");
   SECTION("by SIGTERM, when the lease is revoked") {

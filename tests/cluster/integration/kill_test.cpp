@@ -96,7 +96,7 @@ void check_everything_is_there(Cluster& cluster, const Writers& writers) {
 
 }  // namespace
 
-TEST_CASE("20 rounds of kill -9 lose no acknowledged write and repeat none, and writes flow again at once") {
+TEST_CASE("20 rounds of kill -9 lose no acknowledged write and repeat none, and writes flow again at once", "[alone]") {
   Cluster cluster(3);
   Writers writers(cluster, 4);
   Prng prng(20260101);
@@ -120,7 +120,7 @@ TEST_CASE("20 rounds of kill -9 lose no acknowledged write and repeat none, and 
   check_everything_is_there(cluster, writers);
 }
 
-TEST_CASE("all members killed at once and started again: nothing acknowledged is lost", "[untimed]") {
+TEST_CASE("all members killed at once and started again: nothing acknowledged is lost") {
   Cluster cluster(3);
   Writers writers(cluster, 4);
   for (int round = 0; round < 3; ++round) {
@@ -128,14 +128,14 @@ TEST_CASE("all members killed at once and started again: nothing acknowledged is
     REQUIRE(await(std::chrono::seconds(20), [&] { return writers.acknowledged() > before + 200; }));
     for (std::size_t i = 0; i < 3; ++i) cluster.process(i).signal(9);
     for (std::size_t i = 0; i < 3; ++i) cluster.kill(i);
-    for (std::size_t i = 0; i < 3; ++i) cluster.start(i);
+    for (std::size_t i = 0; i < 3; ++i) cluster.launch(i);
   }
   (void)cluster.await_leader();
   writers.stop();
   check_everything_is_there(cluster, writers);
 }
 
-TEST_CASE("a lease of 10 s expires in time although the leader is killed every 3 s") {
+TEST_CASE("a lease of 10 s expires in time although the leader is killed every 3 s", "[alone]") {
   Cluster cluster(3);
   Client client = cluster.client();
   const auto sent = Clock::now();

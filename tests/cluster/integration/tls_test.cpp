@@ -37,7 +37,7 @@ Ran ctl_as(const Cluster& cluster, const Files& files, const std::string& author
 
 }  // namespace
 
-TEST_CASE("with TLS everywhere the cluster serves who has a certificate and refuses the others with a line", "[untimed]") {
+TEST_CASE("with TLS everywhere the cluster serves who has a certificate and refuses the others with a line") {
   Files files;
   Cluster cluster(3, files.member_flags());
   REQUIRE(await(seconds(30), [&] { return ctl_as(cluster, files, "ca", "alice", {"put", "a", "1"}).code == 0; }));
@@ -80,7 +80,7 @@ TEST_CASE("a client that runs for longer than its certificates and authorities g
   for (const char* const authority : {"ca", "trusted"})
     std::filesystem::copy_file(files.cert("other-ca"), files.cert(authority), std::filesystem::copy_options::overwrite_existing);
   cluster.kill(0);
-  cluster.start(0);
+  cluster.launch(0);
   const auto put = client->put("a", "2");
   INFO((put ? std::string() : put.error().message()));
   CHECK(put.has_value());

@@ -2,14 +2,11 @@
 conclave_script_test(upgrade_directory directory.py DISK ARGS "${bin}")
 conclave_script_test(upgrade_backup backup.py DISK ARGS "${bin}")
 
-# conclave_release_programs(NAME COMMIT PROGRAM...): the fixture NAME builds programs of a release from git, once for all presets.
-# Sets `old_bin` to their folder. The idle test begins early; the fixture waits for it, or builds them.
+# conclave_release_programs(NAME COMMIT PROGRAM...): the fixture NAME provides programs of a release. Sets `old_bin` to their folder.
+# The tests that need them get the label idle, so that the same ctest starts them as soon as the programs are there, and no other test waits.
 function(conclave_release_programs name commit)
-  set(folder "${conclave_SOURCE_DIR}/build/releases/${commit}")
-  set(arguments "${conclave_SOURCE_DIR}" ${commit} "${folder}" ${ARGN})
-  conclave_script_test(${name}_early build_release.sh IDLE COST 200 ARGS ${arguments})
-  set_tests_properties(${name}_early PROPERTIES RESOURCE_LOCK ninja)
-  conclave_script_test(${name} build_release.sh TIMEOUT 3600 ALONE ARGS ${arguments})
+  set(folder "${conclave_BINARY_DIR}/releases/${commit}")
+  conclave_script_test(${name} build_release.sh IDLE ARGS "${conclave_SOURCE_DIR}" ${commit} "${folder}" ${ARGN})
   set_tests_properties(${name} PROPERTIES FIXTURES_SETUP ${name})
   set(old_bin "${folder}/bin" PARENT_SCOPE)
 endfunction()
@@ -17,9 +14,8 @@ endfunction()
 # The second build of 0.1.0 has an older machine version, no timeline and no --members.
 conclave_release_programs(upgrade_programs d3e0663 conclaved conclavectl conclave-restore)
 conclave_script_test(upgrade_rolling rolling.py TIMEOUT 600 DISK ARGS "${old_bin}" "${bin}" --initial-cluster)
-conclave_script_test(upgrade_released released.py TIMEOUT 600 DISK ARGS "${old_bin}" "${bin}")
-set_tests_properties(upgrade_rolling upgrade_released PROPERTIES FIXTURES_REQUIRED upgrade_programs)
-set_property(TEST upgrade_released PROPERTY ENVIRONMENT_MODIFICATION "PYTHONPATH=path_list_append:${CMAKE_CURRENT_SOURCE_DIR}/../recovery/disaster")
+conclave_script_test(upgrade_released released.py TIMEOUT 600 DISK IMPORTS cluster/recovery/disaster ARGS "${old_bin}" "${bin}")
+set_tests_properties(upgrade_rolling upgrade_released PROPERTIES LABELS idle FIXTURES_REQUIRED upgrade_programs)
 
 # The latest release. Those in between are only recorded, because each build takes minutes.
 set(latest_version 0.4.0)
@@ -27,5 +23,5 @@ set(latest_commit b15f48fd)
 conclave_release_programs(upgrade_latest_programs ${latest_commit} conclaved conclavectl)
 conclave_script_test(upgrade_latest_rolling rolling.py TIMEOUT 600 DISK ARGS "${old_bin}" "${bin}" --members)
 conclave_script_test(upgrade_latest_snapshots snapshots.py TIMEOUT 600 ARGS "${old_bin}" "${bin}" ${latest_version})
-set_tests_properties(upgrade_latest_rolling upgrade_latest_snapshots PROPERTIES FIXTURES_REQUIRED upgrade_latest_programs)
+set_tests_properties(upgrade_latest_rolling upgrade_latest_snapshots PROPERTIES LABELS idle FIXTURES_REQUIRED upgrade_latest_programs)
 conclave_script_test(upgrade_changelog changelog.py ARGS "${conclave_SOURCE_DIR}/CHANGELOG.md" ${latest_version})

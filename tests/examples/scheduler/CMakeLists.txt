@@ -1,7 +1,7 @@
 conclave_test(scheduler_core core UNIT LAYERS scheduler_core)
 conclave_test(scheduler_api api UNIT LAYERS scheduler_http LIBS nlohmann_json::nlohmann_json)
 conclave_test(scheduler_kept_runs program UNIT FILES kept_runs_test.cpp LAYERS scheduler_program INTERNALS scheduler_program)
-conclave_test(scheduler program TIMEOUT 600 ALONE UNTIMED LIBS nlohmann_json::nlohmann_json RUNS conclaved conclavectl conclave-scheduler)
+conclave_test(scheduler program TIMEOUT 600 ALONE_TAG LIBS nlohmann_json::nlohmann_json RUNS conclaved conclavectl conclave-scheduler)
 foreach(part calls refused schedules secure logins page troubles)
   conclave_script_test(scheduler_http_${part} api/${part}.py ARGS "${bin}")
 endforeach()

@@ -22,10 +22,17 @@ class Needs(TestCase):
         return subprocess.check_output([NEEDS, section, self.programs], cwd=TREE, input=" ".join(names), text=True).split()
 
     def test_every_pattern_matches_a_test(self):
-        names = self.names() + ["tidy", "packaging_python_from_git"]  # the preset debug has neither
+        names = [name.partition(".")[0] for name in self.names()]
         patterns = [pattern for rule in runpy.run_path(str(NEEDS))["read_rules"](TREE / "tests/needs.txt") for pattern in rule.patterns]
         self.assertIn("lint", patterns)
         self.assertEqual([pattern for pattern in patterns if not fnmatch.filter(names, pattern)], [])
+
+    def test_every_duration_belongs_to_a_test(self):
+        listed = re.findall(r"^\d+ (.+)", (TREE / "tests/durations.txt").read_text(), re.M)
+        self.assertEqual(set(listed) - set(self.names()), set())
+
+    def test_a_part_of_a_script_needs_what_the_script_needs(self):
+        self.assertIn("procps", self.needs("packages", ["scheduler.alone"]))
 
     def test_the_quick_suite_installs_no_server(self):
         self.assertEqual(self.needs("packages", self.names("-L", "unit|smoke")), ["tzdata"])

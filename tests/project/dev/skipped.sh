@@ -39,6 +39,7 @@ add_test(silent /bin/sh -c "exit 77")
 add_test(whole /bin/true)
 set_tests_properties(InCase InClass InPart script silent PROPERTIES SKIP_RETURN_CODE 77)
 set_tests_properties(script whole PROPERTIES LABELS idle)
+set_tests_properties(silent PROPERTIES LABELS alone)
 CMAKE
 
 dev_test --rest || fail "a skip made it fail"

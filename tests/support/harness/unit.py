@@ -1,8 +1,11 @@
 """For tests that are written with unittest."""
+import argparse
 import pathlib
+import re
 import sys
 import tempfile
 import unittest
+from collections.abc import Iterator
 
 from .checks import SKIPPED, report_skipped
 from .processes import G
@@ -32,10 +35,38 @@ class TestCase(unittest.TestCase):
         return group
 
 
+def _cases_in(test: unittest.TestSuite | unittest.TestCase) -> Iterator[unittest.TestCase]:
+    if isinstance(test, unittest.TestSuite):
+        for part in test:
+            yield from _cases_in(part)
+    else:
+        yield test
+
+
+def _select(test: unittest.TestSuite | unittest.TestCase, options: argparse.Namespace) -> unittest.TestSuite:
+    named = [(case.id().partition(".")[2], case) for case in _cases_in(test)]
+    cases = [case for name, case in named if re.search(options.only, name) and not (options.without and re.search(options.without, name))]
+    number, count = options.shard
+    return unittest.TestSuite(cases[number - 1::count])
+
+
 def main() -> None:
-    """Runs the tests of a script whose command line is BIN_DIR [TEST...]. If one is skipped and none fails, ctest shows a skip."""
+    """Runs the cases of a script whose command line is BIN_DIR [TEST...] [--only REGEX] [--without REGEX] [--shard NUMBER COUNT].
+
+    The expressions are searched for in CLASS.METHOD. An empty selection fails. If a case is skipped and none fails, ctest shows a skip.
+    """
     TestCase.programs = pathlib.Path(sys.argv[1]).resolve()
-    result = unittest.main(argv=[sys.argv[0], *sys.argv[2:]], exit=False).result
+    parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
+    parser.add_argument("--only", default="")
+    parser.add_argument("--without")
+    parser.add_argument("--shard", nargs=2, type=int, default=(1, 1))
+    options, words = parser.parse_known_args(sys.argv[2:])
+
+    class Runner(unittest.TextTestRunner):
+        def run(self, test: unittest.TestSuite | unittest.TestCase) -> unittest.TestResult:
+            return super().run(_select(test, options))
+
+    result = unittest.main(argv=[sys.argv[0], *words], testRunner=Runner, exit=False).result
     # A class that is skipped as a whole runs no test.
     if not result.wasSuccessful() or not (result.testsRun or result.skipped):
         sys.exit(1)

@@ -62,7 +62,7 @@ TEST_CASE("a job runs once although its agent is killed and started again while 
   CHECK(runs() == jobs);
 }
 
-TEST_CASE("what runs on an agent that is dead ends before its lease can") {
+TEST_CASE("what runs on an agent that is dead ends before its lease can", "[alone]") {
   Park park(small());
   park.submit("job", "while true; do date +%s%N > \"$PARK/alive\"; sleep 0.05; done");
   REQUIRE(park.await_phase("job", "running"));
@@ -309,7 +309,7 @@ TEST_CASE("flags beside submit are refused where they would mean something else,
             .err.find("wrong.json: invalid JSON: line 2: trailing comma") != std::string::npos);
 }
 
-TEST_CASE("a schedule's run is started once, and a command runs when a job has failed for good", "[untimed]") {
+TEST_CASE("a schedule's run is started once, and a command runs when a job has failed for good") {
   ParkOptions options = small();
   options.schedulers = 2;
   Park park(options);

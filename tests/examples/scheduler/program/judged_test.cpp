@@ -65,7 +65,7 @@ class Fate {
       down_ = prng_.below(park_.cluster().size());
       park_.cluster().kill(*down_);
     } else {
-      park_.cluster().start(*down_);
+      park_.cluster().launch(*down_);
       down_.reset();
     }
   }
@@ -162,7 +162,7 @@ TEST_CASE("the report of an agent that stood still for longer than its lease is 
   CHECK(park.agent_row(first)["refused"] == refused);
 }
 
-TEST_CASE("a change of the store's leader sends no job back") {
+TEST_CASE("a change of the store's leader sends no job back", "[alone]") {
   Park park({});
   park.submit("work", "sleep 0.4", {"--array", "60"});
   for (int i = 0; i < 2; ++i) {
