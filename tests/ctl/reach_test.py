@@ -62,7 +62,6 @@ class Reach(Bench):
         def ctl(*words, **how):
             return self.ctl("--endpoints", f"127.0.0.1:{port}", "--timeout", "25s", *words, **how)
 
-        wait_for("a member that serves", lambda: ctl("get", "ready").returncode == 0)
         lease = ctl("lease", "grant", "600").stdout.split()[1].decode()
         # To the last byte: a key takes more than its name and value.
         would_take = int(re.search(rb"would take (\d+) bytes", ctl("put", "a", input=bytes(QUOTA)).stderr).group(1))

@@ -59,7 +59,7 @@ TEST_CASE("nothing is lost of what 8 processes add to a number in a file under o
     at_last_kill = number();
     const std::size_t victim = prng.below(cluster.size());
     cluster.kill(victim);
-    cluster.start(victim);
+    cluster.launch(victim);
   }
   for (std::size_t i = 0; i < workers.size(); ++i) {
     INFO(text_of(cluster.directory() / ("worker" + std::to_string(i) + ".log")));

@@ -60,7 +60,7 @@ class Backup(TestCase):
         self.cluster.kill()
         for member in self.cluster.members:
             shutil.rmtree(member.directory)
-        self.cluster.start()
+        self.cluster.launch()
         for member in self.cluster.members:
             member.await_output("waiting to start")
         wait_for("the doctor advises a recovery", lambda: " recover\n" in self.cluster.ctl("doctor", code=None).stdout)

@@ -86,7 +86,7 @@ def keys(measure):
     measure.add(f"{MANY_KEYS:,} keys", resident_bytes=measure.resident())
     measure.cluster.stop()
     begin = time.monotonic()
-    measure.cluster.start()
+    measure.cluster.launch()
     measure.cluster.await_ready()
     seconds = time.monotonic() - begin
     measure.add("start", start_seconds=seconds)

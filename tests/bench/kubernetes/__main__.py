@@ -36,7 +36,7 @@ def run_phase(members: Any, options: argparse.Namespace, size: int, *words: obje
 def seconds_to_restart(members: Any) -> float:
     members.kill()
     began = time.monotonic()
-    members.start()
+    members.launch()
     wait_for("a read", lambda: any(node.check_runs() and node.is_healthy() for node in members.nodes.values()), PHASE_SECONDS, OSError)
     return time.monotonic() - began
 

@@ -33,7 +33,7 @@ class Figures:
 def start(member: Member) -> float:
     """Returns the seconds from the start of the process to the first response to a linearizable read."""
     began = time.monotonic()
-    member.start()
+    member.launch()
     wait_for("the first read", lambda: member.check_runs() and member.group.call(member, "/v3/kv/range", {"key": "YQ=="}, START_SECONDS),
              START_SECONDS, ignore=OSError)
     return time.monotonic() - began

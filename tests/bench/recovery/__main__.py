@@ -67,7 +67,7 @@ class Trial:
         self.note(f"p99 of small writes beside {what}, ms", json.loads(report)["small_write_p99_ms"])
 
     def start_and_read(self, *nodes: Any) -> None:
-        self.members.start(*nodes)
+        self.members.launch(*nodes)
         wait_for("a read", lambda: any(node.check_runs() and node.is_healthy() for node in nodes), PHASE_SECONDS, OSError)
 
     def lose_disk(self) -> None:

@@ -38,7 +38,7 @@ def measure(options: argparse.Namespace, objects: int) -> Figures:
         print(f"  {objects} values: {what}: {found[f'{what}, s']:.1f} s, {mebibytes_read() - before} MiB read from disk", file=sys.stderr, flush=True)
 
     def start_and_read(name: str) -> None:
-        group.start(name)
+        group.launch(name)
         wait_for("a read", lambda: group[name].check_runs() and '"true"' in group[name].get("/health")[1], PHASE_SECONDS, OSError)
 
     limit = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") * 15 // 16

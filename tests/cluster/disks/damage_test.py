@@ -7,7 +7,8 @@ import os
 import random
 import subprocess
 
-from harness import TIMEOUT, Cluster, TestCase, main, wait_for
+from harness import TIMEOUT, Cluster, TestCase, main, retry, wait_for
+from harness.refusals import ELECTION
 
 FILES = ["db/values/*", "db/history/*", "db/runs/*", "log/*.segment", "db/state_*.wt", "db/WiredTiger.wt", "db/WiredTiger.turtle", "IDENTITY",
          "MARK", "db/WiredTiger", "TIMES", "BALLAST", "LOCK", "db/WiredTiger.lock", "db/WiredTigerLAS.wt"]
@@ -42,8 +43,7 @@ def delete(path, _dice):
 
 class Damage(TestCase):
     def deploy(self, members=3, *flags):
-        self.cluster = self.own(Cluster(self.programs, members, ["--preallocate-bytes", "1MiB", "--heartbeat-interval", "50ms",
-                                                                 "--election-timeout", "400ms", *flags]))
+        self.cluster = self.own(Cluster(self.programs, members, ["--preallocate-bytes", "1MiB", *flags]))
         self.values = {}
         self.start()
         self.write("old")
@@ -59,7 +59,7 @@ class Damage(TestCase):
 
     def put(self, key, value):
         body = {"key": encoded(key), "value": encoded(value)}
-        self.revision = int(wait_for("a put", lambda: self.cluster.call(0, "/v3/kv/put", body), ignore=OSError)["header"]["revision"])
+        self.revision = int(retry("a put", lambda: self.cluster.call(0, "/v3/kv/put", body), ELECTION)["header"]["revision"])
         self.values[key] = value
 
     def write(self, word):
@@ -85,8 +85,9 @@ class Damage(TestCase):
 
     def await_whole(self):
         for member in self.cluster.members:
-            self.assertEqual(wait_for(f"{member.name} serves", lambda: member.check_runs() and self.read(member), ignore=OSError), self.values)
-        wait_for("all vote", lambda: list(self.cluster.roles().values()) == ["voter"] * len(self.cluster.members), ignore=AssertionError)
+            member.await_caught_up()
+            self.assertEqual(self.read(member), self.values)
+        wait_for("all vote", lambda: list(self.cluster.roles().values()) == ["voter"] * len(self.cluster.members))
 
     def check_files(self, *members):
         self.cluster.kill(*members)
@@ -186,7 +187,7 @@ class Damage(TestCase):
         member = self.cluster[0]
         self.cluster.kill(0, 1)
         self.spoil(member, "<new-1>", "db/values/*")
-        member.start()
+        member.launch()
         self.assertEqual(member.process.wait(TIMEOUT), 1)
         self.assertFalse((member.directory / "set-aside").exists())
         self.cluster.start(0, 1)
@@ -195,7 +196,7 @@ class Damage(TestCase):
             self.assertEqual("disk-failing" in self.cluster.statuses()[0]["alarms"], rejoins == 3)
             self.assertEqual(member.stop(), 0)
             self.spoil(member, "<new-1>", "db/values/*")
-            member.start()
+            member.launch()
         member.await_output("its disk is failing")
         (member.directory / "SCRUB").unlink()
         self.await_whole()

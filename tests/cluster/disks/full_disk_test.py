@@ -5,7 +5,7 @@ import os
 import shutil
 import subprocess
 
-from harness import TIMEOUT, Cluster, TestCase, encode, main, wait_for
+from harness import TIMEOUT, Cluster, TestCase, encode, main, retry, wait_for
 from volumes import MIB, enter_mount_namespace, mount_volume, resize_volume
 
 SEGMENT = 4 * MIB  # the ballast and the threshold of the alarm are twice as large
@@ -26,8 +26,7 @@ class FullDisk(TestCase):
         self.ctl("put", "kept", "1")
 
     def ctl(self, *words, **how):
-        """Repeats the command, which an election may interrupt."""
-        return wait_for(f"conclavectl {words}", lambda: [self.cluster.ctl(*self.login, *words, **how)], ignore=AssertionError)[0]
+        return self.cluster.ctl(*self.login, *words, **how)
 
     def statuses(self):
         return json.loads(self.ctl("-w", "json", "status").stdout)
@@ -62,7 +61,7 @@ class FullDisk(TestCase):
         self.await_full(0)
         for member in self.cluster.members:
             resize_volume(member.directory.parent, 1000)
-        self.ctl("put", "more", "1")
+        retry("a put", lambda: self.ctl("put", "more", "1"), "no space")  # until the members have measured their volumes
         self.assertTrue(all(member.check_runs() for member in self.cluster.members))
 
     def test_a_read_names_the_disks_when_the_reserves_are_gone(self):
@@ -72,13 +71,13 @@ class FullDisk(TestCase):
             for spare in member.directory.glob("log/spare*"):
                 spare.unlink()
             resize_volume(member.directory.parent, shutil.disk_usage(member.directory).used // MIB + 3)
-        self.cluster.start()
+        self.cluster.launch()
 
         def error():
             ran = self.cluster.ctl(*self.login, "--timeout", "5s", "get", "kept", code=None)
             if ran.returncode == 0:  # a follower took the leader's first entry before it had looked at its disk
                 self.cluster.kill()
-                self.cluster.start()
+                self.cluster.launch()
             return ran.stderr
 
         wait_for("the error names the disk", lambda: "its disk is full" in error(), details=error)
@@ -106,7 +105,7 @@ class SuddenlyFullDisk(TestCase):
     def load_and_fill(self):
         member, value = self.member, encode("v" * 900)
         resize_volume(member.directory.parent, 1000)
-        wait_for("there is room", lambda: self.cluster.ctl("put", "kept", "1", code=None).returncode == 0)
+        retry("a put", lambda: self.cluster.ctl("put", "kept", "1"), "no space")
         for _ in range(160):
             puts = [{"request_put": {"key": encode(f"o/{self.keys + number}"), "value": value}} for number in range(128)]
             self.cluster.call(0, "/v3/kv/txn", {"success": puts}, TIMEOUT)

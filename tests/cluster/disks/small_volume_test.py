@@ -148,7 +148,7 @@ class SmallVolume(TestCase):
             for step in dice.sample(steps, len(steps)) + [self.delete_all, self.compact, self.await_room]:
                 print(f"seed {seed}: {step.__name__}, with {self.free()} MiB free", flush=True)
                 step()
-                wait_for("the state is whole", lambda: self.check_state() is None, ignore=AssertionError)
+                self.check_state()
 
 
 if __name__ == "__main__":

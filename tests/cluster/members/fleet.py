@@ -24,7 +24,7 @@ class Fleet(MemberGroup):
     def await_members(self, **roles: str) -> None:
         """Every member has this view, so that it does not matter which one responds next."""
         for node in self.running():
-            wait_for(f"{node.name} lists {roles}", lambda: self.roles(endpoints=node.endpoint) == roles, ignore=AssertionError, details=self.roles)
+            wait_for(f"{node.name} lists {roles}", lambda: self.roles(endpoints=node.endpoint) == roles, details=self.roles)
 
     def await_leader(self) -> Member:
         return wait_for("a leader", lambda: next((self[status["name"]] for status in self.statuses() if status["role"] == "leader"), None))

@@ -68,7 +68,7 @@ class ListedTest(TestCase):
 
     def test_a_cluster_is_founded_only_when_every_member_has_answered(self):
         n1, n2, n3 = self.cluster()
-        self.fleet.start(n1, n2)
+        self.fleet.launch(n1, n2)
         self.await_waiting(n1, "no response from n3")
         n1.await_output("no response from n3")
         wait_for("n2 listens", lambda: n2.get("/livez")[0] == 200)
@@ -125,9 +125,9 @@ class ListedTest(TestCase):
         self.value(n3)
         n3.stop()
         self.lose(n1, n2)
-        self.fleet.start(n1, n2)
+        self.fleet.launch(n1, n2)
         self.await_waiting(n1, "no response from n3")
-        n3.start()
+        n3.launch()
         for node in (n1, n2):
             self.await_waiting(node, "no leader to admit")
         n3.stop()
@@ -178,7 +178,7 @@ class ListedTest(TestCase):
         for node in nodes:  # leader or follower
             twin = self.fleet.add(f"twin-{node.name}", "--name", node.name, f"--advertise-peer=127.0.0.1:{node.peer}")
             twin.is_named = False
-            twin.start()
+            twin.launch()
             self.await_waiting(twin, f"another member named {node.name} is running")
 
     def test_access_control_demands_a_login_for_a_lost_place(self):
@@ -189,7 +189,7 @@ class ListedTest(TestCase):
         for words in (("put", "k", "v"), ("user", "add", "root", *root[2:]), ("user", "grant", "root", "root"), ("auth", "enable")):
             self.fleet.ctl(*words)
         self.lose(n3)
-        n3.start()
+        n3.launch()
         self.await_waiting(n3, "--join-user")
         self.fleet.ctl(*root, "member", "replace", "n3")
         wait_for("n3 is ready", lambda: n3.get("/readyz")[0] == 200)
@@ -201,11 +201,11 @@ class ListedTest(TestCase):
     def test_founders_must_share_their_options(self):
         n1, n2, n3 = self.cluster()
         n3.flags = ["--restore-from", str(self.folder / "nothing")]
-        self.fleet.start(n1, n2, n3)
+        self.fleet.launch(n1, n2, n3)
         self.await_waiting(n1, "n3 was started with different --members or --restore-from")
         n3.stop()
         n3.flags = ["--cluster-token", "other"]
-        n3.start()
+        n3.launch()
         self.await_waiting(n1, "tokens differ")
 
     def test_a_backup_prevents_an_empty_cluster_and_founds_the_next(self):
@@ -217,14 +217,14 @@ class ListedTest(TestCase):
         self.fleet.ctl("put", "k", "old")
         self.await_backup(first)
         self.lose(*nodes)
-        self.fleet.start(*nodes)
+        self.fleet.launch(*nodes)
         self.await_waiting(nodes[0], "holds the backup of a cluster")
         for source, reason in ((self.folder / "mistyped", "cannot restore from"), (first, None)):
             for node in nodes:
                 self.assertEqual(node.stop(), 0)
             self.list("--members", "--backup-to", second, "--restore-from", source)
             if reason:
-                self.fleet.start(*nodes)
+                self.fleet.launch(*nodes)
                 self.await_waiting(nodes[0], reason)
         self.serve(*nodes)
         self.assertEqual([self.value(node) for node in nodes], ["old"] * 3)
@@ -240,14 +240,14 @@ class ListedTest(TestCase):
         self.serve(*nodes)
         self.assertEqual([self.value(node) for node in nodes], ["new"] * 3, "a second start restores nothing")
         self.lose(*nodes)
-        self.fleet.start(*nodes)
+        self.fleet.launch(*nodes)
         self.await_waiting(nodes[0], f"{second} holds the backup of a cluster")
 
     def test_a_backup_that_is_source_and_location_is_never_restored_to_an_older_timeline(self):
         node, = self.cluster(count=1)
         place = self.folder / "share/backup"
         self.list("--members", "--backup-to", place)
-        node.start()
+        node.launch()
         self.await_waiting(node, "its parent directory is missing")
         place.parent.mkdir()
         self.fleet.ctl("put", "k", "old")
@@ -264,7 +264,7 @@ class ListedTest(TestCase):
         self.lose(node)
         successor, = place.glob("successor-*")
         successor.rename(self.folder / "hidden")  # as if the restored cluster had never reached its backup
-        node.start()
+        node.launch()
         self.await_waiting(node, "was restored before")
         (self.folder / "hidden").rename(successor)
         wait_for("it is ready", lambda: node.get("/readyz")[0] == 200)
@@ -295,7 +295,7 @@ class ListedTest(TestCase):
         self.lose(node)
         self.assertIn(f"was moved to {second}", self.restore(first).stderr)
         self.list("--members", "--restore-from", first)
-        node.start()
+        node.launch()
         self.await_waiting(node, f"was moved to {second}")
 
     def test_the_founder_does_not_restore_an_older_backup_than_another_member_sees(self):
@@ -307,7 +307,7 @@ class ListedTest(TestCase):
         self.lose(*nodes)
         for node, name in zip(nodes, ("early", "late", "absent")):
             node.flags = ["--restore-from", str(self.folder / name)]
-        self.fleet.start(*nodes)
+        self.fleet.launch(*nodes)
         self.await_waiting(nodes[0], "that of n2")
         shutil.copy(self.folder / "late", self.folder / "early")
         for node in nodes:
@@ -327,7 +327,7 @@ class ListedTest(TestCase):
             self.assertEqual(ran.returncode, 0, ran.stderr)
         self.serve(n1, n2)
         self.fleet.ctl("put", "k", "newest")
-        n3.start()
+        n3.launch()
         wait_for("n3 names both revisions", lambda: any("revision 2;" in line and "revision 32;" in line for line in n3.log().splitlines()))
         self.assertIn("no leader", self.at(n3, "get", "k", timeout="3s").stderr)
         self.lose(n3)
@@ -349,7 +349,7 @@ class ListedTest(TestCase):
                 self.fleet.ctl("put", "k", "new")
                 usurper = self.identity(n2)[1]
                 n1.move()  # it calls the others, who cannot reach it
-                n1.start()
+                n1.launch()
                 self.await_exit(n2, "older history", str(timeline), str(usurper))
                 self.await_exit(n3, "older history")
                 self.assertEqual(self.at(n1, "get", "k", "--consistency", "serializable", "--print-value-only").stdout, "old\n")
@@ -367,7 +367,7 @@ class ListedTest(TestCase):
         wait_for("all directories are known", lambda: all("with_known_directory=3" in node.log() for node in (n2, n3)))
         self.lose(n1)
         os.rename(f"{n1.directory}.stale", n1.directory)
-        n1.start()
+        n1.launch()
         wait_for("the histories have met", lambda: all("link refused" in node.log() for node in nodes))
         self.assertEqual([self.value(n2), self.value(n3)], ["new", "new"])
         # The client also tries the members that n1 names, so the last error may be their refusal.

@@ -52,7 +52,7 @@ def grow(fleet: Fleet) -> None:
             wait_for("the old address is gone", lambda: f":{old}" not in fleet.ctl("member", "list").stdout)
             node.stop()
             node.start()
-            wait_for(f"{node.name} serves at its new address", lambda: fleet.run("--endpoints", f"127.0.0.1:{node.client}", "get", "x").returncode == 0)
+            fleet.ctl("get", "x", endpoints=node.endpoint)
             load.await_writes()
         print("  all moved", flush=True)
         for name in ("n1", "n2", "n3", "n4", "n5"):
@@ -87,7 +87,7 @@ def alarms_told(leader: Member) -> list[str]:
 
 def come_back(fleet: Fleet, node: Member) -> None:
     """A member that was replaced, with its directory: it says so and ends, and is a spare when it is told to."""
-    node.start()
+    node.launch()
     wait_for(f"{node.name} finds out that it was replaced", lambda: not node.runs())
     last = node.log().splitlines()[-1]
     assert "this member was removed from the cluster or replaced" in last and f"conclavectl member add {node.name}=127.0.0.1:{node.peer}" in last, last
@@ -219,20 +219,21 @@ def meet(fleet: Fleet) -> None:
     url = fleet.ctl("discovery", "new", "--size", "3").stdout.strip()
     assert fleet.run("discovery", "new", "--size", "0").returncode == 2
     with Fleet(fleet.programs) as met:
-        met.add("a", "--discovery", url).start()
+        met.add("a", "--discovery", url).launch()
         wait_for("a has come", lambda: "members that have met" in met.nodes["a"].log())
         for name, flags, words in (("twin", ["--discovery", url, "--name", "a"], "give each member its own --name"),
                                    ("lost", ["--discovery", url + "0"], "--join ENDPOINT")):
             refused = met.add(name, *flags)
             refused.is_named = False
-            refused.start()
+            refused.launch()
             wait_for(f"{name} is refused", lambda: not refused.runs())
             assert words in met.nodes.pop(name).log()
         for name in ("b", "c"):
-            met.add(name, "--discovery", url).start()
+            met.add(name, "--discovery", url)
+        met.start("b", "c")
         whole(met, "a", "b", "c")
         late = met.add("d", "--discovery", url)
-        late.start()
+        late.launch()
         wait_for("the fourth is told that it is too late", lambda: not late.runs())
         assert "the cluster is already complete" in late.log()
         del met.nodes["d"]
@@ -247,7 +248,7 @@ def meet(fleet: Fleet) -> None:
         for node in nodes:
             node.flags = ["--discovery-srv", "example.org", "--advertise-peer", f"localhost:{node.peer}"]
             node.is_named = False
-            node.start()
+        named.start()
         whole(named, *(f"localhost-{node.peer}" for node in nodes))
 
 

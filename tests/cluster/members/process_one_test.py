@@ -59,7 +59,7 @@ class ProcessOneTest(TestCase):
     def start_until_it_reads(self, member, name):
         """The file is a pipe that stays empty."""
         os.mkfifo(member.root / name)
-        member.start()
+        member.launch()
         writer = wait_for(f"{name} is opened", lambda: member.check_runs() and os.open(member.root / name, os.O_WRONLY | os.O_NONBLOCK), ignore=OSError)
         self.addCleanup(os.close, writer)
 
@@ -73,11 +73,11 @@ class ProcessOneTest(TestCase):
             silent.settimeout(TIMEOUT)
             port = silent.getsockname()[1]
             member = self.member("--join", f"127.0.0.1:{port}")
-            member.start()
+            member.launch()
             with silent.accept()[0]:
                 self.assertEqual(member.end(signal.SIGINT), 0)
             member.flags = ["--members", f"{member.group.member_list()},n2=127.0.0.1:{port}"]
-            member.start()
+            member.launch()
             member.await_output("waiting to start")
             self.assertEqual(member.end(), 0)
 
@@ -96,7 +96,7 @@ class ProcessOneTest(TestCase):
         self.assertEqual(member.end(), 0)
         del member.flags[-2:]
         for logged in ("from a backup", "starting", "starting"):
-            member.start()
+            member.launch()
             member.await_output(logged)
             self.assertEqual(member.end(), 0, member.output())
         member.start()

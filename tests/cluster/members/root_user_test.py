@@ -43,12 +43,12 @@ class RootUserTest(TestCase):
         root = ["--user", "root", "--password-file", self.password_file("plain", b"correct horse")]
         members = [group.add(name) for name in ("n1", "n2", "n3")]
         group.flags += ["--members", group.member_list()]
-        group.start()
+        group.launch()
         self.await_ready_and_never_open(*members)
         group.ctl(*root, "put", "k", "v")
         group.kill("n3")
         shutil.rmtree(members[2].directory)
-        group.start("n3")
+        group.launch("n3")
         self.await_ready_and_never_open(members[2])
         self.assertEqual(group.ctl(*root, "get", "k", endpoints=members[2].endpoint).stdout.split(), ["k", "v"])
         for member in members:
@@ -60,7 +60,7 @@ class RootUserTest(TestCase):
         group = self.group(password)
         members = [group.add(name) for name in ("n1", "n2")]
         group.flags += ["--members", group.member_list()]
-        group.start()
+        group.launch()
         self.await_ready_and_never_open(*members)
         group.kill("n2")
         status = ["--user", "root", "--password-file", password, "--timeout", "1s", "status"]
@@ -71,10 +71,10 @@ class RootUserTest(TestCase):
         root = ["--user", "root", "--password-file", first]
         group = self.group(first)
         member = group.add("n1")
-        member.start()
+        member.launch()
         member.await_output("conclaved ready")
         group.kill()  # most likely before root exists
-        member.start()
+        member.launch()
         self.await_ready_and_never_open(member)
         group.ctl(*root, "snapshot", "save", self.folder / "snapshot")
         group.ctl(*root, "auth", "disable")
@@ -86,7 +86,7 @@ class RootUserTest(TestCase):
         restored = self.group(second)
         member = restored.add("n1", "--restore-from", self.folder / "snapshot")
         restored.flags += ["--members", restored.member_list()]
-        member.start()
+        member.launch()
         self.await_ready_and_never_open(member)
         restored.ctl(*root, "put", "k", "v")
         self.assertIn("authentication failed", restored.ctl("--user", "root", "--password-file", second, "get", "k", code=1).stderr)
@@ -100,7 +100,7 @@ class RootUserTest(TestCase):
         group = self.group(self.password_file("password", b"pw\n"))
         member = group.add("n1", "--restore-from", self.folder / "snapshot")
         group.flags += ["--members", group.member_list()]
-        member.start()
+        member.launch()
         self.await_ready_and_never_open(member)
         self.assertGreater(member.metrics()["conclave_revision"], 10 ** 9)
 
@@ -121,7 +121,7 @@ class RootUserTest(TestCase):
         for file, reason in ((self.password_file("empty", b""), "is empty"), (self.password_file("blank", b"\r\n"), "is empty"),
                              (self.password_file("two", b"root\nsecret\n"), "several lines"), (self.folder / "missing", "No such file")):
             member = self.group(file).add("n1")
-            member.start()
+            member.launch()
             member.await_output("cannot start")
             self.assertEqual(member.process.wait(60), 1)
             for part in ("--root-password-file", str(file), reason):

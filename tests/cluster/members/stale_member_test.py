@@ -13,7 +13,7 @@ class StaleMemberTest(TestCase):
         self.password.write_text("secret\n")
         self.root = ("--user", "root", "--password-file", self.password)
         members = [group.add(f"n{i + 1}") for i in range(count)]
-        group.flags = ["--preallocate-bytes", "1MiB", "--heartbeat-interval", "50ms", "--election-timeout", "500ms", *flags]
+        group.flags = ["--preallocate-bytes", "1MiB", *flags]
         for member in members:
             member.flags = [option, group.member_list(members)]
         return members
@@ -31,12 +31,14 @@ class StaleMemberTest(TestCase):
             shutil.copytree(member.directory, image)
             self.group.start(member)
             self.group.ctl("put", "k", "new", endpoints=leader.endpoint)
-            wait_for("the member has the write", member.is_healthy)
+            member.await_caught_up()
             self.group.kill(member)
             shutil.rmtree(member.directory)
             image.rename(member.directory)
-            self.group.start(member)
+            self.group.launch(member)
             wait_for("the member finds the loss or catches up", lambda: found(member) or member.is_healthy())
+            if not found(member):
+                print("repeating the rollback, which the leader did not notice", flush=True)
             return found(member) and member
 
         def found(member):
@@ -77,9 +79,9 @@ class StaleMemberTest(TestCase):
         n2 = self.group.add("n2", "--advertise-peer", f"127.0.0.1:{unused}", "--join", n1.endpoint,
                             "--join-user", "root", "--join-password-file", self.password)
         for _ in range(2):
-            self.group.start(n2)
+            self.group.launch(n2)
             wait_for("n2 reports its status", lambda: "is joining" in self.status(n2).get("step", ""))
-            self.assertIn("is joining", self.group.ctl("member", "list", endpoints=n2.endpoint, code=None).stderr)
+            self.assertIn("is joining", self.group.ctl("--timeout", "3s", "member", "list", endpoints=n2.endpoint, code=None).stderr)
             with self.assertRaises(urllib.error.HTTPError) as refused:
                 self.group.call(n2, "/v3/kv/range", {"key": "aw==", "serializable": True})
             self.assertEqual(refused.exception.code, 503)
@@ -87,7 +89,7 @@ class StaleMemberTest(TestCase):
             self.assertIn("protected", self.group.ctl(*self.root, "get", "k", "--consistency", "serializable", endpoints=both).stdout)
             self.assertIn("unauthenticated", self.group.ctl("member", "list", endpoints=both, code=None).stderr)
             self.group.kill(n2)
-        self.group.start(n2)
+        self.group.launch(n2)
         self.group.ctl(*self.root, "member", "update", "n2", "--peer", f"127.0.0.1:{n2.peer}", endpoints=n1.endpoint)
         watch = self.group.ctl("watch", "k", endpoints=n2.endpoint, code=None)
         self.assertNotIn("protected", watch.stdout)

@@ -94,7 +94,7 @@ class ZonesTest(TestCase):
         wait_for("health misses r1", lambda: "r1 is unhealthy: it is declared" in group.ctl("--timeout", "600ms", "health", code=1).stdout)
         r1 = group.add("r1", "--zone", "d", "--replica")
         r1.flags += ["--advertise-peer", f"127.0.0.1:{r1.peer}"]
-        r1.start()
+        r1.launch()
         self.assertIn("r1 is healthy", group.ctl("--timeout", "1m", "health").stdout)
         everybody = {"n1": ("voter", "a", False), "n2": ("voter", "b", False), "n3": ("voter", "c", True), "r1": ("replica", "d", False)}
         wait_for("all zones are listed", lambda: self.listed() == everybody, details=self.listed)
@@ -134,7 +134,7 @@ class ZonesTest(TestCase):
         group.ctl("put", "w", "2")
         wait_for("the watch goes on elsewhere", lambda: values() == ["1", "2"], details=watcher.output)
         r1.start()
-        wait_for("the watch is back at r1", lambda: r1.metrics().get("conclave_watches") == 1, ignore=AssertionError)
+        wait_for("the watch is back at r1", lambda: r1.metrics().get("conclave_watches") == 1)
         group.ctl("put", "w", "3")
         wait_for("each event, once", lambda: values() == ["1", "2", "3"], details=watcher.output)
 

@@ -19,7 +19,7 @@ class Overload(TestCase):
     def test_no_handshake_is_made_for_a_client_that_has_given_up(self):
         group = self.own(MemberGroup(self.programs, Certificates(self.folder, "member").member_flags("member")))
         member = group.add("n1", "--preallocate-bytes", "1MiB")
-        member.start()
+        member.launch()
         member.await_output("conclaved ready")
         for port in (member.client, member.peer, member.http):
             for gives_up in (True, False):

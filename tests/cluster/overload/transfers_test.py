@@ -35,7 +35,7 @@ class Transfers(TestCase):
         behind.stop()
         value = self.write_all()
         cluster.ctl("compact", cluster.status(0)["header"]["revision"])
-        cluster.start(behind)
+        cluster.launch(behind)
         wait_for("the catch-up", lambda: behind.check_runs() and behind.get("/readyz")[0] == 200, 3 * TIMEOUT, OSError)
         self.assertIn("snapshot installed", behind.log())
         self.assertTrue(cluster.call(2, "/v3/kv/range", {"key": "MA==", "serializable": True})["kvs"][0]["value"] == value)

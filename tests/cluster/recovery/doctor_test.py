@@ -25,8 +25,7 @@ class Disasters(TestCase):
         self.trust = ["--cacert", self.certificates.ca]
         self.login = [*self.trust, "--user", "root", "--password-file", self.password]
         self.joining = ["--join-user", "root", "--join-password-file", self.password]
-        self.common = ["--preallocate-bytes", "1MiB", "--heartbeat-interval", "30ms", "--election-timeout", "200ms",
-                       *self.certificates.member_flags("member"), "--backup-key-file", self.key]
+        self.common = ["--preallocate-bytes", "1MiB", *self.certificates.member_flags("member"), "--backup-key-file", self.key]
         group.flags = ["--members", group.member_list(), "--backup-to", self.backup, *self.common, *self.joining]
         self.keys = set()
 
@@ -35,13 +34,15 @@ class Disasters(TestCase):
         self.group.flags += flags
         self.group.start(*self.members)
         for words in (["user", "add", "root", "--password-file", self.password], ["user", "grant", "root", "root"], ["auth", "enable"]):
-            self.ctl(*words)
+            self.group.ctl(*self.trust, *words)
         self.write("early")
         self.await_healthy()
 
     def ctl(self, *words, **how):
-        """Repeats the command, which an election may interrupt."""
-        return wait_for(f"conclavectl {words}", lambda: [self.group.ctl(*self.login, *words, **how).stdout], ignore=AssertionError)[0]
+        return self.group.ctl(*self.login, *words, **how).stdout
+
+    def recover(self):
+        return self.group.recover(*self.login)
 
     def write(self, key, **how):
         self.revision = int(json.loads(self.ctl("-w", "json", "put", f"k/{key}", "x", **how))["header"]["revision"])
@@ -83,7 +84,7 @@ class Disasters(TestCase):
             self.assertLessEqual(len(obeyed), COMMANDS_MAX, obeyed)
             if report["next_on"]:
                 self.assertEqual(report["next"], "systemctl start conclaved")
-                self.group.start(*(self.group[name] for name in report["next_on"]))
+                self.group.launch(*(self.group[name] for name in report["next_on"]))
             else:
                 environment = {**os.environ, "PATH": f"{self.programs}:{os.environ['PATH']}"}
                 ran = subprocess.run(report["next"], shell=True, env=environment, capture_output=True, text=True, timeout=2 * TIMEOUT)
@@ -111,7 +112,7 @@ class LostQuorum(Disasters):
             self.write(f"before {len(self.keys)}".replace(" ", "-"))
             self.await_healthy()
             self.wipe(*lost)
-            self.group.start(*lost)
+            self.group.launch(*lost)
             report, = self.follow_the_doctor()
         self.assert_newest(report, "backup")
 
@@ -119,7 +120,7 @@ class LostQuorum(Disasters):
         self.found()
         self.leave_behind(self.n1)
         self.wipe(self.n2, self.n3)
-        self.group.start(*self.members)
+        self.group.launch(*self.members)
         report, = self.follow_the_doctor()
         self.assert_newest(report, "backup")
         self.assertRegex(next(copy["lacks"] for copy in report["copies"] if copy["kind"] == "member"), f"revisions .* to {self.revision}")
@@ -129,7 +130,7 @@ class LostQuorum(Disasters):
         self.leave_behind(self.n1)
         self.wipe(self.n2, self.n3)
         self.n1.flags += ["--recover-from", "n1", "--recovery-id", "1"]
-        self.group.start(*self.members)
+        self.group.launch(*self.members)
         self.n1.await_output("recovered the cluster from this member")
         self.assertEqual(self.follow_the_doctor(), [])
 
@@ -145,19 +146,19 @@ class LostQuorum(Disasters):
     def recover_alone_and_stop(self):
         self.found()
         self.group.kill(self.n2, self.n3)
-        self.await_problem("the cluster has no quorum")
-        self.ctl("recover", "--yes")
-        self.write("after")
-        self.await_backup()
-        self.assertEqual(self.n1.stop(), 0)
+        with self.n1.short_elections():
+            self.await_problem("the cluster has no quorum")
+            self.recover()
+            self.write("after")
+            self.await_backup()
 
     def test_the_backup_keeps_a_replaced_quorum_from_serving(self):
         self.recover_alone_and_stop()
-        self.group.start(self.n2, self.n3)
+        self.group.launch(self.n2, self.n3)
         for member in (self.n2, self.n3):
             member.await_output("a recovery has replaced the timeline")
         self.await_problem("if you can start n1, do that first")
-        self.n1.start()
+        self.n1.launch()
         self.follow_the_doctor()
 
     def test_a_replaced_quorum_starts_without_the_backup_and_later_writes_to_it(self):
@@ -169,7 +170,7 @@ class LostQuorum(Disasters):
         self.backup.parent.unlink()
         (self.folder / "away").rename(self.backup.parent)
         self.await_problem("as its successor")
-        self.n1.start()
+        self.n1.launch()
         for member in (self.n2, self.n3):
             member.await_output("a recovery has replaced the timeline")
         self.assertRegex(self.follow_the_doctor()[0]["loses"], "the writes after revision .* of n2")
@@ -184,7 +185,7 @@ class LostQuorum(Disasters):
         self.wipe(*self.members)
         min(set(self.backup.glob("log-*")) - intact).unlink()
         self.keys = keys
-        self.group.start(*self.members)
+        self.group.launch(*self.members)
         report, = self.follow_the_doctor()
         self.assertRegex(report["loses"], r"the last \d+ log entries of .* are missing before this file")
 
@@ -198,7 +199,7 @@ class LostQuorum(Disasters):
         for file in set(self.backup.glob("log-*")) - intact:
             file.write_bytes(file.read_bytes()[:-20])
         self.keys = keys
-        self.group.start(*self.members)
+        self.group.launch(*self.members)
         report, = self.follow_the_doctor()
         self.assertIn("any later write in the backup", report["loses"])
 
@@ -209,7 +210,7 @@ class LostQuorum(Disasters):
         self.members = [*self.members, spare]
         wait_for("the spare has joined", lambda: len(self.doctor()["members"]) == 4 and self.doctor()["healthy"])
         self.wipe(self.n1, self.n2, self.n3)
-        self.group.start(self.n1, self.n2, self.n3)
+        self.group.launch(self.n1, self.n2, self.n3)
         wait_for("the doctor sees the spare", lambda: any(copy["member"] == "s1" for copy in self.doctor().get("copies", [])))
         self.assert_newest(self.follow_the_doctor()[0], "member", "s1")
 
@@ -242,7 +243,7 @@ class LostQuorum(Disasters):
         wait_for("the backup shows that the cluster lives on", lambda: max(self.backup.glob("log-*")) > last)
         self.wipe(*self.members)
         self.group.flags += ["--restore-from", self.backup]
-        self.group.start(*self.members)
+        self.group.launch(*self.members)
         self.n1.await_output("side by side")
         report, = self.follow_the_doctor()
         self.assertIn("/timeline-", report["loses"])
@@ -251,7 +252,7 @@ class LostQuorum(Disasters):
         self.found()
         self.wipe(self.n1, self.n2)
         self.backup.rename(self.folder / "away")
-        self.group.start(self.n1, self.n2)
+        self.group.launch(self.n1, self.n2)
         self.assertIn("holds no backup", self.follow_the_doctor()[0]["loses"])
 
     def test_a_recovery_writes_no_backup_beneath_the_mount_point(self):
@@ -259,9 +260,9 @@ class LostQuorum(Disasters):
         self.wipe(self.n1, self.n2)
         self.assertEqual(self.n3.stop(), 0)
         self.backup.parent.rename(self.folder / "away")
-        self.group.start(*self.members)
+        self.group.launch(*self.members)
         wait_for("all respond", lambda: "if you can start" not in str(self.await_problem("look at it first")["problems"]))
-        self.ctl("recover", "--yes")
+        self.recover()
         self.await_problem(f"backup-behind: {self.backup}: its parent directory is missing")
         (self.folder / "away").rename(self.backup.parent)
         self.assertEqual(self.follow_the_doctor(), [])
@@ -269,7 +270,7 @@ class LostQuorum(Disasters):
     def test_only_root_recovers_and_an_interrupted_recovery_is_repeated(self):
         self.found()
         self.wipe(*self.members)
-        self.group.start(*self.members)
+        self.group.launch(*self.members)
         wait_for("all wait", lambda: [member["state"] for member in self.doctor()["members"]] == ["waiting"] * 3)
         wrong = self.folder / "wrong"
         wrong.write_text("guess\n")
@@ -281,17 +282,17 @@ class LostQuorum(Disasters):
         self.n1.await_output("unless one forms within")
         others.kill("recover")
         self.group.kill(self.n1)
-        self.n1.start()
+        self.n1.launch()
         self.follow_the_doctor()
-        self.assertIn("Nothing was changed", self.ctl("recover", "--yes"))
+        self.assertIn("Nothing was changed", self.recover())
 
     def test_recover_after_waits_for_silent_members_and_leaves_an_alarm(self):
         self.found("--recover-after", "1s")
         self.wipe(self.n1, self.n2)
-        self.n1.start()
+        self.n1.launch()
         self.assertIn("n2", self.await_problem("if you can start n2")["loses"])
         self.assertNotIn("no quorum can return", self.n3.log_file.read_text())
-        self.n2.start()
+        self.n2.launch()
         self.await_problem("alarm data-lost: the recovery at")
         wait_for("status shows the alarm", lambda: "data-lost" in self.group.ctl(*self.login, "status", code=None).stdout)
         report, = self.follow_the_doctor()
@@ -308,7 +309,7 @@ class LostQuorum(Disasters):
         report = self.doctor("--config", config)
         self.assert_newest(report, "member", "n1")
         self.assertEqual(report["next_on"], ["n1"])
-        self.group.start(*self.members)
+        self.group.launch(*self.members)
         self.follow_the_doctor()
 
 
@@ -317,9 +318,9 @@ class QuorumServes(Disasters):
         self.group.flags[-len(self.joining):] = ["--root-password-file", self.password]
         with ThreadPoolExecutor() as pool:
             doctor = pool.submit(self.group.ctl, *self.login, "--timeout", f"{TIMEOUT}s", "-w", "json", "doctor", code=None)
-            self.n1.start()
+            self.n1.launch()
             self.await_problem("no response from n2, n3")
-            self.group.start(self.n2, self.n3)
+            self.group.launch(self.n2, self.n3)
             report = json.loads(doctor.result().stdout)
         self.assertEqual([member["state"] for member in report["members"]], ["running"] * 3, report)
 
@@ -330,7 +331,7 @@ class QuorumServes(Disasters):
         self.wipe(self.n3)
         usual = self.group.flags
         self.group.flags = [*self.common, "--members", self.group.member_list([self.n3]), "--restore-from", self.folder / "night"]
-        self.n3.start()
+        self.n3.launch()
         self.n3.await_output("to replace the lost data directory of n3")
         # Now it cannot see the others.
         self.group.kill(*self.members)
@@ -339,14 +340,14 @@ class QuorumServes(Disasters):
         self.write("mistake", endpoints=self.n3.endpoint)
         self.keys.remove("k/mistake")
         self.group.flags = usual
-        self.n1.start()
+        self.n1.launch()
         self.assertEqual(self.await_problem("has later writes")["next_on"], ["n2"])
-        self.n2.start()
+        self.n2.launch()
         self.assertIsNone(self.await_problem("restart it with their --members")["next"])
         self.assertIn("restart it with", self.ctl("recover", "--yes", code=1, endpoints=f"{self.n3.endpoint},{self.n1.endpoint}",
                                                   capture_output=False, stdout=subprocess.PIPE, stderr=subprocess.STDOUT))
         self.assertEqual(self.n3.stop(), 0)
-        self.n3.start()
+        self.n3.launch()
         wait_for("the alarm", lambda: "split-cluster" in self.group.ctl(*self.login, "status", endpoints=self.n1.endpoint, code=None).stdout)
         self.assertIn("k/day", self.ctl("get", "k/day", endpoints=self.n1.endpoint))
         self.assertIn("the writes of n3", self.follow_the_doctor()[0]["loses"])
@@ -358,7 +359,7 @@ class QuorumServes(Disasters):
         self.n3.start()
         self.await_problem("n3 could not rejoin by itself")
         self.wipe(self.n3)
-        self.n3.start()
+        self.n3.launch()
         report = wait_for("the advice", lambda: "member replace n3" in str((seen := self.doctor())["next"]) and seen, details=self.doctor)
         subprocess.run(f"{self.programs}/{report['next']}", shell=True, check=True, capture_output=True, timeout=TIMEOUT)
         self.assertNotIn("member replace", str(self.doctor()["next"]))
@@ -381,7 +382,7 @@ class QuorumServes(Disasters):
         self.await_healthy()
         self.wipe(follower)
         shutil.copytree(self.folder / "image", follower.directory)
-        follower.start()
+        follower.launch()
         self.assertEqual(self.follow_the_doctor(), [])
 
     def test_the_rehearsal_finds_a_wrong_key_and_a_damaged_file(self):

@@ -12,7 +12,7 @@ class ThreeMembers(TestCase):
         super().setUp()
         self.group = self.own(MemberGroup(self.programs, http_host=None))
         self.members = self.n1, self.n2, self.n3 = [self.group.add(name) for name in ("n1", "n2", "n3")]
-        self.group.flags = ["--preallocate-bytes", "1MiB", "--heartbeat-interval", "50ms", "--election-timeout", "500ms"]
+        self.group.flags = ["--preallocate-bytes", "1MiB"]
         self.trusted = self.peer_tls("trusted")
         self.list_members(*self.members)
 
@@ -30,11 +30,9 @@ class ThreeMembers(TestCase):
         self.group.ctl("health")
 
     def await_write(self, value, *members):
-        for member in members:
-            wait_for(f"{member.name} serves", member.is_healthy)
         self.group.ctl("put", "k", value)
         for member in members:
-            wait_for(f"{member.name} has the write", lambda: self.group.ctl("get", "k", endpoints=member.endpoint, code=None).stdout == f"k\n{value}\n")
+            self.assertEqual(self.group.ctl("get", "k", endpoints=member.endpoint).stdout, f"k\n{value}\n")
 
 
 class Moves(ThreeMembers):
@@ -58,7 +56,6 @@ class Moves(ThreeMembers):
             member.move()
         self.list_members(*self.members)
         self.group.start()
-        self.group.await_ready()
         self.assertEqual(self.group.ctl("get", "k").stdout, "k\nfirst\n")
         for member in self.members:
             self.group.ctl("member", "update", member.name, "--peer", f"127.0.0.1:{member.peer}")
@@ -80,7 +77,7 @@ class LiveQuorum(ThreeMembers):
         old = self.n1.peer
         self.n1.peer, = free_ports(1)
         self.list_members(self.n1)
-        self.n1.start()
+        self.n1.launch()
         self.n1.peer, self.n2.peer, self.n3.peer = old, *free_ports(2)
         self.list_members(self.n2, self.n3)
         self.group.start(self.n2, self.n3)
@@ -94,7 +91,7 @@ class LiveQuorum(ThreeMembers):
         self.found()
         self.group.kill(self.n3)
         self.n3.flags[2:] = self.peer_tls("foreign")
-        self.n3.start()
+        self.n3.launch()
         self.check_advice(self.group.endpoints(), "peer certificate")
 
     def test_the_doctor_names_a_clone_that_has_taken_a_client_address(self):
@@ -105,7 +102,6 @@ class LiveQuorum(ThreeMembers):
         clone.is_named = False
         shutil.copytree(self.n3.directory, clone.directory)
         self.n3.start()
-        wait_for("n3 serves", self.n3.is_healthy)
 
         def doctor():
             return self.group.ctl("doctor", "--accept", "no-backup", endpoints=self.n1.endpoint, code=None).stdout
@@ -113,7 +109,7 @@ class LiveQuorum(ThreeMembers):
         def is_named_after_a_start():
             # The address is that of the process that reported last, which may be the real n3.
             self.group.kill(clone)
-            clone.start()
+            clone.launch()
             wait_for("the clone runs", lambda: self.group.ctl("status", endpoints=clone.endpoint, code=None).returncode == 0)
             return any(f"sends its clients to {clone.endpoint}; stop the clone" in doctor() for _ in range(10))
 
@@ -128,7 +124,7 @@ class LiveQuorum(ThreeMembers):
         wait_for("the backup has begun", lambda: list(self.folder.glob("backup/log-*")))
         copy = self.group.add("d4")
         copy.flags = ["--members", self.group.member_list([copy])]
-        copy.start()
+        copy.launch()
 
         def write():
             self.assertNotIn("recovered the cluster", copy.output())
@@ -166,7 +162,6 @@ class HungDisk(ThreeMembers):
 
     def test_a_spare_replaces_it(self):
         self.group.add("s4", "--members", self.group.member_list(self.members), "--standby", *self.trusted).start()
-        wait_for("the spare has joined", self.group["s4"].is_healthy)
         (self.folder / "cluster.toml").write_text('replace-after = "10s"\n')
         self.group.ctl("cluster", "apply", self.folder / "cluster.toml")
         self.n2.disk.hang()

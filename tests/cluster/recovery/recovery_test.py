@@ -29,8 +29,7 @@ class RecoveryTest(TestCase):
         self.voters = [self.add(name) for name in ("n1", "n2", "n3")]
         self.spare, self.replica = self.add("s1", "--standby"), self.add("r1", "--replica")
         self.all = [*self.voters, self.spare, self.replica]
-        group.flags = ["--members", group.member_list(self.voters), "--preallocate-bytes", "1MiB",
-                       "--heartbeat-interval", "50ms", "--election-timeout", "300ms", *flags]
+        group.flags = ["--members", group.member_list(self.voters), "--preallocate-bytes", "1MiB", *flags]
         return self.voters
 
     def add(self, name, *flags):
@@ -41,9 +40,8 @@ class RecoveryTest(TestCase):
         return member
 
     def ctl(self, *words, at=None):
-        """Repeats the command, which an election may interrupt."""
         endpoints = ",".join(member.endpoint for member in ([at] if at else self.group.running()))
-        return wait_for(f"conclavectl {words}", lambda: [self.group.ctl(*self.login, *words, endpoints=endpoints).stdout], ignore=AssertionError)[0]
+        return self.group.ctl(*self.login, *words, endpoints=endpoints).stdout
 
     def put(self, value):
         return int(json.loads(self.ctl("-w", "json", "put", "k", value))["header"]["revision"])
@@ -84,7 +82,7 @@ class RecoveryTest(TestCase):
 
     def test_removed_members_wait_and_join_again_when_they_are_declared(self):
         n1, n2, n3 = self.deploy()
-        self.group.start(self.spare, self.replica)
+        self.group.launch(self.spare, self.replica)
         self.await_waiting(self.spare, "none of --members has a cluster")
         self.group.start(n1, n2, n3)
         self.declare(self.voters)
@@ -92,7 +90,7 @@ class RecoveryTest(TestCase):
         n4, n5 = self.add("n4"), self.add("n5")
         five = [*self.voters, n4, n5]
         self.group.flags[1] = self.group.member_list(five)
-        self.group.start(n4, n5)
+        self.group.launch(n4, n5)
         self.await_waiting(n4, "n4 is not declared")
         self.declare(five)
         self.await_roles(*five)
@@ -103,7 +101,7 @@ class RecoveryTest(TestCase):
         for member in (n4, n5):
             self.await_waiting(member, f"this member was removed, and {member.name} is not declared")
         self.assertEqual(n4.stop(), 0)
-        n4.start()
+        n4.launch()
         self.await_waiting(n4, "n4 is not declared")
         self.assertEqual(incarnation_of(n4), incarnation)
         self.put("second")
@@ -126,14 +124,14 @@ class RecoveryTest(TestCase):
 
         self.group.kill(n2)
         n2.flags += ["--recover-from", "n2", "--recovery-id", "mistake"]
-        n2.start()
+        n2.launch()
         n2.await_output("recovery refused")
         self.await_serving("old", n2)
 
         self.group.kill(n3)
         self.lose(n1)
         self.assertEqual(n2.stop(), 0)
-        n1.start()
+        n1.launch()
         self.await_waiting(n1, "no response from")
         n2.flags[-1] = "1"
         n2.start()
@@ -155,7 +153,7 @@ class RecoveryTest(TestCase):
         n2.start()
         self.await_serving("new", n2)
         self.group.kill(n1, n2, n3)
-        n2.start()
+        n2.launch()
         n2.await_output("has seen that --recovery-id before")
         self.group.start(n1, n3)
         self.assertLess(self.put("newest"), after + MARGIN)
@@ -168,15 +166,12 @@ class RecoveryTest(TestCase):
         self.group.kill(n2, n3)
         self.assertEqual(n1.stop(), 0)
         n1.flags += ["--recover-from", "n1", "--recovery-id", "1"]
-        usual = self.group.flags
-        self.group.flags = [*usual[:2], "--heartbeat-interval", "10ms", "--election-timeout", "50ms"]  # it waits 45 of these
-        n1.start()
-        self.put("new")
-        self.assertEqual(n1.stop(), 0)
-        self.group.flags = usual
+        with n1.short_elections():
+            n1.await_caught_up()
+            self.put("new")
         self.group.start(n2, n3)
         self.await_serving("old", n2, n3)
-        n1.start()
+        n1.launch()
         wait_for("the alarm", lambda: "split-cluster" in self.group.ctl("status", endpoints=n1.endpoint, code=None).stdout)
         for member in (n2, n3):
             self.await_waiting(member, "a recovery has replaced the timeline")
@@ -186,7 +181,7 @@ class RecoveryTest(TestCase):
         self.await_serving("new", n1, n2, n3)
 
     def test_the_same_options_restore_from_a_bucket_after_every_total_loss(self):
-        endpoint, _ = self.enterContext(s3_server(self.programs.parent))
+        endpoint, _ = self.enterContext(s3_server())
         source = ("s3://backups/production", "--backup-endpoint", endpoint)
         n1, _, _ = self.deploy("--backup-to", *source)
         self.group.flags += ["--root-password-file", self.password]
@@ -199,7 +194,7 @@ class RecoveryTest(TestCase):
         wait_for("the spare is ready", lambda: self.spare.probe("/readyz")[0] == 200)
         self.lose(*self.voters, self.replica)
         self.group.flags += ["--standby-members", self.group.member_list([self.spare, self.replica])]
-        self.group.start(*self.voters)
+        self.group.launch(*self.voters)
         self.await_waiting(n1, "s1 belongs to cluster")
         self.lose(self.spare)
         self.await_waiting(n1, "holds the backup of a cluster")

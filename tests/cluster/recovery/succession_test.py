@@ -14,7 +14,7 @@ class Timelines(TestCase):
         super().setUp()
         self.group = self.own(MemberGroup(self.programs, http_host=None))
         self.members = self.n1, self.n2, self.n3 = [self.group.add(name) for name in ("n1", "n2", "n3")]
-        self.group.flags = ["--members", self.group.member_list(), "--preallocate-bytes", "1MiB", "--heartbeat-interval", "30ms", "--election-timeout", "300ms"]
+        self.group.flags = ["--members", self.group.member_list(), "--preallocate-bytes", "1MiB"]
 
     def found(self, *flags):
         self.group.flags += flags
@@ -24,7 +24,7 @@ class Timelines(TestCase):
 
     def put(self, key, member):
         """Returns the revision, which is what a fencing token is."""
-        wait_for(f"{member.name} serves", member.is_healthy)
+        member.await_caught_up()
         return int(json.loads(self.group.ctl("--timeout", "20s", "-w", "json", "put", f"k/{key}", "x", endpoints=member.endpoint).stdout)["header"]["revision"])
 
     def read(self, member):
@@ -54,7 +54,7 @@ class Timelines(TestCase):
         self.group.kill(*members)
         for member in members:
             member.directory.rename(f"{member.directory}.old")
-        self.group.start(*members)
+        self.group.launch(*members)
 
     def remount(self, *members):
         for member in members:
@@ -72,13 +72,14 @@ class Split(Timelines):
         super().setUp()
         self.found()
         self.group.kill(self.n1, self.n2)
-        self.recover()
-        self.token = self.put("new", self.n3)
-        self.group.kill(self.n3)
+        with self.n3.short_elections():
+            self.recover()
+            self.token = self.put("new", self.n3)
+            self.group.kill(self.n3)
         self.group.start(self.n1, self.n2)
         for key in "abc":
             self.put(key, self.n1)
-        self.n3.start()
+        self.n3.launch()
         self.await_replaced(self.n1, self.n2)
 
     def test_restarts_decide_nothing_and_the_operator_keeps_the_majority(self):
@@ -87,13 +88,13 @@ class Split(Timelines):
 
         wait_for("the alarm", has_alarm)
         self.group.kill()
-        self.n3.start()
+        self.n3.launch()
         wait_for("the alarm without a peer", has_alarm)
         self.group.kill(self.n3)
-        self.group.start(self.n1, self.n2)
+        self.group.launch(self.n1, self.n2)
         self.await_replaced(self.n1, self.n2)
         self.assertEqual(self.await_advice(lambda report: report["next"])["next_on"], ["n3"])
-        self.n3.start()
+        self.n3.launch()
         report = self.await_advice(lambda report: report["leader"] == "n3")
         self.assertRegex(report["loses"], r"of n1 \(.*\), 3 in all")
         choice, = report["choices"]
@@ -107,7 +108,7 @@ class Split(Timelines):
         self.group.kill(self.n3)
         self.assertIn("any write of the timeline that had replaced it", self.recover("--keep", "n2"))
         self.assertGreater(self.put("later", self.n1), self.token)
-        self.n3.start()
+        self.n3.launch()
         self.await_replaced(self.n3)
         self.recover()
         self.await_keys({"shared", "later", *"abc"})
@@ -124,7 +125,7 @@ class ReturningDisks(Timelines):
         self.group.kill(self.n2, self.n3)
         self.remount(self.n2, self.n3)
         self.await_advice(lambda report: not report["leader"])
-        self.group.start(self.n2, self.n3)
+        self.group.launch(self.n2, self.n3)
         self.await_replaced(self.n2, self.n3)
         self.assertIn("Done:", self.recover())
         self.await_keys({"shared", "new"})
@@ -139,7 +140,7 @@ class ReturningDisks(Timelines):
         self.remount(self.n2)
         for member in (self.n1, self.n3):
             shutil.rmtree(member.directory)
-        self.group.start(*self.members)
+        self.group.launch(*self.members)
         self.assertTrue(token < self.put("later", self.n2) < 2 ** 53)
 
 
@@ -151,7 +152,7 @@ class Backups(Timelines):
         other = self.own(MemberGroup(self.programs, http_host=None))
         namesake = other.add("n1")
         other.flags = ["--members", other.member_list(), *flags]
-        namesake.start()
+        namesake.launch()
         namesake.await_output(f"any later write on n1 at 127.0.0.1:{self.n1.peer}, n2, n3, which did not respond")
         self.assertNotIn("no quorum can return", namesake.output())
 

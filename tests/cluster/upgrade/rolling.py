@@ -38,7 +38,7 @@ def replace(cluster: Cluster, member: int, build: str) -> None:
 
 def upgrade(old: str, new: str, list_option: str, leader_first: bool) -> None:
     with Cluster(old, flags=["--snapshot-entries", "500"], list_option=list_option) as cluster:
-        with Writer(cluster) as writer:
+        with Writer(cluster, choose=lambda thread, number: (f"load/{thread}/{number:06}", "v" * (1 + number % 3000))) as writer:
             leader = cluster.await_leader()
             order = sorted(range(3), key=lambda member: (member == leader) != leader_first)
             for step, member in enumerate(order):

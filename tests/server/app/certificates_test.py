@@ -26,7 +26,7 @@ class Renewal(TestCase):
         for member in self.cluster.members:
             self.install(member, [self.old], self.old)
             member.flags = [flag.replace(str(self.old.directory), str(self.folder / member.name)) for flag in self.old.member_flags("member")]
-            member.start()
+        self.cluster.start()
         self.cluster.await_ready()
         return self.cluster.members
 
@@ -80,7 +80,7 @@ class Renewal(TestCase):
             self.reload(member, [self.new], self.new)
             self.assert_serves(member, self.new)
         self.install(n3, [self.new], self.new)
-        n3.start()
+        n3.launch()
         self.cluster.ctl("--cacert", self.new.ca, "put", "a", "1", endpoints=n3.endpoint)
 
     def test_the_doctor_reports_refused_files_and_a_certificate_that_expires(self):
@@ -129,7 +129,7 @@ class Logins(TestCase):
         (self.folder / "conclaved.toml").write_text("".join(f'{key} = "{value}"\n' for key, value in settings))
         self.cluster = self.own(Cluster(self.programs, members, [*SMALL, "--config", self.folder / "conclaved.toml", "--root-password-file", self.password]))
         self.trust = ["--cacert", self.certificates.ca] if tls else []
-        self.cluster.start(*self.cluster.members)
+        self.cluster.launch(*self.cluster.members)
         self.as_root("put", "a", "1")
 
     def as_root(self, *words, **how):
@@ -169,7 +169,7 @@ class Logins(TestCase):
         self.assert_logs_in("ann", False)
         self.cluster[0].stop()
         self.cluster[0].flags = ["--client-cert-auth"]
-        self.cluster[0].start()
+        self.cluster[0].launch()
         self.assert_logs_in("root", True)
 
     def reset_password(self):
@@ -186,7 +186,7 @@ class Logins(TestCase):
         def restart(environment):
             member.stop()
             self.cluster.environment = environment
-            member.start()
+            member.launch()
 
         run(prepare.split("\n", 1)[1])
         restart(dict(line.split("=") for line in (self.folder / "reset/options").read_text().splitlines()))

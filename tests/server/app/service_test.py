@@ -47,7 +47,7 @@ class ServiceTest(TestCase):
 
     def start(self, *flags):
         self.member = self.group.add("n1", *flags)
-        self.member.start()
+        self.member.launch()
         wait_for("the member reports that it is ready", lambda: self.member.check_runs() and self.ready.is_set())
 
 
@@ -56,7 +56,7 @@ class Start(ServiceTest):
         member = self.group.add("n1")
         others = free_ports(2)
         member.flags = ["--members", f"n1=127.0.0.1:{member.peer},n2=127.0.0.1:{others[0]},n3=127.0.0.1:{others[1]}"]
-        member.start()
+        member.launch()
         self.assertTrue(self.ready.wait(TIMEOUT))
         self.assertRegex(self.status(), "^waiting to start: .*n2")
 
@@ -74,7 +74,7 @@ class Start(ServiceTest):
                                                  ([], "cannot listen"))):
             member = self.group.add(f"n{number}", "--join", f"127.0.0.1:{taken.getsockname()[1]}", *flags)
             member.http = member.http if flags else taken.getsockname()[1]
-            member.start()
+            member.launch()
             self.assertEqual(member.process.wait(TIMEOUT), 1)
             self.assertIn(error, member.output())
         self.assertFalse(self.ready.is_set())
@@ -158,7 +158,7 @@ class Reload(ServiceTest):
         self.member.stop()
         del self.group.environment["CREDENTIALS_DIRECTORY"]
         self.ready.clear()
-        self.member.start()
+        self.member.launch()
         self.assertTrue(self.ready.wait(TIMEOUT))
         self.reload("started without credentials")
 

@@ -21,8 +21,7 @@ class AccessTest(BackupTest):
         self.cluster.await_ready()
 
     def ctl(self, *words):
-        """Repeats the command, which an election may interrupt."""
-        return wait_for(f"conclavectl {words}", lambda: self.cluster.json(*words), ignore=AssertionError)
+        return self.cluster.json(*words)
 
     def put(self, value):
         return int(self.ctl("put", "k", value)["header"]["revision"])
@@ -74,7 +73,7 @@ class AccessTest(BackupTest):
         for member in self.cluster:
             shutil.rmtree(member.directory)
             member.flags[-1] = self.new_key if member.name == "n3" else self.key
-        self.cluster.start()
+        self.cluster.launch()
         self.await_problem(f"n1 cannot read the backup with its key file {self.key}", endpoints=self.cluster["n1"].endpoint)
 
 

@@ -37,7 +37,7 @@ class ClocksTest(BackupTest):
 
         def put_v2(member, key, ttl):
             request = urllib.request.Request(f"{member.url}/v2/keys/{key}", f"value=1&ttl={ttl}".encode(), method="PUT")
-            wait_for("a v2 write", lambda: json.load(urllib.request.urlopen(request, timeout=TIMEOUT)), ignore=OSError)
+            json.load(urllib.request.urlopen(request, timeout=TIMEOUT))
 
         def has_v2(key):
             return wait_for("a v2 read", lambda: {200: [True], 404: [False]}.get(right.get(f"/v2/keys/{key}?quorum=true")[0]))[0]

@@ -28,7 +28,7 @@ def text_of(moment):
 
 class Continuous(BackupTest):
     def bucket(self):
-        bucket = Bucket(installed(self.programs.parent), self.folder / "bucket")
+        bucket = Bucket(installed(), self.folder / "bucket")
         self.addCleanup(bucket.close)
         return bucket
 
@@ -62,7 +62,7 @@ class Moments(Continuous):
     def lose_everything(self, place, seed, flags=(), **how):
         chance = random.Random(seed)
         old = self.members(f"old{seed}", token=f"old{seed}",
-                           flags=["--backup-to", place, "--backup-copy-every", "2s", "--election-timeout", "500ms", *flags], **how).serve()
+                           flags=["--backup-to", place, "--backup-copy-every", "2s", *flags], **how).serve()
         self.await_shipped(place, 0, *flags, **how)  # it reaches back to its first copy, and no further
         writers = Writer(old, 4, lambda thread, number: random_write(seed, thread, number), timeout=3)
         self.addCleanup(writers.stop)
@@ -72,7 +72,7 @@ class Moments(Continuous):
             time.sleep(1)  # load takes time
             if killed and chance.random() < 0.4:
                 old.kill(killed)
-                old.start(killed)
+                old.launch(killed)
                 killed = None
         lost_at = time.time()
         old.kill()

@@ -27,7 +27,7 @@ class DisastersTest(BackupTest):
         self.assertIn("start it again", self.look(survivor).stderr)
         old.start("n1")
         # A member may apply entries before it has written them. This write, which changes no key, needs them on the disk of n1.
-        wait_for("a majority again", lambda: old.ctl("lease", "grant", "600", code=None).returncode == 0)
+        old.ctl("lease", "grant", "600")
         wait_for("all keys at n1", lambda: old.keys(endpoints=old["n1"].endpoint) == before)
         old.kill()
         for name in ("n2", "n3"):

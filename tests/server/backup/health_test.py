@@ -89,8 +89,8 @@ class HealthTest(BackupTest):
         cluster = self.members("cluster")
         for name in cluster.names:
             cluster.flags = ["--backup-to", self.folder / f"backup-{name}"]
-            cluster.start(name)
-        wait_for("a cluster that serves", lambda: cluster.ctl("put", "a", 1, code=None).returncode == 0)
+            cluster.launch(name)
+        cluster.ctl("put", "a", 1)
         first = await_healthy(cluster)["leader"]
         cluster.hand_over(next(name for name in cluster.names if name != first))
         # The command finds the leader also if it is not among the endpoints.

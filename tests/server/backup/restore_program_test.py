@@ -162,7 +162,7 @@ class RestoreProgramTest(BackupTest):
             assert_refused()
             hang_up.join()
         old["n2"].client = old["n1"].client  # n2 comes back at a client address that n1 never learned
-        old.start("n2")
+        old.launch("n2")
         old["n2"].await_output("conclaved ready")
         assert_refused()
 

@@ -9,7 +9,7 @@ import json
 import time
 import urllib.parse
 
-from harness import Cluster, Group, TestCase, encode, eventually, free_ports, http_get, main, require, wait_for
+from harness import Cluster, Group, TestCase, encode, free_ports, http_get, main, require, wait_for
 from monitored import add_metrics_port, scrape
 
 QUOTA_BYTES = 4 << 20
@@ -99,15 +99,15 @@ class AlertsTest(TestCase):
     def check_quota(self):
         measure = ALERTS["QuotaFull"][0]
         for number in range(9):
-            eventually("a put", lambda: self.put(f"big/{number}", QUOTA_BYTES // 10))
+            self.put(f"big/{number}", QUOTA_BYTES // 10)
         wait_for("90 % are seen", lambda: len(self.prometheus.query(f"{measure} > 90")) == 3)
         self.prometheus.await_quiet("QuotaFull")
         self.assertFalse(self.prometheus.was_ever_raised("QuotaFull"))
-        eventually("a put", lambda: self.put("big/last", QUOTA_BYTES // 12))
+        self.put("big/last", QUOTA_BYTES // 12)
         self.prometheus.await_firing("QuotaFull", self.cluster.names)
         # The metrics describe the quota that is enforced: what is left of it holds no further 2 %.
         self.assertRaises(OSError, self.put, "big/refused", QUOTA_BYTES // 50)
-        eventually("a delete", lambda: self.cluster.ctl("del", "big/0"))
+        self.cluster.ctl("del", "big/0")
         self.prometheus.await_quiet("QuotaFull")
 
     def check_leader(self):

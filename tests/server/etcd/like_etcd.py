@@ -2,7 +2,8 @@
 import os
 import subprocess
 
-from harness import TIMEOUT, Group, TestCase, free_ports, wait_for
+from harness import TIMEOUT, CommandFailed, Group, TestCase, free_ports, retry, wait_for
+from harness.refusals import ELECTION, STARTING
 
 
 def etcdctl(endpoint, *words):
@@ -12,9 +13,13 @@ def etcdctl(endpoint, *words):
 
 def until_done(endpoint, *words):
     """For requests that may be repeated, and that fail during an election."""
-    runs = []
-    wait_for(f"etcdctl {words}", lambda: runs.append(etcdctl(endpoint, *words)) or runs[-1].returncode == 0, details=lambda: runs[-1].stderr)
-    return runs[-1].stdout
+    def attempt():
+        ran = etcdctl(endpoint, *words)
+        if ran.returncode != 0:
+            raise CommandFailed(ran.stderr)
+        return ran.stdout
+
+    return retry(f"etcdctl {words}", attempt, f"{STARTING}|{ELECTION}")
 
 
 def local_urls(count):

@@ -3,7 +3,7 @@
 import json
 import urllib.error
 
-from harness import TIMEOUT, Cluster, Stream, TestCase, decode, encode, eventually, main, processes, wait_for
+from harness import TIMEOUT, Cluster, Stream, TestCase, decode, encode, main, processes, wait_for
 
 LARGE = 10 * 2**20 - 100
 
@@ -22,7 +22,9 @@ class LimitsTest(TestCase):
 
     def apply(self, text, code=0):
         (self.folder / "cluster.toml").write_text(text)
-        return self.cluster.ctl("cluster", "apply", self.folder / "cluster.toml", code=code)
+        ran = self.cluster.ctl("cluster", "apply", self.folder / "cluster.toml", code=code)
+        self.cluster.settle()
+        return ran
 
     def call(self, member, path, body):
         return self.cluster.call(member, f"/v3/kv/{path}", body, TIMEOUT)
@@ -41,25 +43,26 @@ class LimitsTest(TestCase):
         self.assertIn("between 128 and 10000", self.apply("max-txn-ops = 10001", code=2).stderr)
         self.apply("max-txn-ops = 10000")
         for member in range(3):
-            self.assertEqual(len(eventually("the new limit", lambda member=member: self.call(member, "txn", puts(10_000)))["responses"]), 10_000)
+            self.assertEqual(len(self.call(member, "txn", puts(10_000))["responses"]), 10_000)
         self.assertIn("too many operations", self.refusal(1, "txn", puts(10_001)))
         self.ctl_txn(5000, 0)
         self.apply("voters = 0")
         for member in range(3):
-            eventually("the old limit", lambda member=member: self.refusal(member, "txn", puts(129)))
+            self.refusal(member, "txn", puts(129))
 
     def test_an_item_of_a_queue_may_be_as_large_as_a_value(self):
         body = "i" * 5_000_000  # more than a page of a range
         self.assertIn("the limit is", self.cluster.ctl("queue", "push", "q", input=body, code=1).stderr)
         self.apply('max-request-bytes = "10MiB"')
-        eventually("the new limit", lambda: self.cluster.ctl("queue", "push", "q", "--id", "large", input=body))
+        self.cluster.ctl("queue", "push", "q", "--id", "large", input=body)
         self.assertIn("large", self.cluster.ctl("queue", "list", "q").stdout)
         self.assertEqual(self.cluster.ctl("queue", "pop", "q", "--", "wc", "-c").stdout, f"{len(body)}\n")
 
     def test_values_are_written_read_watched_and_kept(self):
         self.assertIn("request is too large", self.refusal(0, "put", {"key": encode("big"), "value": encode("x" * 1_900_000)}))
         self.apply('max-request-bytes = "10MiB"')
-        eventually("the new limit", lambda: [self.call(member, "put", {"key": encode("big"), "value": encode("x" * 1_900_000)}) for member in range(3)])
+        for member in range(3):
+            self.call(member, "put", {"key": encode("big"), "value": encode("x" * 1_900_000)})
         self.cluster.ctl("put", "big", input="a" * LARGE)
         answer = self.call(1, "put", {"key": encode("big"), "value": encode("b" * LARGE), "prev_kv": True})
         self.assertTrue(decode(answer["prev_kv"]["value"]) == "a" * LARGE)

@@ -4,7 +4,7 @@ import json
 import shutil
 import urllib.error
 
-from harness import TIMEOUT, MemberGroup, TestCase, encode, eventually, main, wait_for
+from harness import TIMEOUT, MemberGroup, TestCase, encode, main, wait_for
 
 
 class MembersTest(TestCase):
@@ -14,9 +14,7 @@ class MembersTest(TestCase):
         self.founders = [self.group.add(f"n{number}") for number in (1, 2, 3)]
         for member in self.founders:
             member.flags = ["--members", self.group.member_list(self.founders)]
-            member.start()
-        for member in self.founders:
-            wait_for(f"{member.name} serves", lambda member=member: member.check_runs() and member.is_healthy())
+        self.group.start()
         wait_for("the newest machine version", lambda: all(row.get("machine_version", 0) >= 6 for row in self.group.statuses()))
 
     def call(self, member, verb, **request):
@@ -32,9 +30,9 @@ class MembersTest(TestCase):
 
     def leader(self):
         def find():
-            leader = self.group.call(self.group.running()[0], "/v3/maintenance/status")["leader"]
-            return next(member for member in self.group.running() if self.id_of(member) == leader)
-        return eventually("a leader", find)
+            leader = self.group.call(self.group.running()[0], "/v3/maintenance/status").get("leader")
+            return next((member for member in self.group.running() if self.id_of(member) == leader), None)
+        return wait_for("a leader", find)
 
     def follower(self):
         leader = self.leader()
@@ -52,7 +50,6 @@ class MembersTest(TestCase):
 
     def start(self, member, added):
         member.start()
-        wait_for(f"{member.name} serves", lambda: member.check_runs() and member.is_healthy())
         wait_for(f"{member.name} has its name", lambda: self.listed()[added].get("name") == member.name)
         self.assertEqual(self.id_of(member), added)
 
@@ -78,7 +75,7 @@ class MembersTest(TestCase):
         wait_for("n4 votes", lambda: "isLearner" not in self.listed()[added])
         self.group.kill(member)
         shutil.rmtree(member.directory)
-        member.start()
+        member.launch()
         self.assertEqual(member.process.wait(TIMEOUT), 1)
         self.assertIn("another data directory", member.output())
 

@@ -8,7 +8,7 @@ import os
 import re
 import subprocess
 
-from harness import TIMEOUT, Cluster, Etcd, TestCase, encode, eventually, http_get, main, require, wait_for
+from harness import TIMEOUT, Cluster, Etcd, TestCase, encode, http_get, main, require, wait_for
 from monitored import add_metrics_port, scrape
 
 # All that etcd's standard alerts and dashboards read.
@@ -53,7 +53,7 @@ class MetricsTest(TestCase):
         cluster = self.start()
         etcd.await_ready()
         for endpoint in (etcd[0].endpoint, cluster[0].url):
-            eventually("a put", lambda: etcdctl(endpoint, "put", "k", "v"))
+            etcdctl(endpoint, "put", "k", "v")
         ours = shapes(cluster[0].get("/metrics")[1])
         self.assertEqual(set(READ_BY_ETCD) - set(ours), set())
         # etcd 3.5 has dropped the first. The second appears only after a failure, and the third after five seconds.
@@ -74,8 +74,9 @@ class MetricsTest(TestCase):
         self.assertEqual(before[f'etcd_server_id{{server_id="{listed[member.name]}"}}'], 1)
         self.assertEqual(before["etcd_server_quota_backend_bytes"], 64 << 20)
 
-        eventually("a put", lambda: etcdctl(member.url, "put", "k", "v" * VALUE_BYTES))
-        eventually("a get", lambda: [etcdctl(member.url, "get", "k") for _ in range(2)])
+        etcdctl(member.url, "put", "k", "v" * VALUE_BYTES)
+        for _ in range(2):
+            etcdctl(member.url, "get", "k")
         now = scrape(member)  # the metrics port has the counts of the HTTP port
         puts = now[f"grpc_server_started_total{{{PUT}}}"]
         self.assertEqual(now[f"grpc_server_handling_seconds_count{{{PUT}}}"], puts)
@@ -108,7 +109,7 @@ class MetricsTest(TestCase):
 
         settings = self.folder / "cluster.toml"
         settings.write_text('quota-bytes = "32MiB"\n')
-        eventually("the settings are applied", lambda: cluster.ctl("cluster", "apply", settings))
+        cluster.ctl("cluster", "apply", settings)
         wait_for("the cluster's quota is shown", lambda: member.metrics()["etcd_server_quota_backend_bytes"] == 32 << 20)
 
         before = member.metrics()

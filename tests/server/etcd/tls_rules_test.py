@@ -25,7 +25,7 @@ class TlsRules(TestCase):
     def start(self, *flags):
         """Returns the ports for native clients, HTTP and peers."""
         self.member = self.add("n1", *flags)
-        self.member.start()
+        self.member.launch()
         wait_for("the ports are open", lambda: self.member.check_runs() and "conclaved ready" in self.member.output())
         return self.member.client, self.member.http, self.member.peer
 
@@ -148,7 +148,7 @@ class TlsRules(TestCase):
         ann, bo = self.add("ann", *rules), self.add("bo")
         self.group.flags += ["--members", self.group.member_list()]
         self.group.tls = self.certificates.client_context("ann")
-        self.group.start()
+        self.group.launch()
         # A waiting member reports why its own connections fail.
         wait_for("ann rejects bo", lambda: "CN=bo is revoked" in ann.get("/readyz")[1])
         self.replace_crl(self.certificates.revocation_list())
@@ -160,7 +160,7 @@ class TlsRules(TestCase):
                              (["--peer-crl-file", self.folder / "missing"], "No such file"),
                              (["--cipher-suites", "TLS_RSA_WITH_RC4_128_SHA"], "none of the listed cipher suites")):
             member = self.add("n1", *flags)
-            member.start()
+            member.launch()
             self.assertEqual(member.process.wait(TIMEOUT), 1)
             self.assertIn(error, member.output())
 

@@ -47,7 +47,8 @@ class Puts:
         self.number += 1
         try:
             self.cluster.call(i, "/v3/kv/put", {"key": text(self.number), "value": text(self.number)}, timeout=20)
-        except OSError:  # also what HTTP refuses
+        except OSError as error:  # also what HTTP refuses
+            print(f"a put at member {i} failed: {error}", flush=True)
             return False
         self.acknowledged.append(text(self.number))
         return True
@@ -79,7 +80,7 @@ def hang_once(cluster, puts, lasts):
         if lasts:
             wait_for("another leader", lambda: another_leads(cluster))
             cluster[0].await_output("handing over leadership")
-        wait_for("a write while the disk hangs", lambda: puts.put(1))
+        assert puts.put(1), "no write while the disk hangs"
         began = time.monotonic()
         for _ in range(20):
             cluster.call(0, "/v3/kv/range", {"key": text(1), "serializable": True}, timeout=5)
@@ -96,7 +97,8 @@ def main(arguments):
         puts = Puts(cluster)
         while len(hung) < HANGS or (set(hung) == {"log"} and len(hung) < HANGS_MAX):
             hung.append(hang_once(cluster, puts, lasts=len(hung) == 1))
-            wait_for("a write after the disk came back", lambda: puts.put(0))
+            cluster[0].await_caught_up()
+            assert puts.put(0), "no write after the disk came back"
         cluster.settle()
         for i in range(3):
             kvs = cluster.call(i, "/v3/kv/range", {"key": "AA==", "range_end": "AA==", "serializable": True})["kvs"]

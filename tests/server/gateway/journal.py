@@ -18,7 +18,7 @@ FLAGS = ["--audit-log", "journald"]
 
 def a_member_does_not_start_without_it(conclaved):
     with contextlib.closing(Cluster(conclaved, members=1, flags=FLAGS)) as cluster:
-        cluster.start()
+        cluster.launch()
         assert cluster[0].process.wait(timeout=30) != 0
         assert "cannot write the audit log to the journal" in cluster[0].log()
 

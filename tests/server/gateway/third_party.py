@@ -9,7 +9,7 @@ import sys
 import threading
 import time
 
-from harness import Cluster, eventually, require, require_modules, wait_for
+from harness import Cluster, eventually, require, require_modules, retry, wait_for
 
 PATIENCE = 20
 
@@ -20,6 +20,7 @@ def kill_leader(cluster, leader=None):
         leader = cluster.await_leader()
     cluster.move_leader(leader)
     cluster.kill(leader)
+    cluster.await_leader()
     return leader
 
 
@@ -77,12 +78,12 @@ def test_etcd3gw(cluster):
         assert client.lock("mutex", ttl=30).acquire() is False
         watched, stop = client.watch_prefix("after/")
         gone = kill_leader(cluster, leader)
-        eventually("a put after the leader has gone", lambda: client.put("after/1", "x"))
+        client.put("after/1", "x")
         assert next(watched)["kv"]["value"] == b"x"
         stop()
         assert lock.refresh() == 30
         assert lock.is_acquired()
-    eventually("the lock is free again", lambda: client.lock("mutex", ttl=30).acquire() or 1 / 0)
+    assert client.lock("mutex", ttl=30).acquire(), "the lock is free again"
     cluster.start(gone)
     cluster.await_ready()
 
@@ -112,8 +113,8 @@ def tooz_locks(cluster, driver, groups):
         assert lock.acquire(blocking=False)
         assert not second.get_lock(b"tooz").acquire(blocking=False)
         gone = kill_leader(cluster, leader)
-        eventually("a heartbeat after the leader has gone", lambda: first.heartbeat())
-        assert not eventually("a try to lock after the leader has gone", lambda: second.get_lock(b"tooz").acquire(blocking=False))
+        first.heartbeat()
+        assert not second.get_lock(b"tooz").acquire(blocking=False)
         waiting = threading.Thread(target=lambda: second.get_lock(b"tooz").acquire(blocking=True), daemon=True)
         waiting.start()
         assert lock.release()
@@ -151,15 +152,15 @@ def test_patroni(cluster):
 
     def sees(node, leader, members):  # a watch keeps each node's view up to date
         view = node.get_cluster()
-        assert view.leader.name == leader and view.initialize == "71" and sorted(member.name for member in view.members) == members
+        assert view.leader and view.leader.name == leader and view.initialize == "71" and sorted(member.name for member in view.members) == members
     eventually("the first view", lambda: sees(dcs, "pg1", ["pg1"]))
     gone = kill_leader(cluster)
-    eventually("the leader key after the leader has gone", lambda: dcs.update_leader(1000) or 1 / 0)
-    eventually("a member after that", lambda: other.touch_member({"conn_url": "postgres://y", "state": "running"}) or 1 / 0)
+    assert dcs.update_leader(1000), "the leader key after the leader has gone"
+    assert other.touch_member({"conn_url": "postgres://y", "state": "running"}), "a member after that"
     eventually("a view after that", lambda: sees(other, "pg1", ["pg1", "pg2"]))
     assert dcs.manual_failover("pg1", "pg2") is True
     dcs.delete_leader()
-    eventually("the next leader key", lambda: other.attempt_to_acquire_leader() or 1 / 0)
+    assert other.attempt_to_acquire_leader(), "the next leader key"
     eventually("the last view", lambda: sees(dcs, "pg2", ["pg1", "pg2"]))
     cluster.start(gone)
     cluster.await_ready()
@@ -203,14 +204,14 @@ def test_etcd(cluster):
         brief = client.read("/v2/brief", quorum=True)
         assert brief.ttl == 1
         return brief.modifiedIndex
-    event = client.watch("/v2/brief", index=eventually("a read before the TTL ends", write_brief) + 1, timeout=PATIENCE)
+    event = client.watch("/v2/brief", index=retry("a read before the TTL ends", write_brief, "EtcdKeyNotFound") + 1, timeout=PATIENCE)
     assert event.action == "expire" and event.key == "/v2/brief", event
     lock = etcd.Lock(client, "lock")
     assert lock.acquire(blocking=True, lock_ttl=60)
     gone = kill_leader(cluster)
-    eventually("a write after the leader has gone", lambda: client.write("/v2/after", "x"))
-    assert eventually("a read after that", lambda: client.read("/v2/after", quorum=True).value) == "x"
-    assert eventually("what was there before", lambda: client.read("/v2/file", quorum=True).value) == "three"
+    client.write("/v2/after", "x")
+    assert client.read("/v2/after", quorum=True).value == "x"
+    assert client.read("/v2/file", quorum=True).value == "three"
     assert lock.is_acquired
     lock.release()
     client.delete("/v2", recursive=True, dir=True)
@@ -237,7 +238,7 @@ def test_etcdctl(cluster):
     assert ctl("ls", "--sort", "/ctl").split() == ["/ctl/a", "/ctl/b"]
     ctl("rmdir", "/ctl", code=4)
     kill = kill_leader(cluster)
-    eventually("a set after the leader has gone", lambda: ctl("set", "/ctl/c", "x"))
+    ctl("set", "/ctl/c", "x")
     assert len(ctl("member", "list").splitlines()) == 3
     ctl("rm", "--recursive", "/ctl")
     ctl("get", "/ctl/a", code=4)

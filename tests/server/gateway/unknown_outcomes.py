@@ -9,7 +9,8 @@ import sys
 import urllib.error
 import urllib.request
 
-from harness import Cluster, wait_for
+from harness import Cluster, retry, wait_for
+from harness.refusals import ELECTION
 
 MANUAL = pathlib.Path(__file__).resolve().parents[3] / "docs/use/etcd-api.md"
 PROPOSED = "conclave_commands_proposed_total"
@@ -42,7 +43,7 @@ def put_without_quorum(cluster, headers):
 def main(conclaved):
     with Cluster(conclaved) as cluster:
         for headers in ({"Grpc-Timeout": "300m"}, {}):
-            wait_for("a write with a quorum", lambda: cluster.call(0, "/v3/kv/put", {"key": "Yg=="}), ignore=OSError)
+            retry("a write with a quorum", lambda: cluster.call(0, "/v3/kv/put", {"key": "Yg=="}), ELECTION)
             status, answer = wait_for("a write in the leader's log", lambda: put_without_quorum(cluster, headers))
             row = (str(answer["code"]), str(status), f"`{answer['message']}`")
             assert row in [(cells[0].split()[0], cells[1], cells[2]) for cells in documented()], row

@@ -5,11 +5,11 @@ ctest and ./dev put tests/support on PYTHONPATH; set that variable yourself to r
     with Cluster(sys.argv[1]) as cluster:
         cluster.ctl("put", "k", "v")
         cluster.kill(cluster.await_leader())
-        wait_for("k is readable", lambda: cluster.ctl("get", "k", code=None).returncode == 0)
+        assert cluster.ctl("get", "k").stdout.split() == ["k", "v"]
 """
 from .browser import Browser
 from .certificates import Certificates
-from .checks import TIMEOUT, Failure, cannot_run, eventually, report_skipped, require, require_modules, skip, wait_for
+from .checks import TIMEOUT, CommandFailed, Failure, cannot_run, eventually, report_skipped, require, require_modules, retry, skip, wait_for
 from .cluster import Cluster, Member, MemberGroup
 from .disk import hanging
 from .etcd import ETCDCTL, Etcd
@@ -21,6 +21,6 @@ from .unit import TestCase, main
 from .web import Stream, decode, encode, http_get
 from .writer import Writer
 
-__all__ = ["ETCDCTL", "TIMEOUT", "Browser", "Certificates", "Cluster", "Etcd", "Failure", "Group", "Load", "Member", "MemberGroup", "Network", "Process",
+__all__ = ["ETCDCTL", "TIMEOUT", "Browser", "Certificates", "Cluster", "CommandFailed", "Etcd", "Failure", "Group", "Load", "Member", "MemberGroup", "Network", "Process",
            "Stream", "TestCase", "Writer", "cannot_run", "decode", "encode", "eventually", "free_ports", "hanging", "http_get", "main",
-           "processor_seconds", "report_skipped", "require", "require_modules", "resident", "skip", "wait_for"]
+           "processor_seconds", "report_skipped", "require", "require_modules", "resident", "retry", "skip", "wait_for"]

@@ -1,10 +1,12 @@
 """Waiting for conditions, and ending a test that cannot run."""
 import importlib.util
 import os
+import re
 import shutil
 import sys
 import time
 import unittest
+import urllib.error
 from collections.abc import Callable
 from typing import NoReturn, TypeVar
 
@@ -23,6 +25,10 @@ class Failure(AssertionError):
     """A process did not start, or a condition did not come true in time."""
 
 
+class CommandFailed(AssertionError):
+    """A command exited with an unexpected code. Only `retry` repeats it."""
+
+
 class Skipped(unittest.SkipTest, SystemExit):
     """unittest counts it as a skip. Outside of a case it ends the script with the exit code of a skip."""
 
@@ -30,13 +36,20 @@ class Skipped(unittest.SkipTest, SystemExit):
 
 
 def wait_for(what: str, holds: Callable[[], T | None], timeout: float = TIMEOUT, ignore: Errors = (), details: Callable[[], object] = str) -> T:
-    """Polls `holds` and returns its first true result. Errors in `ignore` count as false. `details` adds to the failure message."""
+    """Polls `holds` and returns its first true result. `details` adds to the failure message.
+
+    Errors in `ignore` count as false, and are printed when they change. That is for observations; a command goes through `retry`.
+    """
     deadline, pause, error = time.monotonic() + timeout, 0.005, None
     while True:
         try:
             if found := holds():
                 return found
+        except CommandFailed:
+            raise
         except ignore as raised:
+            if repr(raised) != repr(error):
+                print(f"waiting for {what}: {raised!r:.300}", file=sys.stderr, flush=True)
             error = raised
         if time.monotonic() > deadline:
             raise Failure(f"timed out after {timeout:g} s waiting for: {what}\n{details()}".rstrip()) from error
@@ -44,9 +57,26 @@ def wait_for(what: str, holds: Callable[[], T | None], timeout: float = TIMEOUT,
         pause = min(2 * pause, 0.05)
 
 
-def eventually(what: str, attempt: Callable[[], T], timeout: float = TIMEOUT) -> T:
-    """Repeats `attempt` until it raises nothing, and returns its result. For assertions on eventually consistent state."""
-    return wait_for(what, lambda: [attempt()], timeout, ignore=Exception)[0]
+def eventually(what: str, check: Callable[[], T], timeout: float = TIMEOUT) -> T:
+    """Repeats `check` until its assertions on eventually consistent state hold, and returns its result. Any other error ends the test."""
+    return wait_for(what, lambda: [check()], timeout, ignore=AssertionError)[0]
+
+
+def retry(what: str, attempt: Callable[[], T], refusal: str, timeout: float = TIMEOUT) -> T:
+    """Repeats `attempt` while it raises an error whose class, message or HTTP body matches the pattern `refusal`. Prints each repetition."""
+    def once() -> list[T]:
+        try:
+            return [attempt()]
+        except Exception as error:
+            body = error.read().decode(errors="replace") if isinstance(error, urllib.error.HTTPError) else ""
+            text = f"{type(error).__name__}: {error} {body}".strip()
+            if not re.search(refusal, text):
+                error.add_note(f"{what} is repeated only after '{refusal}' {body}")
+                raise
+            print(f"repeating {what} after: {text[-300:]}", file=sys.stderr, flush=True)
+            return []
+
+    return wait_for(what, once, timeout)[0]
 
 
 def require(*programs: str) -> None:

@@ -1,4 +1,5 @@
 """Members of conclave on the loopback interface."""
+import contextlib
 import json
 import os
 import pathlib
@@ -6,14 +7,17 @@ import re
 import ssl
 import subprocess
 import urllib.request
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from typing import Any
 
-from .checks import TIMEOUT, wait_for
+from .checks import TIMEOUT, CommandFailed, retry, wait_for
 from .disk import Disk
 from .ports import free_ports
 from .processes import Folder, Group, Process
+from .refusals import COPIES_CHANGED, TRANSFER_ABORTED
 from .web import http_get
+
+SHORT_ELECTIONS = ["--heartbeat-interval", "20ms", "--election-timeout", "100ms"]
 
 
 class Member(Process):
@@ -28,6 +32,7 @@ class Member(Process):
         self.flags = list(flags)  # beside those of the group
         self.is_named = True  # whether it gets --name
         self._disk = Disk(group.programs, group.directory / f"{name}.disk")
+        self._probe_address: str | None = None
         self.move()
 
     def move(self) -> None:
@@ -49,9 +54,43 @@ class Member(Process):
     def command(self) -> list[object]:
         name = ["--name", self.name] if self.is_named else []
         http = ["--listen-http", f"{self.group.http_host}:{self.http}"] if self.group.http_host else []
+        if self._probe_address:
+            http += ["--listen-metrics", self._probe_address]
         command = [pathlib.Path(self.programs, "conclaved"), *name, "--data-dir", self.directory, "--listen-client", self.endpoint,
                    "--listen-peer", f"127.0.0.1:{self.peer}", *http, *self.group.member_flags(), *self.flags]
         return [*self.disk.wrap(*command)] if self.group.slow_disks else command
+
+    def start(self) -> None:
+        self.group.start(self)
+
+    def probe_url(self) -> str:
+        """The URL of the health checks, which need no login. A member without any HTTP port gets a metrics port at its next start."""
+        if "--listen-metrics" in self.flags:
+            return f"http://{self.flags[self.flags.index('--listen-metrics') + 1]}"
+        if self.group.http_host:
+            return self.url
+        self._probe_address = self._probe_address or f"127.0.0.1:{free_ports(1)[0]}"
+        return f"http://{self._probe_address}"
+
+    def await_caught_up(self) -> None:
+        """Waits for a linearizable read at this very member. It has then applied every write that was acknowledged before."""
+        def probe() -> tuple[int, str]:
+            return http_get(f"{self.probe_url()}/readyz/linearizable_read", self.group.tls)
+
+        wait_for(f"{self.name} catches up (use `launch` if it cannot)", lambda: self.check_runs() and probe()[0] == 200, details=probe)
+
+    @contextlib.contextmanager
+    def short_elections(self) -> Iterator[None]:
+        """Launches this member anew with a short election timeout, for a step that waits for many, and stops it afterwards.
+
+        A recovery beside silent members waits for 45. Only a sole voter is safe with this timeout on a busy machine.
+        """
+        self.group.kill(self)
+        usual, self.flags = self.flags, [*self.flags, *SHORT_ELECTIONS]
+        self.launch()
+        self.flags = usual
+        yield
+        assert not self.runs() or self.stop() == 0, f"{self.name} did not stop in order"
 
     def is_healthy(self) -> bool:
         """A linearizable read succeeds."""
@@ -84,6 +123,15 @@ class MemberGroup(Group[Member]):
     def add(self, name: str, *flags: object) -> Member:
         return Member(self, name, flags)
 
+    def start(self, *which: int | str | Member) -> None:
+        """Starts these members, or all, and returns when each has caught up. Start a quorum in one call, or use `launch`."""
+        members = [self[one] for one in which or self.nodes]
+        for member in members:
+            member.probe_url()  # may add a port to its command
+            member.launch()
+        for member in members:
+            member.await_caught_up()
+
     def member_flags(self) -> list[object]:
         return self.flags
 
@@ -105,15 +153,17 @@ class MemberGroup(Group[Member]):
         environment = {**os.environ, "CONCLAVECTL_ENDPOINTS": endpoints or self.endpoints(), "CONCLAVECTL_TIMEOUT": "20s"}
         options = {"capture_output": True, "text": True, "timeout": 2 * TIMEOUT, "env": environment, **options}
         ran = subprocess.run([self.program("conclavectl"), *map(str, words)], **options)
-        assert code in (None, ran.returncode), f"conclavectl {words} exited with {ran.returncode}: {ran.stdout[-1000:]}{ran.stderr}"
+        if code not in (None, ran.returncode):
+            raise CommandFailed(f"conclavectl {words} exited with {ran.returncode}: {ran.stdout[-1000:]}{ran.stderr}")
         return ran
 
     def json(self, *words: object, **how: Any) -> Any:
         return json.loads(self.ctl("-w", "json", *words, **how).stdout)
 
     def statuses(self) -> list[dict[str, Any]]:
-        """The rows of `conclavectl status`, also while members are down."""
-        return json.loads(self.ctl("-w", "json", "status", code=None).stdout or "[]")
+        """The rows of `conclavectl status` for the running members. It would wait a whole timeout for each of the others."""
+        running = ",".join(member.endpoint for member in self.running())
+        return json.loads(self.ctl("-w", "json", "status", endpoints=running, code=None).stdout or "[]")
 
     def roles(self, **how: Any) -> dict[str, str]:
         """voter, learner or spare by name, as the member that responds sees it. A follower may be behind."""
@@ -121,22 +171,11 @@ class MemberGroup(Group[Member]):
         return {member["name"]: "voter" if not member["isLearner"] else "spare" if member["standby"] else "learner" for member in members}
 
     def hand_over(self, to: str) -> None:
-        """Repeats `conclavectl move-leader`, which fails during an election and while the target is catching up."""
-        def leads() -> bool:
-            self.ctl("move-leader", to, code=None)
-            return any(status.get("name") == to and status.get("role") == "leader" for status in self.statuses())
-
-        wait_for(f"{to} leads", leads, details=self.statuses)
+        retry(f"move-leader {to}", lambda: self.ctl("move-leader", to), TRANSFER_ABORTED)
+        wait_for(f"{to} leads", lambda: any(row.get("name") == to and row.get("role") == "leader" for row in self.statuses()), details=self.statuses)
 
     def recover(self, *words: object, **how: Any) -> str:
-        """Repeats `conclavectl recover --yes` while it refuses because the copies have changed, as they do when a member starts."""
-        def attempt() -> subprocess.CompletedProcess[Any] | None:
-            ran = self.ctl("recover", "--yes", *words, code=None, **how)
-            return None if "are not those that you accepted" in ran.stderr else ran
-
-        ran = wait_for("the copies stay the same", attempt)
-        assert ran.returncode == 0, f"conclavectl recover exited with {ran.returncode}: {ran.stdout}{ran.stderr}"
-        return str(ran.stdout)
+        return str(retry("recover", lambda: self.ctl("recover", "--yes", *words, **how), COPIES_CHANGED).stdout)
 
     def call(self, which: int | str | Member, path: str, body: object = None, timeout: float = 10) -> Any:
         """The response to a JSON request of etcd's API. Raises urllib.error.HTTPError for an error response."""
@@ -185,14 +224,13 @@ class Cluster(MemberGroup):
         return wait_for("a leader", lambda: None if (leader := self.leader()) is None else [leader], timeout)[0]
 
     def move_leader(self, to: int) -> None:
-        """Repeats the request, which fails during an election and while the target is catching up."""
-        def moved() -> bool:
-            leader = self.leader()
-            if leader is not None and leader != to:
+        def transfer() -> None:
+            if (leader := self.await_leader()) != to:
                 self.call(leader, "/v3/maintenance/transfer-leadership", {"targetID": self.status(to)["header"]["member_id"]})
-            return leader == to
 
-        wait_for(f"{self.names[to]} leads", moved, ignore=OSError)
+        # etcd's API reports an aborted transfer as a timeout.
+        retry(f"the transfer to {self.names[to]}", transfer, f"{TRANSFER_ABORTED}|etcdserver: request timed out")
+        wait_for(f"{self.names[to]} leads", lambda: self.leader() == to)
 
     def settle(self) -> None:
         """Waits until every running member has applied all that any has applied so far. Local reads then see every acknowledged write."""

@@ -135,6 +135,11 @@ class Process:
         return self._process is not None and self._process.poll() is None
 
     def start(self) -> None:
+        """Subclasses also wait until the program serves."""
+        self.launch()
+
+    def launch(self) -> None:
+        """Returns as soon as the process exists: for one that cannot serve yet, or whose start the test observes."""
         assert not self.runs(), f"{self.name} is already running"
         with self.log_file.open("ab") as log:
             self._log_start = log.tell()
@@ -224,6 +229,11 @@ class Group(Generic[P]):
         """Starts these processes, or all."""
         for one in which or self.nodes:
             self[one].start()
+
+    def launch(self, *which: int | str | P) -> None:
+        """Launches these processes, or all, and waits for nothing."""
+        for one in which or self.nodes:
+            self[one].launch()
 
     def await_ready(self) -> None:
         for node in self.nodes.values():

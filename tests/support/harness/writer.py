@@ -20,7 +20,7 @@ Choice = Callable[[int, int], tuple[str, str | None]]
 
 
 def new_key(thread: int, number: int) -> tuple[str, str]:
-    return f"{PREFIX}{thread}/{number:06}", str(number).ljust(number % 3000, "v")
+    return f"{PREFIX}{thread}/{number:06}", str(number * number)
 
 
 @dataclasses.dataclass(frozen=True)

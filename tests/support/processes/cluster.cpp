@@ -34,9 +34,11 @@ Cluster::Cluster(std::size_t members, std::vector<std::string> flags, std::strin
     peer_ports_.push_back(free_port());
     processes_.emplace_back();
   }
-  for (std::size_t i = 0; i < members; ++i) start(i);
+  for (std::size_t i = 0; i < members; ++i) launch(i);
   // The clients of this class speak no TLS: members that want it are asked by their test.
-  if (std::find(flags_.begin(), flags_.end(), "--cert-file") == flags_.end()) (void)await_leader();
+  if (std::find(flags_.begin(), flags_.end(), "--cert-file") != flags_.end()) return;
+  (void)await_leader();
+  for (std::size_t i = 0; i < members; ++i) await_caught_up(i);
 }
 
 std::vector<std::string> Cluster::command_of(std::size_t member) const {
@@ -60,6 +62,17 @@ std::vector<std::string> Cluster::command_of(std::size_t member) const {
 }
 
 void Cluster::start(std::size_t member) {
+  launch(member);
+  await_caught_up(member);
+}
+
+void Cluster::await_caught_up(std::size_t member) const {
+  // The client itself waits for the port and for a leader.
+  const auto read = client_of(member).get("caught-up", {}, {.timeout = std::chrono::seconds(30) * slowness});
+  if (!read) throw std::runtime_error("the member did not catch up: " + read.error().message() + "\n" + log_of(member));
+}
+
+void Cluster::launch(std::size_t member) {
   processes_[member].emplace(command_of(member), scratch_.path() / ("n" + std::to_string(member + 1) + ".log"));
 }
 

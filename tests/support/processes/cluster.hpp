@@ -17,7 +17,10 @@ class Cluster {
   /// choice.
   explicit Cluster(std::size_t members, std::vector<std::string> flags = {}, std::string list_option = "--members");
 
+  /// Returns when the member has applied every write that was acknowledged before. It needs a quorum, and no TLS or login.
   void start(std::size_t member);
+  /// Returns as soon as the process exists: for a member that cannot catch up yet, or faults that must not wait for it.
+  void launch(std::size_t member);
   void kill(std::size_t member) { processes_[member].reset(); }
   [[nodiscard]] bool running(std::size_t member) const { return processes_[member].has_value(); }
   [[nodiscard]] Process& process(std::size_t member) { return *processes_[member]; }
@@ -38,6 +41,8 @@ class Cluster {
   [[nodiscard]] const std::filesystem::path& directory() const { return scratch_.path(); }
 
  private:
+  void await_caught_up(std::size_t member) const;
+
   ScratchDir scratch_;
   std::vector<std::string> flags_;
   std::string list_option_;

@@ -35,7 +35,7 @@ import time
 from pathlib import Path
 
 from disk import DISKS, build
-from harness import TIMEOUT, Failure, free_ports, wait_for
+from harness import TIMEOUT, Failure, free_ports
 from stage import Cluster, Stage, encode
 from stories import STORIES
 
@@ -56,12 +56,12 @@ def check(cluster, moment):
             cluster.read_all(demand.start[0])
         cluster.start(name)
     if demand.recover:
-        wait_for("conclavectl recover", lambda: cluster.ctl("recover", "--yes"))
+        cluster.recover()
     found = cluster.read_all(tested)
     wrong = [key for key in found.keys() | moment.allowed.keys() if found.get(key) not in moment.allowed.get(key, ())]
     if wrong:
         raise Failure(f"{len(wrong)} of {len(moment.allowed)} keys lack their acknowledged value, such as {min(wrong).decode()}")
-    wait_for("a write", lambda: cluster.call(tested, "put", key=encode(b"after"), value=encode(b"the cut")))
+    cluster.call(tested, "put", key=encode(b"after"), value=encode(b"the cut"))
     cluster.close()
     if demand.damaged:
         return
@@ -89,7 +89,7 @@ def try_story(name, options, work):
     with contextlib.closing(Stage(options, work / name, options.library.resolve())) as stage:
         try:
             STORIES[name](stage)
-        except Failure as failure:
+        except (Failure, OSError) as failure:
             print(f"{name}: the story itself failed: {failure}; see {stage.directory}", file=sys.stderr)
             sys.exit(2)
     recorder = stage.recorder
@@ -114,7 +114,7 @@ def try_story(name, options, work):
             with contextlib.closing(Cluster(options, directory, stage.names, stage.flags)) as cluster:
                 check(cluster, moment)
             shutil.rmtree(directory)
-        except Failure as failure:
+        except (Failure, OSError) as failure:
             failed += 1
             shutil.rmtree(directory / "data")  # keep it as the cut left it
             build(moment, disk, recorder.root_inode, directory / "data", random.Random(seed))

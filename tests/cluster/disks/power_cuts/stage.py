@@ -1,15 +1,16 @@
 """The members whose flushes are recorded, and those that start after a cut."""
 import base64
-import contextlib
-import http.client
 import json
 import os
 import random
+import re
 import shutil
 import subprocess
+import urllib.request
 
 from disk import Demand, Recorder
-from harness import TIMEOUT, Failure, processes, wait_for
+from harness import TIMEOUT, Failure, http_get, processes, retry, wait_for
+from harness.refusals import COPIES_CHANGED, ELECTION
 
 THREE = ("n1", "n2", "n3")
 
@@ -36,8 +37,6 @@ class Cluster:
                    "--preallocate-bytes", "1MiB", "--snapshot-entries", "100", *self.flags]
         if (self.data / "share").exists():
             command += ["--backup-to", self.data / "share/backup"]
-        if environment is None:  # no recorder slows it down
-            command += ["--heartbeat-interval", "50ms", "--election-timeout", "300ms"]
         with open(self.directory / f"{name}.log", "ab") as log:
             self.processes[name] = processes.start(command, stdout=log, stderr=log, env=environment)
 
@@ -58,24 +57,35 @@ class Cluster:
             if process.poll() is not None:
                 raise Failure(f"{name} exited with {process.returncode}: {self.log(name).splitlines()[-1:]}")
 
-    def ctl(self, *arguments):
+    def ctl(self, *arguments, code=0):
         self.demand_running()
         endpoints = ",".join(self.address(name, "client") for name in self.processes)
-        with contextlib.suppress(subprocess.TimeoutExpired):
-            return subprocess.run([self.options.bin / "conclavectl", "--endpoints", endpoints, *arguments],
-                                  stdin=subprocess.DEVNULL, capture_output=True, timeout=TIMEOUT).returncode == 0
+        ran = subprocess.run([self.options.bin / "conclavectl", "--endpoints", endpoints, "--timeout", "30s", *arguments],
+                             stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=TIMEOUT)
+        if code not in (None, ran.returncode):
+            raise Failure(f"conclavectl {arguments} exited with {ran.returncode}: {ran.stdout}{ran.stderr}")
+
+    def recover(self):
+        for name in self.processes:
+            wait_for(f"{name} listens", lambda: self.demand_running() or re.search("conclaved ready|waiting to start", self.log(name)))
+        # If the recovery was complete before the cut, the members are joining. A member without a state demands a login.
+        retry("recover", lambda: self.ctl("recover", "--yes"), f"{COPIES_CHANGED}|only from a user with the role root")
+
+    def await_caught_up(self, name):
+        url = f"http://{self.address(name, 'http')}/readyz/linearizable_read"
+        wait_for(f"{name} catches up", lambda: self.demand_running() or http_get(url)[0] == 200, details=lambda: http_get(url))
 
     def call(self, name, method, **request):
-        """Asks this very member; conclavectl would go on to another. Returns None after an error."""
-        self.demand_running()
-        link = http.client.HTTPConnection(self.address(name, "http"), timeout=10)
-        with contextlib.closing(link), contextlib.suppress(OSError, http.client.HTTPException):
-            link.request("POST", f"/v3/kv/{method}", json.dumps(request))
-            response = link.getresponse()
-            return json.load(response) if response.status == 200 else None
+        """Asks this very member; conclavectl would go on to another. The recorder stops members, which may cause an election."""
+        def attempt():
+            with urllib.request.urlopen(f"http://{self.address(name, 'http')}/v3/kv/{method}", json.dumps(request).encode(), TIMEOUT) as response:
+                return json.load(response)
+
+        self.await_caught_up(name)
+        return retry(f"{method} at {name}", attempt, ELECTION)
 
     def read_all(self, name):
-        answer = wait_for(f"a read at {name}", lambda: self.call(name, "range", key=encode(b"k/"), range_end=encode(b"k0")))
+        answer = self.call(name, "range", key=encode(b"k/"), range_end=encode(b"k0"))
         return {base64.b64decode(row["key"]): base64.b64decode(row["value"]) for row in answer.get("kvs", [])}
 
 
@@ -114,15 +124,12 @@ class Stage(Cluster):
         self.names = names
         self.new_volume(*names)
         self.up(*names)
-        self.run("health")
+        self.ctl("health")
 
     def expect(self, *arguments, **more):
         with self.recorder.lock:
             self.recorder.demand = Demand(*arguments, **more)
             self.recorder.mark("(no flush)")
-
-    def run(self, *arguments):
-        wait_for(f"conclavectl {arguments[0]}", lambda: self.ctl(*arguments))
 
     def backed_up(self):
         status = subprocess.run([self.options.bin / "conclavectl", "--endpoints", self.address("n1", "client"), "-w", "json", "backup", "status"],
@@ -140,7 +147,7 @@ class Stage(Cluster):
             value = self.chance.randbytes(self.chance.choice((0, 20, 20, 20, 700, 700, 3000, 30000))) or None
             method, request = ("put", {"value": encode(value)}) if value else ("deleterange", {})
             allowed[key] = (*allowed.get(key, (None,)), value)
-            self.revision = wait_for("a write", lambda: self.call("n1", method, key=encode(key), **request))["header"]["revision"]
+            self.revision = self.call("n1", method, key=encode(key), **request)["header"]["revision"]
             allowed[key] = (value,)
 
     def damage(self, name, pattern, offsets):

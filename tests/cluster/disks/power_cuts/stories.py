@@ -1,7 +1,8 @@
 """What the members do while their flushes are recorded, and what each phase demands after a cut."""
 import re
 
-from harness import wait_for
+from harness import retry, wait_for
+from harness.refusals import TRANSFER_ABORTED
 from stage import THREE, encode
 
 
@@ -14,7 +15,7 @@ def writes(stage):
     stage.write(1)
     stage.expect("writes", ("n1",))
     stage.write(250)
-    stage.run("compact", stage.revision)
+    stage.ctl("compact", stage.revision)
     stage.expect("compacted", ("n1",))
     stage.write(180)
     stage.kill("n1")
@@ -28,7 +29,7 @@ def long_log(stage):
     stage.names = ("n1",)
     stage.start("n1")  # without the recorder, until the log is as long as it is kept
     for _ in range(10_000):
-        wait_for("a write", lambda: stage.call("n1", "put", key=encode(b"filler"), value=""))
+        stage.call("n1", "put", key=encode(b"filler"), value="")
     stage.kill("n1")
     stage.recorder.scan_member("n1")
     stage.recorder.flushed.update(stage.recorder.written)
@@ -56,7 +57,7 @@ def snapshot(stage):
     stage.write(150)
     for name in ("n1", "n2"):  # the quickest way to have their logs cut
         stage.damage(name, "log/*.segment", [4096 + 30])
-    stage.ctl("scrub")
+    stage.ctl("scrub", code=None)
     stage.kill("n1", "n2")  # they still have the entries in memory
     stage.up("n1", "n2")
     stage.write(1)
@@ -78,7 +79,7 @@ def repair(stage):
         before = len(stage.log("n3"))
         stage.expect(f"mending {pattern}", THREE, damaged=True)
         stage.damage("n3", pattern, [offset])
-        stage.run("scrub")
+        stage.ctl("scrub")
         wait_for(f"the repair of {pattern}", lambda: re.search("mended=[1-9]", stage.log("n3")[before:]))
         stage.expect(f"mended {pattern}", ("n2", "n3"))
         stage.write(3)
@@ -88,12 +89,12 @@ def rejoin(stage):
     """n3 finds WiredTiger's table damaged, sets its data aside, and joins again."""
     stage.found(*THREE)
     stage.write(130)
-    stage.run("scrub")
+    stage.ctl("scrub")
     stage.expect("setting aside", THREE, damaged=True)
     stage.damage("n3", "db/state_*.wt", range(4096 + 100, 1 << 20, 4096))
-    stage.run("scrub")
+    stage.ctl("scrub")
     stage.await_log("n3", "aside")
-    stage.run("move-leader", "n3")  # so it votes again
+    retry("move-leader", lambda: stage.ctl("move-leader", "n3"), f"to another voter only|{TRANSFER_ABORTED}")  # so it votes again
     stage.write(3)
     stage.kill("n2")
     stage.expect("rejoined", ("n2", "n3"))
@@ -109,7 +110,9 @@ def recovery(stage):
     stage.new_volume("n2", "n3")
     stage.up("n2", "n3")
     stage.expect("recovering", ("n3", "n2", "n1"), recover=True)
-    wait_for("the recovery", lambda: stage.ctl("recover", "--yes") and "recovered the cluster" in stage.log("n1"))
+    stage.await_log("n2", "no leader to admit")  # n1 takes an election timeout to notice that it has lost its quorum
+    stage.recover()
+    stage.await_log("n1", "recovered the cluster")
     stage.expect("recovered", ("n3", "n2", "n1"))
     stage.write(20)
 
@@ -118,7 +121,7 @@ def restore(stage):
     """An empty member starts with --restore-from."""
     stage.found("n1")
     stage.write(130)
-    stage.run("snapshot", "save", stage.directory / "saved")
+    stage.ctl("snapshot", "save", stage.directory / "saved")
     stage.kill("n1")
     stage.new_volume("n1")
     stage.flags = ("--restore-from", stage.directory / "saved")

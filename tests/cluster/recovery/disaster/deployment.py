@@ -7,7 +7,8 @@ import re
 import shutil
 import subprocess
 
-from harness import TIMEOUT, Certificates, Member, MemberGroup, wait_for
+from harness import TIMEOUT, Certificates, CommandFailed, Member, MemberGroup, retry, wait_for
+from harness.refusals import ELECTION, STARTING, TRANSFER_ABORTED
 
 ROOT_PASSWORD = "root's secret"
 
@@ -23,9 +24,9 @@ class Machine(Member):
 
     connection = None  # kept open, because TLS handshakes would take most of a round
 
-    def start(self):
+    def launch(self):
         self.disconnect()
-        super().start()
+        super().launch()
 
     def disconnect(self):
         if self.connection:
@@ -54,9 +55,11 @@ class Machine(Member):
         def attempt():
             assert self.runs(), f"{self.name} has exited: {self.output().splitlines()[-1:]}"
             status, text = self.request(path, body, token)
-            return status not in (0, 503, 504) and (status, text)
+            if status in (0, 503, 504):
+                raise CommandFailed(f"{status} {text}")
+            return status, text
 
-        return wait_for(f"{self.name} answers {path}", attempt)
+        return retry(f"{path} at {self.name}", attempt, f"{STARTING}|{ELECTION}")
 
     def call(self, path, body, token=None):
         status, text = self.answer(path, body, token)
@@ -85,7 +88,6 @@ class Deployment(MemberGroup):
         self.folder = self.directory
         self.scheduler = scheduler or os.path.join(programs, "conclave-scheduler")
         self.all = [Machine(self, f"n{number}") for number in range(1, count + 1)]
-        self.flags = ["--election-timeout", "500ms", "--heartbeat-interval", "50ms"]
         self.root_password = self.write_file("root.password", ROOT_PASSWORD)
         self.join_login = ["--join-user", "root", "--join-password-file", self.root_password]
         self.has_root = False  # whether the tools log in
@@ -109,7 +111,7 @@ class Deployment(MemberGroup):
     def start_with(self, member, *flags):
         member.flags = [str(flag) for flag in flags]
         self.journal.append(f"start {member.name} {' '.join(member.flags)}")
-        member.start()
+        member.launch()
 
     def await_listening(self, members):
         wait_for("the members listen", lambda: all("conclaved ready" in member.output() for member in members))
@@ -136,6 +138,9 @@ class Deployment(MemberGroup):
         ran = self.run(*words, **how)
         return ran if code is None else succeeded(ran)
 
+    def statuses(self):
+        return json.loads(self.run("-w", "json", "status").stdout or "[]")
+
     def scheduler_ctl(self, verb, *words, at=None):
         return succeeded(run([self.scheduler, verb, *self.client_flags(at), *words])).stdout
 
@@ -151,14 +156,9 @@ class Deployment(MemberGroup):
         return wait_for("a leader", lambda: next((member for member in self.running() if member.metrics().get("conclave_raft_is_leader")), None))
 
     def move_leader(self, member):
-        """Repeats the command, which fails while an election is under way or `member` is catching up."""
         self.journal.append(f"move the leadership to {member.name}")
-
-        def moved():
-            self.run("move-leader", member.name)
-            return self.await_leader() is member
-
-        wait_for(f"{member.name} leads", moved)
+        retry(f"move-leader {member.name}", lambda: self.ctl("move-leader", member.name), TRANSFER_ABORTED)
+        wait_for(f"{member.name} leads", lambda: self.await_leader() is member)
 
 
 def run(command):

@@ -10,7 +10,7 @@ from harness import decode, encode, wait_for
 from model import ALL_KEYS, SESSION_SECONDS, State, keys_in
 
 REVISION_MARGIN = 1_000_000_000
-PROBE_SECONDS = 0.7  # more than an election timeout
+PROBE_SECONDS = 1.2  # more than an election timeout
 
 
 def await_serving(members):

@@ -31,7 +31,7 @@ class Trouble {
     if (now < next_) return;
     next_ = now + 100ms + std::chrono::milliseconds(prng_.below(300));
     if (down_ && now > back_at_) {
-      cluster_.start(*down_);
+      cluster_.launch(*down_);
       down_.reset();
     }
     if (prng_.chance(1, 2)) machines_[prng_.below(machines_.size())].kill();

@@ -49,7 +49,7 @@ class Server(Machine):
         self.go_down()
         self.test.others.kill(*self.programs)
         self.test.cluster.kill(self.member)
-        self.member.start()
+        self.member.launch()
         self.start_programs()
 
 
