@@ -5,7 +5,7 @@ import os
 import pty
 
 from bench import Bench
-from harness import TIMEOUT, main, wait_for
+from harness import TIMEOUT, main
 
 
 class AccessControl(Bench):
@@ -16,7 +16,7 @@ class AccessControl(Bench):
         for name in ("root", "ann", "bo"):
             with open(f"{cls.home}/{name}", "w", encoding="utf-8") as file:
                 file.write(f"the one of {name}\n")
-        wait_for("rules of a new member", lambda: cls.ctl("role", "add", "team").returncode == 0)
+        cls.member.group.ctl("role", "add", "team")
         cls.add_user("root")
         for words in (("user", "grant", "root", "root"), ("role", "grant", "team", "readwrite", "--prefix", "team/"),
                       ("role", "grant", "team", "read", "a", "c")):

@@ -32,4 +32,5 @@ conclave_warnings(conclave_test_http)
 add_executable(conclave-slow-disk faults/slow_disk.c)
 target_compile_options(conclave-slow-disk PRIVATE -Wall -Wextra)
 
+conclave_script_test(support_harness self_test/harness_test.py ARGS $<TARGET_FILE_DIR:conclave-slow-disk>)
 conclave_test(support_test self_test UNIT LAYERS base)

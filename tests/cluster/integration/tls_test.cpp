@@ -27,8 +27,8 @@ struct Files : Certificates {
 };
 
 Ran ctl_as(const Cluster& cluster, const Files& files, const std::string& authority, const std::string& name,
-           std::vector<std::string> words) {
-  std::vector<std::string> command{program("conclavectl"), "--endpoints", cluster.endpoints(), "--timeout", "5s", "--cacert",
+           std::vector<std::string> words, const std::string& timeout = "5s") {
+  std::vector<std::string> command{program("conclavectl"), "--endpoints", cluster.endpoints(), "--timeout", timeout, "--cacert",
                                    files.cert(authority)};
   if (!name.empty()) command.insert(command.end(), {"--cert", files.cert(name), "--key", files.key(name)});
   command.insert(command.end(), words.begin(), words.end());
@@ -40,7 +40,7 @@ Ran ctl_as(const Cluster& cluster, const Files& files, const std::string& author
 TEST_CASE("with TLS everywhere the cluster serves who has a certificate and refuses the others with a line") {
   Files files;
   Cluster cluster(3, files.member_flags());
-  REQUIRE(await(seconds(30), [&] { return ctl_as(cluster, files, "ca", "alice", {"put", "a", "1"}).code == 0; }));
+  REQUIRE(ctl_as(cluster, files, "ca", "alice", {"put", "a", "1"}, "30s").code == 0);  // waits for the founding
   CHECK(ctl_as(cluster, files, "ca", "alice", {"get", "a", "--print-value-only"}).out == "1\n");
 
   CHECK(ctl_as(cluster, files, "other-ca", "alice", {"get", "a"}).code == 1);
