@@ -105,6 +105,8 @@ Result<void> apply_config_file(EtcdArguments& read) {
       if (auto kept = keep_etcd_value(read, *flag, std::move(value)); !kept) return kept;
     } else if (!value.text.empty()) {
       read.own[name] = value.text;  // etcd has it only in the file
+    } else if (name == "discovery-config") {
+      read.warnings.push_back(value.origin + " is ignored: conclave does not use etcd's discovery");
     } else {
       read.warnings.push_back(value.origin + " is ignored: etcd has no such option");
     }

@@ -100,6 +100,15 @@ bool asks_for_discovery(const YAML::Node& map, int depth) {
          });
 }
 
+/// Whether an unknown key may be a misspelt or misplaced demand on TLS. A switch that is off demands nothing.
+bool may_demand_protection(const std::string& key, const YAML::Node& value) {
+  constexpr std::array words = {"allow", "auth", "ca",  "cert",   "cipher", "client", "cn",    "crl",   "enable",
+                                "file",  "host", "key", "requir", "ssl",    "tls",    "trust", "verif", "version"};
+  if (bool on = false; YAML::convert<bool>::decode(value, on)) return on;
+  return !value.IsScalar() || absl::StrContains(key, "transport") ||
+         std::ranges::any_of(words, [&](const char* word) { return absl::StrContains(key, word); });
+}
+
 /// yaml-cpp accepts an open quote and a last line without a colon, and valid YAML can hide a line in a value or in a second
 /// document. So the reader compares the parser's result with the text: each line that looks like a setting must have been read as
 /// one.
@@ -115,6 +124,7 @@ class EtcdFileReader {
     const std::vector<int> expected = lines_with_settings();
     if (const YAML::Node root = YAML::Load(text_ + "\n"); !root.IsNull()) add_section(root, {});
     check_last_quote();
+    for (const UnknownKey& unknown : unknown_keys_) check_unknown_key(unknown);
     for (const int line : expected) {
       if (!lines_read_.contains(line))
         reject_yaml_line(line,
@@ -125,6 +135,35 @@ class EtcdFileReader {
   }
 
  private:
+  struct UnknownKey {
+    std::string section;
+    std::string key;
+    YAML::Node value;
+    int line = 0;
+  };
+
+  [[nodiscard]] bool is_set(const std::string& name) const {
+    return std::ranges::find(settings_, name, &FileSettings::value_type::first) != settings_.end();
+  }
+
+  /// etcd ignores every unknown key. This rejects those whose loss could admit strangers or found a cluster of one.
+  void check_unknown_key(const UnknownKey& unknown) const {
+    const auto& [section, key, value, line] = unknown;
+    const std::string name = absl::AsciiStrToLower(key);
+    // Old files have the obsolete ca-file beside its successor.
+    if (name == "ca-file" && is_set(flag_of_key(section, "trusted-ca-file"))) return;
+    if (is_security_section(section) && may_demand_protection(name, value))
+      reject_yaml_line(line, section + " has no setting '" + key + "'; correct or remove it");
+    const bool is_anchor = std::ranges::any_of(sections_, [&](const YAML::Node& read) { return read.is(unknown.value); });
+    const bool is_of_tls =
+        is_key_of_any_section(name) || absl::StrContains(name, "transport") || absl::StrContains(name, "security");
+    if (is_of_tls && !is_anchor && may_demand_protection(name, value))
+      reject_yaml_line(line,
+                       "unknown setting '" + key + "'; TLS is set below client-transport-security and peer-transport-security");
+    if (name == "discovery-config" && asks_for_discovery(value, 2) && !is_set("initial-cluster"))
+      reject_yaml_line(line, key + ": not supported: " + std::string(find_etcd_flag("discovery")->reason));
+  }
+
   [[nodiscard]] std::vector<int> lines_with_settings() const {
     std::vector<int> found;
     for (int number = 0; number < std::ssize(lines_); ++number) {
@@ -162,10 +201,12 @@ class EtcdFileReader {
       // Ignoring it could leave out a demand for certificates.
       if (key == "<<") reject_yaml_line(line, "merge keys are not supported; write the settings out");
       const std::string& written = lines_[static_cast<std::size_t>(line)];
-      const bool is_name = !key.empty() && key.find_first_not_of(key_characters) == std::string::npos;
+      const bool is_remark = key.find_first_of("$/#") == 0;  // as "$schema" and "//" in JSON
+      const bool is_name = is_remark || (!key.empty() && key.find_first_not_of(key_characters) == std::string::npos);
       if (!is_name || (entry.second.IsNull() && written.find(':') >= written.find('#'))) reject_yaml_line(line, expected_yaml_line);
       if (has_no_value(entry.second)) continue;
       if (section.empty() && is_yaml_section(key)) {
+        sections_.push_back(entry.second);
         add_section(entry.second, key);
       } else {
         add_setting(section, entry.first.Scalar(), entry.second, line);
@@ -184,13 +225,8 @@ class EtcdFileReader {
       const auto earlier = std::ranges::find(settings_, name, &FileSettings::value_type::first);
       if (earlier != settings_.end() && earlier->second.text != value.text && of_security_.contains(name))
         reject_yaml_line(line, key + " contradicts " + earlier->second.origin + "; remove one of them");
-    } else if (is_security_section(section)) {
-      reject_yaml_line(line, section + " has no setting '" + key + "'; correct or remove it");
-    } else if (is_key_of_any_section(name) || absl::StrContains(name, "transport") || absl::StrContains(name, "security")) {
-      reject_yaml_line(line,
-                       "unknown setting '" + key + "'; TLS is set below client-transport-security and peer-transport-security");
-    } else if (name == "discovery-config" && asks_for_discovery(node, 2)) {
-      reject_yaml_line(line, key + ": not supported: " + std::string(find_etcd_flag("discovery")->reason));
+    } else {
+      unknown_keys_.push_back({section, key, node, line});
     }
     settings_.emplace_back(name, std::move(value));
   }
@@ -200,6 +236,8 @@ class EtcdFileReader {
   std::vector<std::string> lines_;  // trimmed, in lower case
   std::set<int> lines_read_;
   std::set<std::string> of_security_;
+  std::vector<YAML::Node> sections_;
+  std::vector<UnknownKey> unknown_keys_;
   std::size_t entries_ = 0;
   FileSettings settings_;
 };

@@ -262,6 +262,23 @@ TEST_CASE("a slip in etcd's file that would drop a setting stops the start, and 
   check_mentions(warnings_of(config_flag(folder, "data-dir: a\ndata-dir: b")), "etcd.yml:1: data-dir is ignored");
 }
 
+TEST_CASE("an unknown key in etcd's file is only a warning if no protection is lost with it") {
+  const test::ScratchDir folder;
+  for (const char* const lines :
+       {"  ca-file: ca\n  trusted-ca-file: ca", "  comment: renewed in May", "  insecure-skip-verify: false",
+        "security-contact: ann", "$schema: etcd.json", "shared-security: &s\n  auto-tls: false\npeer-transport-security: *s",
+        "discovery-config: {token: t}\ninitial-cluster: default=http://localhost:2380"}) {
+    CAPTURE(lines);
+    check_mentions(warnings_of(config_flag(folder, yaml_with_tls + lines)), "etcd.yml:5: ");
+  }
+  for (const char* const lines :
+       {"  ca-file: ca", "  ca-file: ca\npeer-transport-security: {trusted-ca-file: ca}",
+        "  alowed-cn: [ann]\n  trusted-ca-file: ca", "  client_cert_auth: true", "  more: {crl-file: c}"}) {
+    CAPTURE(lines);
+    check_refused("--as-etcd " + config_flag(folder, yaml_with_tls + lines), "etcd.yml:5: ");
+  }
+}
+
 TEST_CASE("etcd's file may have any letter case, line ends and form of numbers") {
   const test::ScratchDir folder;
   const auto read = [&](const std::string& text) { return as_etcd(config_flag(folder, text)); };
