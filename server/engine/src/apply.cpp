@@ -111,7 +111,7 @@ void Engine::Parts::on_membership_applied(const raft::Membership& membership) {
   context.take_timeline(membership);
   if (admission == Admission::admitted) return;
   const Admission before = std::exchange(admission, admission_in(membership, context.config.self, context.config.incarnation));
-  if (before == Admission::founding && admission == Admission::joining) turn_clients_away();
+  if (before == Admission::founding && admission == Admission::joining) turn_clients_away(why_not_serving());
 }
 
 void Engine::Parts::on_access_changed() {

@@ -113,7 +113,9 @@ void Engine::Parts::tick() {
   apply_queued();
   context.core.tick();
   leases.on_tick();
-  if (long_apply) return;
+  if (long_apply && !is_loading()) return;
+  tick_lag_grace();
+  if (is_loading()) return watch_for_silence();
   proposals.expire_patience();
   reads.expire_patience();
   watch_for_log_loss();
@@ -254,8 +256,20 @@ void Engine::Parts::watch_for_stalls() {
   stewardship.set_commit_stalled(stalls.commit_stalled());
   if (was_left_behind || !stalls.is_left_behind()) return;
   context.log.warning("sending clients on", {{"why", why_left_behind()}});
-  proposals.give_up(why_left_behind());
-  turn_clients_away();
+  lag_grace.begin(context.now);
+  proposals.give_up(why_left_behind(), lag_grace);
+  turn_clients_away(why_left_behind());
+}
+
+void Engine::Parts::tick_lag_grace() {
+  if (!lag_grace.is_running()) return;
+  if (!is_loading() && !stalls.is_left_behind()) return lag_grace.end();
+  if (!lag_grace.is_due(context.now)) return reads.restart_timeouts(lag_grace);
+  lag_grace.end();
+  const std::string why = is_loading() ? why_loading() : why_left_behind();
+  proposals.give_up(why, lag_grace);
+  turn_clients_away(why);
+  if (is_loading()) handle_deferred();  // refuses the requests among them
 }
 
 void Engine::Parts::watch_for_log_loss() {
@@ -263,7 +277,8 @@ void Engine::Parts::watch_for_log_loss() {
   if (!loss || std::exchange(log_lost, true)) return;
   context.log.error("acknowledged log entries are lost",
                     {{"acknowledged", loss->acknowledged.value()}, {"last", loss->last.value()}, {"why", why_not_serving()}});
-  turn_clients_away();
+  lag_grace.end();
+  turn_clients_away(why_not_serving());
 }
 
 Instant Engine::next_deadline() const {

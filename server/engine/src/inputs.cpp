@@ -210,10 +210,12 @@ std::string Engine::Parts::why_left_behind() const {
          "; use another member";
 }
 
-/// Clients of all versions repeat both at another member.
-void Engine::Parts::turn_clients_away() {
-  reads.refuse_all(Errc::no_leader);
-  watches.end_all(Errc::shutting_down);
+/// Native clients of all versions go to another member at these two codes.
+void Engine::Parts::turn_clients_away(const std::string& why) {
+  reads.refuse_all(Errc::no_leader, why, lag_grace);
+  watches.end_all(Errc::shutting_down, lag_grace);
+  // A waiter that stayed would not learn of its turn, and would block the lock while the leader renews its lease.
+  watches.end_turns(Errc::shutting_down, lag_grace);
 }
 
 /// What is no command and reads no keys: whatever changes the cluster, or shows all of the state, is for root.
@@ -225,7 +227,8 @@ Result<void> Engine::Parts::may_ask(ConnectionId connection, const ClientBody& b
   const auto is_one_of = [&]<class... Kinds>(std::variant<Kinds...>*) { return (std::holds_alternative<Kinds>(body) || ...); };
   const auto* const write = std::get_if<WriteRequest>(&body);
   const bool is_renewal = write != nullptr && write->is_renewal;
-  if (stalls.is_left_behind() && needs_current_state(body)) return fail(Errc::no_leader, why_left_behind());
+  if (stalls.is_left_behind() && needs_current_state(body) && !lag_grace.keeps(connection))
+    return fail(Errc::no_leader, why_left_behind());
   if (!context.machine->access().enabled || std::holds_alternative<LoginRequest>(body)) return {};
   if (std::holds_alternative<WatchCancel>(body)) return {};  // a watch outlives its token, and must still be able to end
   if (!std::holds_alternative<StatusRequest>(body)) {
@@ -352,6 +355,7 @@ void Engine::Parts::handle_machine(MachineLoaded& loaded) {
                    {{"index", loaded.meta.last.index.value()}, {"revision", context.machine->revision().value()}});
   leases.on_applied_stamp(context.machine->stamp());
   proposals.on_entry_applied(context.machine->applied());
+  proposals.on_snapshot_installed();
   context.core.on_applied(context.machine->applied());
   on_access_changed();
   context.usage.on_machine_replaced(*context.machine);

@@ -56,10 +56,11 @@ LoadKeys Engine::Parts::when_to_load_keys() const {
 
 /// The snapshot is durable, so nothing can need the old state again.
 void Engine::Parts::begin_long_load() {
-  // Loading takes seconds for each gigabyte. Clients that only wait for their turn move on when they hear of no leader.
-  proposals.give_up(why_loading());
-  turn_clients_away();
-  if (!std::exchange(context.leaderless, true)) watches.tell_leader(false);
+  // Loading takes seconds for each gigabyte. Native clients that only renew leases move on when they hear of no leader.
+  lag_grace.begin(context.now);
+  proposals.give_up(why_loading(), lag_grace);
+  turn_clients_away(why_loading());
+  if (!context.leaderless) watches.tell_leader(false);
   long_apply = std::make_shared<LongApply>();
   long_apply->before = sizes_of(*context.machine);
   context.machine = stand_in_for(*context.machine);
@@ -69,7 +70,7 @@ std::string Engine::Parts::why_loading() const { return context.config.name + " 
 
 bool Engine::Parts::answer_while_loading(const Event& event) {
   const auto* const asked = std::get_if<ClientAsked>(&event);
-  if (asked == nullptr || std::holds_alternative<WatchCancel>(asked->body)) return false;
+  if (asked == nullptr || std::holds_alternative<WatchCancel>(asked->body) || lag_grace.keeps(asked->connection)) return false;
   if (std::holds_alternative<StatusRequest>(asked->body)) {
     StatusReply reply = status();
     reply.backup.reset();  // the caller's rights are unknown
@@ -82,6 +83,7 @@ bool Engine::Parts::answer_while_loading(const Event& event) {
 }
 
 void Engine::Parts::handle_or_defer(Event& event) {
+  lag_grace.track_connections(event);
   if (is_loading() && answer_while_loading(event)) return;
   if (long_apply && std::holds_alternative<WorkDone>(event)) {
     end_long_apply();
@@ -107,6 +109,7 @@ void Engine::Parts::end_long_load(MachineLoaded& loaded) {
   // No other install can have begun, because SnapshotStored was deferred.
   CONCLAVE_ASSERT(installing && loaded.meta.last == installing->install_snapshot->last);
   long_apply.reset();
+  if (context.core.leader()) watches.tell_leader(true);
   handle_machine(loaded);
   handle_deferred();
 }

@@ -9,6 +9,7 @@
 #include "conclave/base/arena.hpp"
 #include "conclave/engine/engine.hpp"
 #include "context.hpp"
+#include "lag_grace.hpp"
 #include "lease_keeper.hpp"
 #include "long_apply.hpp"
 #include "member_changes.hpp"
@@ -37,7 +38,7 @@ struct Engine::Parts {
   /// Why this member answers nothing but the status; empty: it serves.
   [[nodiscard]] std::string why_not_serving() const;
   [[nodiscard]] std::string why_left_behind() const;
-  void turn_clients_away();
+  void turn_clients_away(const std::string& why);
   [[nodiscard]] Result<void> may_ask(ConnectionId connection, const ClientBody& body);
   void handle_write(ConnectionId connection, RequestId request, std::uint64_t client, WriteRequest& write);
   void handle_member_change(ConnectionId connection, RequestId request, MemberChange change);
@@ -60,6 +61,7 @@ struct Engine::Parts {
   void leader_changed();
   void watch_for_silence();
   void watch_for_stalls();
+  void tick_lag_grace();
   void watch_for_log_loss();
   [[nodiscard]] StatusReply status() const;
 
@@ -106,6 +108,7 @@ struct Engine::Parts {
   RootSetup root_setup{context, proposals};
   Renewals renewals{context, proposals, reads, leases, stewardship};
   StallDetector stalls{context, proposals, reads};
+  LagGrace lag_grace;
 
   Admission admission = Admission::joining;
   std::deque<HeldRequest> held_requests;  ///< in the order of their arrival

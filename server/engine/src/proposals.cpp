@@ -119,7 +119,7 @@ void Proposals::forward_queued() {
     const auto found = waiting_.find(item.value);
     if (found == waiting_.end()) continue;
     Waiting& waiting = found->second;
-    waiting.queued = waiting.may_be_lost = false;
+    waiting.queued = waiting.may_be_lost = waiting.may_be_in_snapshot = false;
     waiting.in_window = charge(forwarded_bytes_[*lane], item.bytes);
     waiting.since = context_.now;
     waiting.sent_to = leader;
@@ -299,19 +299,26 @@ void Proposals::shut_down() {
   for (const std::uint64_t number : unsent) finish(number, fail(Errc::shutting_down));
 }
 
-void Proposals::give_up(const std::string& why) {
+void Proposals::on_snapshot_installed() {
+  for (auto& [number, waiting] : waiting_) waiting.may_be_in_snapshot = waiting.sent_to.has_value();
+}
+
+void Proposals::give_up(const std::string& why, const LagGrace& grace) {
   std::vector<std::pair<std::uint64_t, Errc>> given_up;
   for (const auto& [number, waiting] : waiting_) {
-    if (waiting.command.connection)
-      given_up.emplace_back(number, waiting.proposed_here || waiting.sent_to ? Errc::unknown_outcome : Errc::no_leader);
+    const auto connection = waiting.command.connection;
+    const bool is_sent = waiting.proposed_here || waiting.sent_to;
+    if (!connection || (is_sent ? grace.keeps_sent_writes(*connection) : grace.keeps(*connection))) continue;
+    given_up.emplace_back(number, is_sent ? Errc::unknown_outcome : Errc::no_leader);
   }
   for (const auto& [number, code] : given_up) finish(number, fail(code, why));
 }
 
 /// A command that is not sent again and that its leader is still about to carry out.
 bool Proposals::is_in_good_hands(const Waiting& waiting) const {
+  const Duration timeout = waiting.may_be_in_snapshot ? lag_grace_period : patience_with_leader;
   return !waiting.command.repeatable && waiting.sent_to && waiting.sent_to == context_.other_leader() &&
-         waiting.sent_in == context_.core.term() && !waiting.may_be_lost && context_.now - waiting.since < patience_with_leader;
+         waiting.sent_in == context_.core.term() && !waiting.may_be_lost && context_.now - waiting.since < timeout;
 }
 
 void Proposals::expire_patience() {

@@ -14,6 +14,7 @@
 #include "charge.hpp"
 #include "conclave/engine/event.hpp"
 #include "context.hpp"
+#include "lag_grace.hpp"
 #include "disk_lag.hpp"
 
 namespace conclave::engine {
@@ -71,8 +72,10 @@ class Proposals {
   [[nodiscard]] bool disk_hangs() const { return disk_.hangs(context_.now); }
   /// Nothing can commit, because the quorum needs a follower that has no space left for log entries.
   [[nodiscard]] bool is_quorum_exhausted() const;
-  /// Fails the commands of clients, whose entries this member will not see soon.
-  void give_up(const std::string& why);
+  /// Fails the commands of clients, whose entries this member will not see soon, except those that `grace` keeps.
+  void give_up(const std::string& why, const LagGrace& grace);
+  /// The snapshot may have taken the place of the entries of forwarded commands, so they wait for less long.
+  void on_snapshot_installed();
   /// Refuses everything that waits for a leader and everything new.
   void shut_down();
 
@@ -108,6 +111,7 @@ class Proposals {
     bool uncertain = false;  ///< an earlier try may have happened: no later refusal is definite
     bool queued = false;     ///< in to_forward_
     Charge in_window{};
+    bool may_be_in_snapshot = false;
   };
   struct Origin {
     MemberId member;

@@ -308,7 +308,7 @@ void Reads::expire_patience() {
   for (auto& [index, group] : at_index_)
     expire(group, Errc::no_leader, "this member is still catching up with the leader; retry later or use another member");
   expire(at_revision_, Errc::future_revision, "this member has not reached the requested revision; retry later or use another member");
-  const char* const unconfirmed = "no leader confirmed the linearizable read in time; check that a quorum is running";
+  const char* const unconfirmed = "the linearizable read was not confirmed by a leader in time; check that a quorum is running";
   expire(gathering_, Errc::no_leader, unconfirmed);
   for (auto& [id, round] : rounds_) expire(round.local, Errc::no_leader, unconfirmed);
   for (auto& [id, asked] : asked_) expire(asked.reads, Errc::no_leader, unconfirmed);
@@ -316,10 +316,19 @@ void Reads::expire_patience() {
   std::erase_if(asked_, [](const auto& item) { return item.second.reads.empty(); });
 }
 
-void Reads::refuse_all(Errc code) {
+void Reads::restart_timeouts(const LagGrace& grace) {
+  for (auto& [index, group] : at_index_)
+    for (Waiting& waiting : group)
+      if (grace.keeps(waiting.connection)) waiting.since = context_.now;
+}
+
+void Reads::refuse_all(Errc code, const std::string& why, const LagGrace& grace) {
   for_each_stage([&](Group& group) {
-    for (const Waiting& waiting : group) refuse(waiting, code);
-    group.clear();
+    group.remove_if([&](const Waiting& waiting) {
+      if (grace.keeps(waiting.connection)) return false;
+      refuse(waiting, code, why);
+      return true;
+    });
   });
   long_.refuse_all(code);
 }

@@ -11,6 +11,7 @@
 #include "charge.hpp"
 #include "conclave/engine/event.hpp"
 #include "context.hpp"
+#include "lag_grace.hpp"
 #include "long_reads.hpp"
 
 namespace conclave::engine {
@@ -39,7 +40,10 @@ class Reads {
   void on_leader_changed();
   void on_overlay(OverlayRead read) { long_.on_overlay(std::move(read)); }
   void on_leader_heard() { leader_heard_ = context_.now; }
-  void refuse_all(Errc code);
+  /// Spares the reads that `grace` keeps, unless they have begun to read the state.
+  void refuse_all(Errc code, const std::string& why = {}, const LagGrace& grace = {});
+  /// Of the reads that `grace` keeps.
+  void restart_timeouts(const LagGrace& grace);
 
   // --- Each pass
   // ------------------------------------------------------------------------------------------------------------------

@@ -117,11 +117,12 @@ void WatchFeed::end(const Key& key, const WatchEnded& why) {
   context_.ports.clients.push_watch_ended(key.first, key.second, why);
 }
 
-void WatchFeed::end_all(Errc reason) {
+void WatchFeed::end_all(Errc reason, const LagGrace& grace) {
   std::vector<Key> keys;
   for (const auto& [id, connection] : connections_)
     for (const auto& [watch, state] : connection.watches) keys.emplace_back(id, watch);
-  for (const Key& key : keys) end(key, {reason, context_.machine->compacted()});
+  for (const Key& key : keys)
+    if (!grace.keeps(key.first)) end(key, {reason, context_.machine->compacted()});
 }
 
 void WatchFeed::make_live(const Key& key, Watch& watch) {

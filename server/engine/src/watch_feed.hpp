@@ -10,6 +10,7 @@
 
 #include "conclave/engine/event.hpp"
 #include "context.hpp"
+#include "lag_grace.hpp"
 #include "long_apply.hpp"
 #include "recent_bytes.hpp"
 
@@ -55,7 +56,9 @@ class WatchFeed {
   /// The rules of access control have changed: watches that are not allowed any more end, before they are told of anything else.
   void on_access_changed();
   void tell_leader(bool has_leader);
-  void end_all(Errc reason);
+  /// Both spare the connections that `grace` keeps. The first ends no turn watch.
+  void end_all(Errc reason, const LagGrace& grace = {});
+  void end_turns(Errc reason, const LagGrace& grace);
 
   // --- Each pass
   // ------------------------------------------------------------------------------------------------------------------

@@ -58,6 +58,16 @@ void WatchFeed::cancel_turn(ConnectionId id, Connection& connection, WatchId wat
   }
 }
 
+void WatchFeed::end_turns(Errc reason, const LagGrace& grace) {
+  for (auto& [id, connection] : connections_) {
+    while (!connection.turns.empty() && !grace.keeps(id)) {
+      const WatchId watch = connection.turns.begin()->first;
+      cancel_turn(id, connection, watch);
+      context_.ports.clients.push_watch_ended(id, watch, {reason, context_.machine->compacted()});
+    }
+  }
+}
+
 /// Of a connection that is gone.
 void WatchFeed::forget_turns(ConnectionId id, const Connection& connection) {
   for (const auto& [watch_id, turn] : connection.turns) {

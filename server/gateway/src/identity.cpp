@@ -43,7 +43,8 @@ Identity identity_of(const grpc::Call& call) {
           call.remote().port,
           0,
           true,
-          !call.remote().in_reserve};
+          !call.remote().in_reserve,
+          call.metadata("client-api-version") != nullptr ? engine::ClientRepeats::refusals : engine::ClientRepeats::nothing};
 }
 
 }  // namespace conclave::gateway

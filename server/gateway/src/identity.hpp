@@ -6,6 +6,7 @@
 #include <string_view>
 #include <tuple>
 
+#include "conclave/engine/event.hpp"
 #include "conclave/gateway_core/request_guards.hpp"
 
 namespace conclave::http {
@@ -30,13 +31,16 @@ struct Identity {
   std::uint16_t http_port = 0;  ///< the same for plain HTTP, whose short connections would each pay for a login
   bool speaks_grpc = false;
   bool may_wait = true;  ///< false: the member has room for short calls only
+  /// `refusals` is etcd's Go client. Callers in the gateway that choose `everything` get the engine's refusals unchanged.
+  engine::ClientRepeats repeats = engine::ClientRepeats::nothing;
   /// Requests that are equal by this share a connection.
   auto operator<=>(const Identity& other) const {
-    return std::tie(certificate, token, address, member, whole_store, speaks_grpc, grpc_port) <=>
+    return std::tie(certificate, token, address, member, whole_store, speaks_grpc, grpc_port, repeats) <=>
            std::tie(other.certificate, other.token, other.address, other.member, other.whole_store, other.speaks_grpc,
-                    other.grpc_port);
+                    other.grpc_port, other.repeats);
   }
   [[nodiscard]] bool is_named() const { return !certificate.empty() || !token.empty(); }
+  [[nodiscard]] bool is_etcds_go_client() const { return repeats == engine::ClientRepeats::refusals; }
 };
 
 inline constexpr std::string_view no_room_to_wait =

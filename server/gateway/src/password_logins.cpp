@@ -56,7 +56,7 @@ void PasswordLogins::resolve(const http::ExchangePtr& exchange, Then then) {
   Login& login = logins_[name];
   login.waiting.push_back({exchange, std::move(then)});
   if (login.waiting.size() > 1) return;  // requests with the same credentials share one check
-  link_.log_in(exchange->request().remote.address, request,
+  link_.log_in({{}, {}, exchange->request().remote.address}, request,
                [this, name](const engine::ReplyHeader&, const engine::ReplyBody& body) { on_login(name, body); });
 }
 

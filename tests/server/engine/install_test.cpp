@@ -32,7 +32,8 @@ std::unique_ptr<mvcc::Machine> machine_after(const std::vector<std::string>& wri
 /// A follower with a watch that waits for history from revision 5 on, and is then alone with its store.
 class Behind {
  public:
-  explicit Behind(std::uint64_t replaced_state_bytes_max = Config().replaced_state_bytes_max)
+  explicit Behind(std::uint64_t replaced_state_bytes_max = Config().replaced_state_bytes_max,
+                  ClientRepeats repeats = ClientRepeats::everything)
       : bench_(3, [=](Config& config) {
           config.machine = little_window();
           config.replaced_state_bytes_max = replaced_state_bytes_max;
@@ -40,6 +41,8 @@ class Behind {
     const std::size_t leader = bench_.elect();
     const std::size_t node = node_ = (leader + 1) % 3;
     leader_ = MemberId(leader + 1);
+    bench_[node].engine->deliver(ClientClosed{Bench::connection});
+    bench_[node].engine->deliver(ClientConnected{.connection = Bench::connection, .identity = {}, .repeats = repeats});
     for (int i = 1; i <= 40; ++i) bench_.write(leader, "put a x");
     bench_.run(milliseconds(200));
     WatchCreate create;
@@ -74,6 +77,9 @@ class Behind {
     REQUIRE(bench_.reply(node_, request) != nullptr);
     return bench_.refusal(node_, request);
   }
+  RequestId read() { return bench_.get(node_, "a", Consistency::serializable); }
+  [[nodiscard]] bool has_succeeded(RequestId request) const { return bench_.response(node_, request) != nullptr; }
+  [[nodiscard]] std::optional<Errc> refusal(RequestId request) const { return bench_.refusal(node_, request); }
   void run(Duration time) { bench_.run(time); }
   [[nodiscard]] const Engine& engine() const { return *self_->engine; }
   void answer_history(bool compacted) { deliver(HistoryRead{asked().front().token, Revision(5), {}, compacted}); }
@@ -126,6 +132,26 @@ TEST_CASE("a member that loads a large snapshot sends its clients to another mem
   CHECK(behind.engine().status().step.find("is loading a snapshot") != std::string::npos);
   behind.deliver(MachineLoaded{meta, std::move(machine)});
   CHECK(!behind.refusal_of_read());
+}
+
+TEST_CASE("a client that repeats nothing waits while a snapshot loads, but only for the grace period") {
+  Behind behind(10, ClientRepeats::nothing);
+  auto machine = machine_after(std::vector<std::string>(100, "put a x"));
+  const auto meta = behind.begin_install(machine->applied());
+  const RequestId read = behind.read();
+  behind.run(seconds(6));
+  SECTION("the load ends in time") {
+    behind.deliver(MachineLoaded{meta, std::move(machine)});
+    behind.run(seconds(2));
+    CHECK(behind.has_succeeded(read));
+    CHECK(behind.ended().empty());
+  }
+  SECTION("the load goes on") {
+    behind.run(seconds(2));
+    CHECK(behind.refusal(read) == Errc::no_leader);
+    CHECK(behind.refusal_of_read() == Errc::no_leader);
+    CHECK(behind.ended().size() == 1);
+  }
 }
 
 TEST_CASE("a large state is dropped before a snapshot is loaded, and the member claims no revision meanwhile") {

@@ -33,7 +33,68 @@ struct HeldLease {
   LeaseId id;
 };
 
+/// A follower whose disk has hung for a second. Its client has a watch, a turn watch and a forwarded write from before.
+struct HungFollower : HeldLease {
+  explicit HungFollower(ClientRepeats repeats) {
+    bench[follower].engine->deliver(ClientClosed{Bench::connection});
+    bench[follower].engine->deliver(ClientConnected{.connection = Bench::connection, .identity = {}, .repeats = repeats});
+    for (const char* const words : {"put q/1 x", "put q/2 x"}) bench.write(leader, words);
+    bench.run(milliseconds(200));
+    WatchCreate watch;
+    watch.id = WatchId(1);
+    watch.spec.begin = "quiet";
+    bench.ask(follower, watch);
+    bench.ask(follower, TurnWatch{WatchId(2), {"q/", "q/2", 1}});
+    bench[follower].disk_stopped = true;
+    for (int i = 0; i < 100; ++i) {
+      bench.write(leader, "put a 1");
+      bench.settle();
+    }
+    forwarded = bench.write(follower, "put b 1");
+    bench.run(seconds(1));
+  }
+
+  void repair_after(Duration time) {
+    bench.run(time);
+    bench[follower].disk_stopped = false;
+    bench.run(seconds(10));
+  }
+  std::size_t ended_watches() { return bench[follower].clients.ended.size(); }
+
+  RequestId forwarded;
+};
+
 }  // namespace
+
+TEST_CASE("a follower whose disk hangs also sends on a client that only waits for a lock") {
+  CHECK(HungFollower(ClientRepeats::everything).ended_watches() == 2);
+}
+
+TEST_CASE("a client that repeats nothing waits out a slow flush") {
+  HungFollower hung(ClientRepeats::nothing);
+  const RequestId write = hung.bench.write(hung.follower, "put c 1");
+  const RequestId read = hung.bench.get(hung.follower, "a");
+  hung.repair_after(seconds(6));
+  for (const RequestId request : {hung.forwarded, write, read}) CHECK(hung.bench.response(hung.follower, request) != nullptr);
+  CHECK(hung.ended_watches() == 0);
+}
+
+TEST_CASE("a client that repeats refusals is refused at once, but gets the outcome of a forwarded write") {
+  HungFollower hung(ClientRepeats::refusals);
+  CHECK(hung.bench.refusal(hung.follower, hung.bench.write(hung.follower, "put c 1")) == Errc::no_leader);
+  hung.repair_after(seconds(6));
+  CHECK(hung.bench.response(hung.follower, hung.forwarded) != nullptr);
+}
+
+TEST_CASE("no client waits at a follower whose disk has hung for longer than the grace period") {
+  HungFollower hung(GENERATE(ClientRepeats::nothing, ClientRepeats::refusals));
+  const RequestId read = hung.bench.get(hung.follower, "a");
+  hung.bench.run(seconds(7));
+  CHECK(hung.bench.refusal(hung.follower, hung.forwarded) == Errc::unknown_outcome);
+  CHECK(hung.bench.refusal(hung.follower, read) == Errc::no_leader);
+  CHECK(hung.bench.refusal(hung.follower, hung.bench.write(hung.follower, "put c 1")) == Errc::no_leader);
+  CHECK(hung.ended_watches() == 2);
+}
 
 TEST_CASE_METHOD(HeldLease, "a lease does not age while the disks of a majority hang, and ends on time afterwards") {
   const std::size_t sound = GENERATE(0U, 1U, 2U, 3U);

@@ -81,6 +81,7 @@ ApiError api_error(Errc code, std::string_view context) {
       return {Code::resource_exhausted, "etcdserver: too many requests"};
     case Errc::not_leader: return {Code::failed_precondition, "etcdserver: not leader"};
     case Errc::no_leader: return {Code::unavailable, "etcdserver: no leader"};
+    case Errc::not_sent: return {Code::unavailable, std::string(context)};  // the text is from unavailable_text()
     case Errc::dropped: return {Code::unavailable, "etcdserver: leader changed"};
     case Errc::shutting_down: return {Code::unavailable, "etcdserver: server stopped"};
     case Errc::permission_denied: return {Code::permission_denied, "etcdserver: permission denied"};

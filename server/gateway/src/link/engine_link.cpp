@@ -18,6 +18,9 @@ using std::chrono::steady_clock;
 
 /// Each waits for a leader as long as the engine does, two seconds.
 constexpr int tries_max = 4;
+/// etcd's Go client repeats a call 100 times, 25 ms apart. With this delay of each refusal, a client that knows no other member
+/// outlasts a stall of 12 s instead of 2.5 s. Old versions of that client also reopen a watch without any pause.
+constexpr std::chrono::milliseconds go_refusal_delay{100};
 /// Identities whose connection is kept although nobody waits on it.
 constexpr std::size_t idle_identities_max = 4096;
 /// Then an identity says again who it is: its home may have changed.
@@ -30,6 +33,10 @@ bool is_worth_another_try(const engine::ReplyBody& body) {
   const mvcc::Refused* const refused = refused_in(body);
   if (refused == nullptr) return false;
   return refused->code == Errc::no_leader || refused->code == Errc::not_leader || refused->code == Errc::dropped;
+}
+
+RefusedCall::Kind call_kind_of(const engine::ClientBody& body) {
+  return std::holds_alternative<engine::ReadRequest>(body) ? RefusedCall::Kind::read : RefusedCall::Kind::write;
 }
 
 bool is_unauthenticated(const engine::ReplyBody& body) {
@@ -86,11 +93,12 @@ void EngineLink::tell_engine(engine::Event event) {
 
 // --- Whose a connection is
 
-EngineLink::LinePtr EngineLink::connect(const Identity& identity) {
+EngineLink::LinePtr EngineLink::connect(const Identity& identity, engine::ClientRepeats repeats) {
   last_connection_ = last_connection_.next();
   auto line = std::make_shared<EngineLine>(EngineLine{last_connection_, identity, steady_clock::now()});
   const auto protocol = identity.speaks_grpc ? engine::ClientProtocol::grpc : engine::ClientProtocol::http;
-  tell_engine(engine::ClientConnected{line->connection, identity.certificate, identity.address, identity.member, protocol, identity.grpc_port});
+  tell_engine(engine::ClientConnected{line->connection, identity.certificate, identity.address, identity.member, protocol, identity.grpc_port,
+                                      repeats});
   if (!identity.is_named()) return line;
   line->held.emplace();
   logging_in_.emplace(line->connection, line);
@@ -126,7 +134,7 @@ EngineLink::LinePtr EngineLink::line_of(const Identity& identity) {
   }
   if (shared_.size() >= idle_identities_max) forget_idle(true);
   watch_for_idle();
-  const LinePtr line = connect(identity);
+  const LinePtr line = connect(identity, identity.repeats);
   line->kept = true;
   shared_.emplace(identity, line);
   return line;
@@ -194,11 +202,13 @@ void EngineLink::ask_on_line(const LinePtr& line, std::uint16_t port, engine::Cl
 }
 
 void EngineLink::ask(const Identity& identity, engine::ClientBody body, Done done, Rows rows) {
-  ask_on_line(line_of(identity), identity.http_port, std::move(body), std::move(done), rows);
+  Done worded = std::bind_front(&EngineLink::conclude, this, identity, call_kind_of(body), std::move(done));
+  ask_on_line(line_of(identity), identity.http_port, std::move(body), std::move(worded), rows);
 }
 
-void EngineLink::log_in(const std::string& from, engine::LoginRequest login, Done done) {
-  ask_on_line(connect({{}, {}, from}), 0, std::move(login), std::move(done), Rows::copied);
+void EngineLink::log_in(const Identity& from, engine::LoginRequest login, Done done) {
+  ask_on_line(connect({{}, {}, from.address}, from.repeats), 0, std::move(login),
+              std::bind_front(&EngineLink::conclude, this, from, RefusedCall::Kind::write, std::move(done)), Rows::copied);
 }
 
 void EngineLink::ask_patiently(const Identity& identity, Make make, Done done, Rows rows) {
@@ -207,19 +217,20 @@ void EngineLink::ask_patiently(const Identity& identity, Make make, Done done, R
 
 void EngineLink::try_again(const Identity& identity, Make make, Done done, Rows rows, int tries_left) {
   engine::ClientBody body = make();
-  ask(identity, std::move(body),
-      [this, identity, make = std::move(make), done = std::move(done), rows, tries_left](const engine::ReplyHeader& header,
-                                                                                   const engine::ReplyBody& answer) mutable {
-        if (tries_left == 0 || !is_worth_another_try(answer) || lacks_leader_for(identity)) return done(header, answer);
-        try_again(identity, std::move(make), std::move(done), rows, tries_left - 1);
-      },
-      rows);
+  auto on_answer = [this, identity, kind = call_kind_of(body), make = std::move(make), done = std::move(done), rows, tries_left](
+                       const engine::ReplyHeader& header, const engine::ReplyBody& answer) mutable {
+    if (tries_left == 0 || !is_worth_another_try(answer) || lacks_leader_for(identity))
+      return conclude(identity, kind, done, header, answer);
+    try_again(identity, std::move(make), std::move(done), rows, tries_left - 1);
+  };
+  ask_on_line(line_of(identity), identity.http_port, std::move(body), std::move(on_answer), rows);
 }
 
 // --- Streams
 
 ConnectionId EngineLink::open(const Identity& identity, StreamSink& sink) {
-  const LinePtr line = connect(identity);
+  // etcd's Go client resumes a watch after its last event, and for a quiet key that revision may be compacted.
+  const LinePtr line = connect(identity, identity.is_etcds_go_client() ? engine::ClientRepeats::nothing : identity.repeats);
   streams_.emplace(line->connection, Stream{line, &sink});
   return line->connection;
 }
@@ -256,13 +267,28 @@ void EngineLink::on_events(ConnectionId connection, const PushedEvents& pushed) 
 
 // --- Answers
 
+void EngineLink::conclude(const Identity& identity, RefusedCall::Kind kind, const Done& done, const engine::ReplyHeader& header,
+                          const engine::ReplyBody& body) {
+  const mvcc::Refused* const why = refused_in(body);
+  if (why == nullptr || identity.repeats == engine::ClientRepeats::everything) return done(header, body);
+  auto text = unavailable_text({kind, identity.is_etcds_go_client(), identity.needs_leader}, *why, header);
+  if (!text) return done(header, body);
+  const mvcc::Refused refusal{Errc::not_sent, std::move(*text), {}};
+  if (!identity.is_etcds_go_client() || why->code != Errc::no_leader) return done(header, refusal);
+  const auto timer = std::make_shared<asio::steady_timer>(io_, go_refusal_delay);
+  timer->async_wait([timer, done, header, refusal](std::error_code) { done(header, refusal); });
+}
+
 void EngineLink::on_reply(ConnectionId connection, RequestId request, const engine::ReplyHeader& header,
                           const engine::ReplyBody& body) {
   if (request == login_request) return on_login(connection, body);
   if (const auto stream = streams_.find(connection); stream != streams_.end()) {
-    const auto [line, sink] = stream->second;
+    const LinePtr line = stream->second.line;
     const auto other = retold(*line, body, Rows::copied);
-    return sink->on_reply(request, header, other ? *other : body);
+    const auto to_sink = [this, connection, request](const engine::ReplyHeader& head, const engine::ReplyBody& answer) {
+      if (StreamSink* const sink = sink_of(connection)) sink->on_reply(request, head, answer);
+    };
+    return conclude(line->identity, RefusedCall::Kind::watch, to_sink, header, other ? *other : body);
   }
   const auto asked = waiting_.find(request);
   // Streams number their requests alike: this may be for one that is closed.

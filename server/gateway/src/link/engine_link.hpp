@@ -14,6 +14,7 @@
 #include "conclave/engine/event.hpp"
 #include "conclave/engine/ports.hpp"
 #include "conclave/gateway_core/key_namespace.hpp"
+#include "conclave/gateway_core/unavailable.hpp"
 #include "identity.hpp"
 #include "last_header.hpp"
 
@@ -100,8 +101,8 @@ class EngineLink {
   /// Asks again, with what `make` gives, when nothing happened because there was no leader or another than thought: an election
   /// is waited for as long as clients of etcd expect.
   void ask_patiently(const Identity& identity, Make make, Done done, Rows rows = Rows::copied);
-  /// Logs somebody in who has said a name and a password, for the token in the answer; `from` is the client's address.
-  void log_in(const std::string& from, engine::LoginRequest login, Done done);
+  /// Logs somebody in who has said a name and a password, for the token in the answer; the credentials in `from` do not count.
+  void log_in(const Identity& from, engine::LoginRequest login, Done done);
 
   [[nodiscard]] engine::ConnectionId open(const Identity& identity, StreamSink& sink);
   void ask_on(engine::ConnectionId stream, engine::RequestId request, engine::ClientBody body);
@@ -137,7 +138,7 @@ class EngineLink {
   };
 
   void tell_engine(engine::Event event);
-  [[nodiscard]] LinePtr connect(const Identity& identity);
+  [[nodiscard]] LinePtr connect(const Identity& identity, engine::ClientRepeats repeats);
   [[nodiscard]] LinePtr line_of(const Identity& identity);
   void forget_idle(bool also_used);
   void watch_for_idle();
@@ -148,6 +149,9 @@ class EngineLink {
   void refuse_later(const EngineLine& line, engine::RequestId request, mvcc::Refused why);
   void on_login(engine::ConnectionId connection, const engine::ReplyBody& body);
   void try_again(const Identity& identity, Make make, Done done, Rows rows, int tries_left);
+  /// Calls `done` with the answer, and with a refusal as unavailable_text() words it for this client.
+  void conclude(const Identity& identity, RefusedCall::Kind kind, const Done& done, const engine::ReplyHeader& header,
+                const engine::ReplyBody& body);
 
   asio::io_context& io_;
   asio::steady_timer idle_timer_{io_};

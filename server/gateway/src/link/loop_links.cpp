@@ -55,8 +55,9 @@ void LoopLinks::push_turn(ConnectionId connection, engine::WatchId watch, const 
   tell(connection, Inbox::Turn{watch, turn});
 }
 
-void LoopLinks::push_leader_news(ConnectionId connection, bool has_leader, MemberId) {
-  tell(connection, Inbox::LeaderNews{has_leader});
+/// A member that loads a snapshot claims to have no leader, which is meant for native clients.
+void LoopLinks::push_leader_news(ConnectionId connection, bool has_leader, MemberId leader) {
+  tell(connection, Inbox::LeaderNews{has_leader || !leader.is_zero()});
 }
 
 void LoopLinks::close(ConnectionId, const Error&) {}  // the engine closes no connection for what HTTP requests can do

@@ -18,7 +18,9 @@ bool changes_keys(const Write& write) {
 
 }  // namespace
 
-EngineStore::EngineStore(const CallContext& context, Identity identity) : context_(context), identity_(std::move(identity)) {}
+EngineStore::EngineStore(const CallContext& context, Identity identity) : context_(context), identity_(std::move(identity)) {
+  identity_.repeats = engine::ClientRepeats::everything;  // callers repeat a request under its id
+}
 
 std::int64_t EngineStore::wall_millis() const {
   return std::chrono::floor<milliseconds>(std::chrono::system_clock::now().time_since_epoch()).count();

@@ -136,7 +136,7 @@ void authenticate(const CallContext& context, const RequestPtr<etcdserverpb::Aut
                                    refused == nullptr ? mvcc::access_text::not_enabled : mvcc::access_text::login_failed));
         });
   }
-  context.link.log_in(caller->identity().address, {request->name(), request->password(), {}},
+  context.link.log_in(caller->identity(), {request->name(), request->password(), {}},
                       [&context, caller](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
                         if (const auto* refused = refused_in(body)) return caller->refuse(api_error(*refused));
                         const auto* in = std::get_if<engine::LoggedIn>(&body);

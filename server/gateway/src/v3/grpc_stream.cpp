@@ -11,8 +11,10 @@ constexpr std::size_t joined_bytes_max = 2 << 20;
 }  // namespace
 
 void GrpcStream::begin() {
-  const bool is_etcds_go_client = call_->metadata("client-api-version") != nullptr;
-  open(context_, method_, {identity_of(*call_), is_etcds_go_client});
+  Identity identity = identity_of(*call_);
+  const bool is_etcds_go_client = identity.is_etcds_go_client();
+  if (!method_.many_requests) identity.repeats = engine::ClientRepeats::nothing;  // it reopens only watches and keep-alives
+  open(context_, method_, {identity, is_etcds_go_client});
   call_->on_gone([weak = weak_from_this()] {
     if (const auto self = std::static_pointer_cast<GrpcStream>(weak.lock())) self->close();
   });

@@ -22,6 +22,7 @@ void KeepAliveStream::take(const google::protobuf::Message& ask) {
   if (waiting_.size() >= keep_alives_waiting_max) return fail({Code::resource_exhausted, "etcdserver: too many requests"});
   const std::int64_t id = static_cast<const etcdserverpb::LeaseKeepAliveRequest&>(ask).id();
   waiting_.emplace_back(static_cast<std::uint64_t>(id));
+  taken_at_ = std::chrono::steady_clock::now();
   // The first request was made to wait for its commit, which a kept stream need not.
   if (++taken_ == 2 || waiting_.size() == 1) ask_after({});
 }
@@ -55,7 +56,7 @@ void KeepAliveStream::ask() {
       codec::decode_request(protocol::FrameKind::write, codec::encode_command(mvcc::LeaseRenew{ids}), context_.settings.limits);
   if (!decoded.has_value()) return fail(api_error(decoded.error().code, decoded.error().context));
   auto& request = std::get<engine::WriteRequest>(*decoded);
-  request.accepts_ages = is_kept();
+  request.accepts_ages = is_kept() || member_lags_;
   asked_at_ = std::chrono::steady_clock::now();
   const auto done = [self = shared_from_this(), attempt = attempt_](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
     if (self->out_ != nullptr && attempt == self->attempt_) self->on_reply(header, body);
@@ -65,22 +66,28 @@ void KeepAliveStream::ask() {
   context_.link.ask_patiently(identity_, [request = std::move(request)] { return engine::ClientBody(request); }, done);
 }
 
+void KeepAliveStream::on_refused(const engine::ReplyHeader& header, const mvcc::Refused& why) {
+  const bool passes = why.code == Errc::overloaded || why.code == Errc::not_leader || why.code == Errc::dropped;
+  const bool lags = why.code == Errc::no_leader && !header.leader.is_zero();
+  if (is_kept() ? passes : lags && !std::exchange(member_lags_, true)) return ask_after(keep_alive_pause);
+  // A single renewal has waited for a leader as long as a read does, and fails like one.
+  const auto kind = is_kept() || !header.leaderless ? RefusedCall::Kind::renewal : RefusedCall::Kind::read;
+  const auto text = unavailable_text({.kind = kind, .requires_leader = identity_.needs_leader}, why, header);
+  fail(text ? ApiError{Code::unavailable, *text} : api_error(why));
+}
+
 void KeepAliveStream::on_reply(const engine::ReplyHeader& header, const engine::ReplyBody& body) {
-  if (const auto* refused = refused_in(body)) {
-    const bool passes = refused->code == Errc::overloaded || refused->code == Errc::not_leader || refused->code == Errc::dropped;
-    if (passes && is_kept()) return ask_after(keep_alive_pause);
-    // At etcd's text for this, Go's client gives up the leases that require a leader.
-    if (refused->code == Errc::no_leader && (is_kept() || !header.leader.is_zero()) && !context_.link.lacks_leader_for(identity_))
-      return fail({Code::unavailable, "conclave: " + Error{refused->code, refused->context}.message()});
-    return fail(api_error(*refused));
-  }
+  if (const auto* refused = refused_in(body)) return on_refused(header, *refused);
   // Clients count the TTL from the answer. Whole seconds of a commit are taken off; less than one is like a delay of the network.
   const auto waited = std::chrono::ceil<milliseconds>(std::chrono::steady_clock::now() - asked_at_);
   std::vector<engine::LeaseAges::Row> rows;
   const mvcc::Response* response = response_in(body);
   if (const auto* ages = std::get_if<engine::LeaseAges>(&body)) {
-    if (!is_kept()) return ask_after({});
-    for (const auto& row : ages->rows) rows.push_back({row.id, row.ttl, row.age + waited});
+    for (const auto& row : ages->rows) {
+      // An age that reaches back no further than the client's request proves as much as the commit of that request.
+      if (!is_kept() && asked_at_ - row.age < taken_at_) return ask_after(member_lags_ ? keep_alive_pause : Duration());
+      rows.push_back({row.id, row.ttl, is_kept() ? row.age + waited : std::chrono::floor<seconds>(row.age + waited)});
+    }
   } else if (const auto* renewed = response == nullptr ? nullptr : std::get_if<mvcc::LeaseRenewed>(&response->body)) {
     for (const auto& row : renewed->rows) rows.push_back({row.id, row.ttl, std::chrono::floor<seconds>(waited)});
   }

@@ -15,7 +15,9 @@ class KeepAliveStream final : public StreamTask, public std::enable_shared_from_
  public:
   /// `context` outlives the stream.
   KeepAliveStream(const CallContext& context, const StreamOpening& opening, MessageSink& out)
-      : context_(context), identity_(opening.identity), out_(&out), pause_(context.link.io()) {}
+      : context_(context), identity_(opening.identity), out_(&out), pause_(context.link.io()) {
+    identity_.repeats = engine::ClientRepeats::everything;  // the lease would age while a renewal waited at a lagging member
+  }
 
   void take(const google::protobuf::Message& ask) override;
   void complete() override;
@@ -27,6 +29,7 @@ class KeepAliveStream final : public StreamTask, public std::enable_shared_from_
   void ask_after(Duration pause);
   void ask();
   void on_reply(const engine::ReplyHeader& header, const engine::ReplyBody& body);
+  void on_refused(const engine::ReplyHeader& header, const mvcc::Refused& why);
   /// `rows` are for the first of those that wait. False: some of them must be asked for again.
   bool answer(const Head& head, const std::vector<engine::LeaseAges::Row>& rows);
   void fail(const ApiError& why);
@@ -40,7 +43,9 @@ class KeepAliveStream final : public StreamTask, public std::enable_shared_from_
   std::uint64_t taken_ = 0;
   std::uint64_t attempt_ = 0;  // earlier ones count no more
   std::chrono::steady_clock::time_point asked_at_;
+  std::chrono::steady_clock::time_point taken_at_;  // of the latest request
   bool complete_ = false;
+  bool member_lags_ = false;  // it will not see the commit, so only the leader can confirm a renewal
 };
 
 }  // namespace conclave::gateway

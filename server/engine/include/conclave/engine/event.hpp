@@ -19,6 +19,13 @@
 /// Everything that can happen to an engine, as one variant.
 namespace conclave::engine {
 
+/// Which failed requests a client sends again by itself, here or at another member.
+enum class ClientRepeats : std::uint8_t {
+  everything,  ///< also a write whose outcome is unknown, and a watch that has ended
+  refusals,    ///< only requests that have had no effect
+  nothing,
+};
+
 struct ClientConnected {
   ConnectionId connection;
   std::string identity;   ///< common name of the verified certificate, or empty
@@ -26,6 +33,7 @@ struct ClientConnected {
   bool own = false;       ///< the member itself asks: nothing is asked back
   ClientProtocol protocol = ClientProtocol::native;
   std::uint16_t port = 0;  ///< if `address` has none, and the requests all come from one
+  ClientRepeats repeats = ClientRepeats::everything;
 };
 struct ClientClosed {
   ConnectionId connection;
