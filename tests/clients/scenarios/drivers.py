@@ -5,7 +5,7 @@ either the results or `error` (the client's kind of error, `cancelled` or `other
 `hold` is the id of the request that returned a hold, an item or a registration. `cancel_after_ms` cancels any request after that time.
 
     op              fields                                                              results
-    connect         endpoints ttl_ms timeout_ms owner [ca cert key user password]
+    connect         endpoints ttl_ms timeout_ms owner [ca cert key user password follow_leader]
     close
     cancel          call
     lock            name [try]                                                          token guard
@@ -26,6 +26,7 @@ either the results or `error` (the client's kind of error, `cancelled` or `other
     drain           hold
     discover        name                                                                instances, each with id, port and state
     watch, observe  name                                                                a line with `update` for each state
+    follow          key                                                                 a line with `update` for each key put under that prefix
 """
 import json
 import subprocess
@@ -33,6 +34,7 @@ import threading
 
 from harness import TIMEOUT, Failure, Process, processes, wait_for
 
+NATIVE = ("cpp", "python")
 # After these errors a write may have happened, or certainly has not. A busy machine can cause both at any time.
 UNKNOWN, UNAVAILABLE = "unknown-outcome", "unavailable"
 
@@ -84,9 +86,9 @@ class Call:
 class Driver(Process):
     """Any thread may send requests. The log has only the standard error, where Go's race detector reports."""
 
-    def __init__(self, group, name, command, is_native):
+    def __init__(self, group, name, command, language):
         super().__init__(group, name, command)
-        self.is_native = is_native
+        self.language, self.is_native = language, language in NATIVE
         self._calls = []
         self._sending = threading.Lock()
         self._reader = threading.Thread(target=self._read, daemon=True)

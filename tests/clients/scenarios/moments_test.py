@@ -56,7 +56,7 @@ class Moments(Scenario):
         self.assertEqual(self.cluster.read("late") | self.cluster.read("/conclave/queue/late//"), {})
 
     def test_a_holder_that_was_paused_past_its_ttl_knows_at_once_and_recovers(self):
-        native, *others = self.drivers("native", *reversed(THIN))
+        native, *others = self.drivers("python", *reversed(THIN))
         holders = self.drivers(*THIN, ttl=SHORT_TTL)
         holds = self.hold_everything(holders, native)
         replaced, watches = [], []
@@ -91,7 +91,7 @@ class Moments(Scenario):
                 waiting.remove(hold)
             return not waiting
 
-        native, = self.drivers("native")
+        native, = self.drivers("python")
         networks = self.relayed_drivers(ttl=SHORT_TTL)
         holds = self.hold_everything(networks, native)
         late_writes = []
@@ -109,7 +109,7 @@ class Moments(Scenario):
             self.check_fenced(hold)
 
     def test_a_wait_leaves_a_silent_member_and_keeps_its_place(self):
-        native, = self.drivers("native")
+        native, = self.drivers("python")
         waits = {}
         for driver, network in self.relayed_drivers(ttl=8).items():
             prefix = f"/conclave/lock/{driver.name}//"

@@ -8,10 +8,10 @@ import urllib.error
 from collections.abc import Iterator
 
 import proxies
-from harness import TIMEOUT, Certificates, Cluster, encode, eventually, free_ports, http_get, main, wait_for
+from harness import TIMEOUT, Certificates, Cluster, encode, free_ports, http_get, main, wait_for
 from stage import THIN, Scenario
 
-FAST = ["--preallocate-bytes", "1MiB", "--heartbeat-interval", "50ms", "--election-timeout", "500ms"]
+FAST = ["--preallocate-bytes", "1MiB"]
 ENDLESS_TTL = 240  # seconds; neither a renewal nor an expiry falls into a test
 
 
@@ -73,8 +73,8 @@ class Restores(Scenario):
     def test_recover(self) -> None:
         with self.lost_disks():
             self.saved.rename(self.backup)
-            self.cluster.start()
-            eventually("the recovery", lambda: self.cluster.ctl("recover", "--yes"))
+            self.cluster.launch()
+            self.cluster.recover()
 
     def test_restore_from(self) -> None:
         with self.lost_disks():
@@ -111,7 +111,7 @@ class ClientCertificates(Scenario):
     def test_new_connections_use_the_last_good_files(self) -> None:
         def check_restart() -> None:
             self.cluster.kill(0)
-            self.cluster.start()
+            self.cluster.launch()  # the certificate of the harness is revoked too
             for driver in drivers:
                 driver.send("lock", name="a").wait().send("release").wait()
 

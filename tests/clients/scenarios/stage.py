@@ -11,7 +11,7 @@ import tempfile
 
 from drivers import Driver
 from harness import TIMEOUT, Cluster, Group, Network, TestCase, decode, encode, require, wait_for
-from harness.golang import module_environment
+from harness.golang import DEBIAN, module_environment
 
 CLIENTS = pathlib.Path(__file__).resolve().parents[1]
 THIN = ("go", "js")
@@ -22,15 +22,20 @@ LONG_TTL = 20  # seconds; for a lease that must outlast the faults on a busy mac
 
 @functools.cache
 def driver_command(language, build):
-    if language == "native":
-        return [sys.executable, CLIENTS / "scenarios/native_driver.py"]
+    if language == "python":
+        return [sys.executable, CLIENTS / "scenarios/python_driver.py"]
+    if language == "cpp":
+        return [build / "bin/cpp_driver"]
     if language == "js":
         require("node")
         return ["node", CLIENTS / "js/driver.mjs"]
     require("go")
     folder = tempfile.mkdtemp(prefix="conclave-")
     atexit.register(shutil.rmtree, folder)
-    subprocess.run(["go", "build", "-race", "-o", f"{folder}/driver", "."], cwd=CLIENTS / "go/driver", env=module_environment(build), check=True)
+    environment, sources, flags = module_environment(build), "go/driver", ["-race"]
+    if language == "etcd":
+        environment, sources, flags = environment | {"GOPATH": str(DEBIAN), "GO111MODULE": "off"}, "etcd_go", []
+    subprocess.run(["go", "build", *flags, "-o", f"{folder}/driver", "."], cwd=CLIENTS / sources, env=environment, check=True)
     return [f"{folder}/driver"]
 
 
@@ -60,11 +65,12 @@ class SlowCluster(Cluster):
 
 
 class Scenario(TestCase):
+    languages = (*THIN, "python")
     _driver_numbers = itertools.count(1)
 
     def setUp(self):
         super().setUp()
-        self.commands = {language: driver_command(language, self.programs.parent) for language in (*THIN, "native")}
+        self.commands = {language: driver_command(language, self.programs.parent) for language in self.languages}
         self.group = self.own(Group())
 
     def start_cluster(self, flags=(), network=None, tls=None):
@@ -76,14 +82,17 @@ class Scenario(TestCase):
     def network(self):
         return self.enterContext(Network())
 
-    def start_driver(self, language):
-        driver = Driver(self.group, f"{language}-{next(self._driver_numbers)}", self.commands[language], is_native=language == "native")
+    def start_driver(self, language, label=None):
+        name = f"{language}-{label or next(self._driver_numbers)}"
+        driver = Driver(self.group, name, self.commands[language], language)
         driver.start()
         self.addCleanup(driver.finish)
         return driver
 
-    def connect(self, driver, ttl=LONG_TTL, endpoints=None, **options):
-        endpoints = self.cluster.endpoints() if driver.is_native else endpoints or self.cluster.http_endpoints()
+    def connect(self, driver, ttl=LONG_TTL, endpoints=None, members=None, **options):
+        """`endpoints` are for HTTP, so a native client always gets those of `members`."""
+        if driver.is_native or not endpoints:
+            endpoints = ",".join(f"127.0.0.1:{member.client if driver.is_native else member.http}" for member in members or self.cluster.members)
         return driver.send("connect", endpoints=endpoints, ttl_ms=1000 * ttl, timeout_ms=int(1000 * TIMEOUT / 2), owner=driver.name, **options)
 
     def drivers(self, *languages, **options):

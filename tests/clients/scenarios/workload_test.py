@@ -6,7 +6,7 @@ import urllib.error
 import urllib.request
 
 import proxies
-from harness import TIMEOUT, Certificates, eventually, free_ports, http_get, main, wait_for
+from harness import TIMEOUT, Certificates, free_ports, http_get, main, wait_for
 from stage import SCALE, THIN, Scenario
 from workload import WAITS, Workload
 
@@ -47,7 +47,7 @@ class SharedRecipes(Scenario):
 
     def fail_each_member(self, fail, repair):
         """The leader and each client stay at a member until it fails, so a turn through all members hits each of them."""
-        drivers = self.drivers(*THIN, "native")
+        drivers = self.drivers(*THIN, "python")
         with self.streams_and_waits(drivers), Workload(self.cluster, drivers, cancel=0.1) as workload:
             workload.advance(1)
             for _ in range(SCALE):
@@ -68,12 +68,9 @@ class SharedRecipes(Scenario):
         self.fail_each_member(lambda member: member.pause(), lambda member: member.resume())
 
     def test_members_that_are_cut_off_from_their_peers(self):
-        def cut_off(member):
-            network.delay(lambda connection, _: connection.member == member.name or member.name.encode() in connection.hello)
-
         network = self.network()
         self.start_cluster(network=network)
-        self.fail_each_member(cut_off, lambda _: self.assertTrue(network.heal()))
+        self.fail_each_member(lambda member: network.cut_off(member.name), lambda _: self.assertTrue(network.heal()))
 
     def test_cancellations_at_any_moment(self):
         def each_wait_was_cancelled():
@@ -81,7 +78,7 @@ class SharedRecipes(Scenario):
             return len(cancelled) == len(THIN) * len(WAITS)
 
         self.start_cluster()
-        with Workload(self.cluster, self.drivers(*THIN, "native"), cancel=0.6) as workload:
+        with Workload(self.cluster, self.drivers(*THIN, "python"), cancel=0.6) as workload:
             for _ in range(2 * SCALE):
                 workload.advance()
             wait_for("each client has cancelled each kind of wait", each_wait_was_cancelled)
@@ -91,7 +88,7 @@ class SharedRecipes(Scenario):
         port, = free_ports(1)
         process = self.group.spawn("proxy", proxy(self.folder, port, self.cluster.http_endpoints().split(",")))
         wait_for("the proxy", lambda: process.check_runs() and http_get(f"http://127.0.0.1:{port}/health")[0] == 200)
-        drivers = self.drivers(*THIN, "native", endpoints=f"127.0.0.1:{port}")
+        drivers = self.drivers(*THIN, "python", endpoints=f"127.0.0.1:{port}")
         with self.streams_and_waits(drivers):
             with Workload(self.cluster, drivers, cancel=0.1) as workload:
                 workload.advance(1)
@@ -129,13 +126,13 @@ class SharedRecipes(Scenario):
         login = ["--user", "root", "--password-file", "password"]
         self.cluster.headers = log_in("root")
 
-        drivers = self.drivers(*THIN, "native", ttl=60, ca=files.ca, user="ann", password="s3cret")
+        drivers = self.drivers(*THIN, "python", ttl=60, ca=files.ca, user="ann", password="s3cret")
         with self.streams_and_waits(drivers), Workload(self.cluster, drivers, cancel=0.1) as workload:
             workload.advance(1)
             for _ in range(SCALE):
                 # A token lasts an hour. Setting the password ends it at once, with the same error.
                 with_old_token = urllib.request.Request(self.cluster[0].url + "/recipes/v1/lock/show", b'{"name": "a"}', log_in("ann"))
-                eventually("the password is set", lambda: as_root("user password ann --password-file password"))
+                as_root("user password ann --password-file password")
                 workload.advance()
                 with self.assertRaisesRegex(urllib.error.HTTPError, "401") as refusal:
                     urllib.request.urlopen(with_old_token, timeout=TIMEOUT, context=self.cluster.tls)

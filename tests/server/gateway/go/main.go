@@ -1,7 +1,6 @@
 // Uses etcd's Go client, unchanged, with all that it offers, and asks as Kubernetes' API server does. Ends with 0 if every answer is right.
 //
 //	clientv3 HOST:PORT,HOST:PORT,...            everything once
-//	clientv3 HOST:PORT,HOST:PORT,... changing   goes on while members end and start
 //	clientv3 HOST:PORT,HOST:PORT,... crowd      many watches and connections, until the standard input ends
 //	clientv3 HOST:PORT,HOST:PORT,... access     makes users, tries what they may not, and goes on as one until the standard input ends
 package main
@@ -326,10 +325,6 @@ func main() {
 	client, err := clientv3.New(clientv3.Config{Endpoints: strings.Split(os.Args[1], ","), DialTimeout: patience, DialKeepAliveTime: 30 * time.Second, DialKeepAliveTimeout: 10 * time.Second})
 	check(err)
 	defer client.Close()
-	if len(os.Args) > 2 && os.Args[2] == "changing" {
-		whileMembersChange(client)
-		return
-	}
 	if len(os.Args) > 2 && os.Args[2] == "guards" {
 		tryGuards(client, os.Args[3:])
 		return

@@ -1,4 +1,4 @@
-"""The part of the protocol of drivers.py that the workload uses, on the Python package and so on the native C++ client."""
+"""The part of the protocol of drivers.py that the workload and the drill use, on the Python package and so on the native C++ client."""
 import asyncio
 import functools
 import json
@@ -20,7 +20,7 @@ class NativeDriver:
 
     def connect(self, request):
         self.client = conclave.aio.Client(request["endpoints"], timeout=request["timeout_ms"] / 1000, ca_file=request.get("ca"),
-                                          user=request.get("user"), password=request.get("password"))
+                                          user=request.get("user"), password=request.get("password"), follow_leader=request.get("follow_leader", True))
         self.options = {"ttl": request["ttl_ms"] / 1000, "owner": request["owner"]}
         self.queue = functools.cache(lambda name: self.client.queue(name, **self.options))
 
@@ -62,6 +62,9 @@ class NativeDriver:
             case "swap":
                 unchanged = conclave.Compare.mod_revision(key, "==", int(request["revision"]))
                 return {"swapped": (await self.client.txn([unchanged], [conclave.Put(key, value)], guard=hold)).succeeded}
+            case "follow":
+                async for event in await self.client.watch(conclave.prefix(key), start_revision=1):
+                    print(json.dumps({"id": request["id"], "update": event.key.decode()}), flush=True)
             case unknown:
                 raise ValueError(f"unknown op {unknown}")
         return {}
