@@ -25,7 +25,7 @@ endforeach()
 
 # Lost quorums and lost data.
 conclave_script_test(recovery recovery/recovery_test.py TIMEOUT 600 ARGS "${bin}")
-conclave_script_test(recovery_doctor recovery/doctor_test.py TIMEOUT 900 SHARDS 3 ARGS "${bin}")
+conclave_script_test(recovery_doctor recovery/doctor_test.py TIMEOUT 900 SHARDS 4 ARGS "${bin}")
 foreach(part partial_failures succession)
   conclave_script_test(recovery_${part} recovery/${part}_test.py TIMEOUT 600 ARGS "${bin}")
 endforeach()

@@ -16,6 +16,7 @@ USES_THEM = re.compile(r"\b(s3_server|find_minio|provide|provide_kubernetes|prov
 SCRIPTS = {
     "cluster/recovery/recovery_test.py": (["RecoveryTest.test_the_same_options_restore_from_a_bucket_after_every_total_loss"], 0),
     "server/backup/minio_test.py": ([], SKIPPED),
+    "kubernetes/api_server_test.py": ([], SKIPPED),
     "kubernetes/templates_test.py": ([], SKIPPED),
     "kubernetes/chart_test.py": (["Everyday"], SKIPPED),
 }
