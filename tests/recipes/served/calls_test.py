@@ -61,6 +61,14 @@ class Served(TestCase):
     def rows(self, key, **more):
         return self.call("/v3/kv/range", key=encode(key), **more).get("kvs", [])
 
+    def test_a_lock_is_taken_again_with_the_guard_of_its_previous_hold(self):
+        for kind, more, status in (("lock", {}, 200), ("election", {}, 200), ("semaphore", {"slots": 2}, 400)):
+            guard = self.ask(f"{kind}/acquire", name="a/b", **more)["guard"]
+            self.call(f"{kind}/release", name="a/b", guard=guard)
+            self.ask(f"{kind}/acquire", status, name="a/b", headers={"Conclave-Guard": guard}, **more)
+            self.ask(f"{kind}/acquire", 400, name="a", headers={"Conclave-Guard": guard}, **more)
+            self.put(guard, 400)
+
     def test_a_guard_is_never_ignored_by_a_write(self):
         lost, held = (self.ask("lock/acquire", name=name)["guard"] for name in ("lost", "held"))
         self.call("lock/release", name="lost", guard=lost)

@@ -43,6 +43,14 @@ Result<void> read_guard_header(const Identity& identity, RecipeCall& call) {
   return identity.guards.map([&](const std::vector<GuardFields>& guards) { call.store->guard_writes(guards); });
 }
 
+/// A program that takes a lock in a loop may still send the guard of its previous turn. That guard cannot be meant as a condition,
+/// because the lock is granted only after that hold has ended. With several holders, as in a semaphore, it can be meant so.
+bool is_earlier_hold(std::string_view kind, const google::protobuf::Message& request, const GuardFields& guard) {
+  const std::string& name = static_cast<const api::AcquireRequest&>(request).name();
+  const bool has_one_holder = kind == core::kind::lock || kind == core::kind::election;
+  return has_one_holder && core::check_name(name) && guard.key.starts_with(core::directory_of(kind, name));
+}
+
 /// The place ends later under the caller's identity, so that the caller's rights and namespace apply.
 void abandon_wait(const CallContext& context, Identity identity, const core::served::Attempt& attempt,
                   const core::served::Wait& wait) {
@@ -174,7 +182,8 @@ void add_recipes(std::vector<Method>& to) {
   using Kind = std::pair<std::string, std::string_view>;
   for (const auto& [name, key] : {Kind("Lock", kind::lock), Kind("RwLock", kind::rw_lock), Kind("Semaphore", kind::semaphore),
                                   Kind("Election", kind::election)}) {
-    to.push_back(with_guard_check(recipe("Acquire" + name, key, "acquire", served::acquire)));
+    to.push_back(
+        with_guard_check(recipe("Acquire" + name, key, "acquire", served::acquire), std::bind_front(is_earlier_hold, key)));
     to.push_back(recipe("Release" + name, key, "release", served::release));
     to.push_back(recipe("Show" + name, key, "show", served::show));
   }

@@ -30,15 +30,18 @@ void check_guards(const CallContext& context, const Identity& identity, std::fun
   });
 }
 
-Method with_guard_check(Method method) {
-  method.serve = [serve = std::move(method.serve)](const CallContext& context,
-                                                   const std::shared_ptr<google::protobuf::Message>& request,
-                                                   const CallerPtr& caller) {
+Method with_guard_check(Method method, GuardExemption is_exempt) {
+  method.serve = [serve = std::move(method.serve), is_exempt = std::move(is_exempt)](
+                     const CallContext& context, const std::shared_ptr<google::protobuf::Message>& request,
+                     const CallerPtr& caller) {
     if (is_unguarded(caller->identity().guards)) return serve(context, request, caller);
+    Identity identity = caller->identity();
+    if (is_exempt && identity.guards)
+      std::erase_if(*identity.guards, [&](const GuardFields& guard) { return is_exempt(*request, guard); });
     // The handler would not hear of a caller that leaves during the check.
     const auto is_gone = std::make_shared<bool>(false);
     caller->on_gone([is_gone] { *is_gone = true; });
-    check_guards(context, caller->identity(), [&context, serve, request, caller, is_gone](const Problem& problem) {
+    check_guards(context, identity, [&context, serve, request, caller, is_gone](const Problem& problem) {
       if (problem || *is_gone) return caller->refuse(problem.value_or(api_error(Errc::cancelled, {})));
       serve(context, request, caller);
     });
