@@ -34,7 +34,7 @@ class AtOneFollower(TestCase):
     def cache_starts(self):
         """The API server fills a watch cache again whenever its watch in the store ends."""
         lines = self.plane.api.request("GET", "/metrics").decode().splitlines()
-        return [float(line.split()[-1]) for line in lines if line.startswith("apiserver_watch_cache_initializations_total")]
+        return [line for line in lines if line.startswith("apiserver_watch_cache_initializations_total")]
 
     def test_a_slow_flush_costs_no_watch_and_no_write(self):
         api, seen = self.plane.api, []
@@ -43,6 +43,8 @@ class AtOneFollower(TestCase):
         writers = [self.load(functools.partial(self.create, "early"), 0.02)]
         self.load(lambda _: self.cluster.call(self.leader, "/v3/kv/put", {"key": "aw=="}), 0.002)  # as the other API servers do
         wait_for("the first event", lambda: seen)
+        cache_starts = self.cache_starts()
+        self.assertGreater(len(cache_starts), 40)
         with hanging(self.follower.disk):
             self.follower.await_output("sending clients on")
             writers.append(self.load(functools.partial(self.create, "late"), 0.02))
@@ -55,7 +57,7 @@ class AtOneFollower(TestCase):
         self.assertEqual([failure for writer in writers for failure in writer.failures], [])
         created = sorted(name for writer in writers for name in writer.values())
         wait_for("the watch has every write", lambda: sorted(seen) == created, details=lambda: set(created) ^ set(seen))
-        self.assertEqual(set(self.cache_starts()), {1})
+        self.assertEqual(self.cache_starts(), cache_starts)
         self.assertNotIn("watch chan error", self.plane["api"].log())
 
 
