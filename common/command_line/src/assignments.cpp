@@ -1,6 +1,8 @@
 #include "assignments.hpp"
 
 #include <algorithm>
+#include <cctype>
+#include <sstream>
 #include <utility>
 
 #include "conclave/base/assert.hpp"
@@ -78,11 +80,20 @@ class ValueReader {
     return false;
   }
 
+  /// Whether the quote just taken is like the second one in 'it's'. Its partner must not be sought in the settings below.
+  [[nodiscard]] bool is_stray(char quote) const {
+    const std::string_view scope = assignment_.is_read_by_systemd ? text_.substr(0, text_.find('\n')) : text_;
+    return !assignment_.value.empty() && std::isalnum(static_cast<unsigned char>(assignment_.value.back())) != 0 &&
+           is_quote_mark(assignment_.written.back()) && scope.find(quote) == std::string_view::npos;
+  }
+
   bool read_shell_word() {
     bool has_unquoted = false;
     while (!at_line_end() && !is_blank(text_.front())) {
       const char c = take();
-      if (is_quote_mark(c)) {
+      if (is_quote_mark(c) && has_unquoted && is_stray(c)) {
+        assignment_.problem = "the closing quote is missing";
+      } else if (is_quote_mark(c)) {
         // After the first unquoted character, systemd keeps quotes as text.
         if (has_unquoted && assignment_.is_read_by_systemd)
           assignment_.problem = R"(sh and systemd read these quotes differently; use one pair of double quotes, and \" inside)";
@@ -150,19 +161,45 @@ Result<Assignment> take_assignment(std::string_view& text, bool is_environment_f
   assignment.is_read_by_systemd = is_environment_file && !assignment.is_exported &&
                                   std::ranges::none_of(name, [](char c) { return (c >= 'a' && c <= 'z') || c == '-'; });
   text.remove_prefix(equals + 1);
+  assignment.written = trimmed(text.substr(0, text.find('\n')));
   if (!ValueReader(text, assignment).read())
     return fail(Errc::invalid_argument, assignment.name + ": the closing quote is missing");
   return assignment;
 }
 
+/// The command of a line that cannot change any value, such as "set -a"; empty for other lines. systemd skips every line without
+/// "=", but a setting would be lost with ". FILE", "unset NAME" or "export NAME VALUE".
+std::string harmless_builtin(std::string_view line, std::span<const Assignment> earlier) {
+  line = line.substr(0, line.find(" #"));
+  if (line.find_first_of("=;&|\\") != std::string_view::npos) return {};
+  std::istringstream words{std::string(line)};
+  std::string command;
+  std::string word;
+  if (!(words >> command >> word)) return {};
+  if (command == "set") return word.starts_with('-') || word.starts_with('+') ? command : "";
+  if (command != "export") return command == "umask" || command == "ulimit" ? command : "";
+  while (words >> word)
+    if (std::ranges::find(earlier, word, &Assignment::name) == earlier.end()) return {};
+  return command;
+}
+
 }  // namespace
+
+bool has_small_letter(std::string_view name) {
+  return std::ranges::any_of(name, [](char c) { return c >= 'a' && c <= 'z'; });
+}
 
 Result<std::vector<Assignment>> parse_assignments(std::string_view text, const std::string& path, bool is_environment_file) {
   std::vector<Assignment> assignments;
   for (std::size_t number = 1; !text.empty();) {
     const std::string_view before = text;
     const std::string_view line = trimmed(text.substr(0, text.find('\n')));
-    if (!line.empty() && line.front() != '#' && line.front() != ';') {
+    if (std::string command = harmless_builtin(line, assignments); !command.empty()) {
+      Assignment& builtin = assignments.emplace_back();
+      builtin.name = std::move(command);
+      builtin.line = number;
+      builtin.is_builtin = true;
+    } else if (!line.empty() && line.front() != '#' && line.front() != ';') {
       auto assignment = take_assignment(text, is_environment_file);
       if (!assignment) return fail(Errc::invalid_argument, path + ":" + std::to_string(number) + ": " + assignment.error().context);
       assignment->line = number;

@@ -12,6 +12,7 @@
 
 #include "conclave/base/duration_text.hpp"
 #include "conclave/command_line/complete.hpp"
+#include "conclave/command_line/file_extras.hpp"
 #include "conclave/command_line/output.hpp"
 #include "help.hpp"
 
@@ -234,7 +235,8 @@ bool is_shared_variable(const std::string& name, const Sources& sources) {
 /// Finds the values of options that no flag has set.
 class Fallbacks {
  public:
-  Fallbacks(CLI::App& app, const Marked& marked, Sources& sources) : app_(app), marked_(marked), sources_(sources) {}
+  Fallbacks(CLI::App& app, const Marked& marked, Sources& sources, FileExtras& extras)
+      : app_(app), marked_(marked), sources_(sources), extras_(extras) {}
 
   void read_files() {
     KnownSettings known = known_settings();
@@ -248,7 +250,7 @@ class Fallbacks {
         path = found->values.back();
       std::error_code ignored;
       if (path.empty() || (file.may_be_missing && !std::filesystem::exists(path, ignored))) continue;
-      auto settings = read_settings(path, file.kind, file.kind == FileKind::toml ? known : with_shared_variables(known));
+      auto settings = read_settings(path, file.kind, file.kind == FileKind::toml ? known : with_shared_variables(known), extras_);
       if (!settings) throw CLI::FileError(settings.error().context);
       // An empty value counts as unset, as it does in the environment.
       if (file.kind == FileKind::variables)
@@ -298,7 +300,9 @@ class Fallbacks {
   [[nodiscard]] std::optional<Setting> find_variable(const std::vector<std::string>& names, bool shared) const {
     for (const std::string& name : names) {
       if (is_shared_variable(name, sources_) != shared) continue;
-      if (const auto value = sources_.environment(name); value && !value->empty()) return Setting{{*value}, name};
+      const auto value = sources_.environment(name);
+      const bool is_misread = extras_.misread.contains(name) && extras_.misread.at(name) == value;
+      if (value && !value->empty() && !is_misread) return Setting{{*value}, name};
       for (const Settings& file : files_)
         if (const auto found = file.find(name); found != file.end()) return found->second;
     }
@@ -327,6 +331,7 @@ class Fallbacks {
   CLI::App& app_;
   const Marked& marked_;
   Sources& sources_;
+  FileExtras& extras_;
   std::vector<Settings> files_;
 };
 
@@ -343,6 +348,11 @@ CLI::Option* add_duration_option(CLI::App& app, const std::string& names, const 
 }  // namespace
 
 void parse(CLI::App& app, const std::vector<std::string>& words, Sources& sources) {
+  FileExtras unused;
+  parse(app, words, sources, unused);
+}
+
+void parse(CLI::App& app, const std::vector<std::string>& words, Sources& sources, FileExtras& extras) {
   // A completion request ends as --version does: with a text and success.
   if (auto lines = completions(app, words)) {
     lines->erase(lines->find_last_not_of('\n') + 1);
@@ -355,7 +365,7 @@ void parse(CLI::App& app, const std::vector<std::string>& words, Sources& source
   const bool wants_text = std::ranges::any_of(marked.values, [](const auto& given) {
     return given.first != nullptr && (given.first->check_lname("help") || given.first->check_lname("version"));
   });
-  Fallbacks fallbacks(app, marked, sources);
+  Fallbacks fallbacks(app, marked, sources, extras);
   if (!wants_text) {
     fallbacks.read_files();
     fallbacks.apply(app);

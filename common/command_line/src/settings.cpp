@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <cstdio>
+#include <cstdlib>
 #include <cstring>
 #include <fstream>
 #include <optional>
@@ -13,6 +15,7 @@
 
 #include "assignments.hpp"
 #include "conclave/base/text.hpp"
+#include "conclave/command_line/file_extras.hpp"
 
 namespace conclave::command_line {
 namespace {
@@ -75,18 +78,24 @@ std::string flag_form(std::string_view name) {
   return flag;
 }
 
-bool has_small_letter(std::string_view name) {
-  return std::any_of(name.begin(), name.end(), [](char c) { return c >= 'a' && c <= 'z'; });
-}
+bool is_variable_name(std::string_view name) { return name.find_first_of("-.") == std::string_view::npos; }
 
-/// Whether one character is missing, added or changed, or two are swapped. Short names are often that close by chance.
+/// Variables are written in capitals, except for http_proxy and its relatives. Another name may be meant as a flag's.
+bool looks_like_flag(const std::string& name) { return has_small_letter(name) && !name.ends_with("_proxy"); }
+
+/// Whether one character is missing, added or changed, or two are swapped.
 bool is_typo_of(std::string_view written, std::string_view name) {
-  constexpr std::size_t length_min = 11;
-  if (name.size() < length_min) return false;
   for (; !written.empty() && name.starts_with(written.front()); name.remove_prefix(1)) written.remove_prefix(1);
   for (; !written.empty() && name.ends_with(written.back()); name.remove_suffix(1)) written.remove_suffix(1);
   if (written.size() == 2 && name.size() == 2) return written[0] == name[1] && written[1] == name[0];
   return written.size() <= 1 && name.size() <= 1;
+}
+
+/// Short names are often that close by chance. AGENT2_FLAGS and _AGENT_FLAGS differ from AGENT_FLAGS on purpose.
+bool is_typo_of_variable(std::string_view written, std::string_view name) {
+  constexpr std::size_t length_min = 11;
+  const bool is_marked = written.starts_with('_') || written.find_first_of("0123456789") != std::string_view::npos;
+  return name.size() >= length_min && !(is_marked && written.size() > name.size()) && is_typo_of(written, name);
 }
 
 /// The flag that a name sets. If several lines set one flag, the lowest rank wins, and among equal ranks the last line.
@@ -97,7 +106,8 @@ struct Meaning {
 
 class Names {
  public:
-  Names(const KnownSettings& known, FileKind kind) : known_(known), kind_(kind) {}
+  Names(const KnownSettings& known, FileKind kind, bool is_environment_file)
+      : known_(known), kind_(kind), is_environment_file_(is_environment_file) {}
 
   /// Returns nothing for another program's variable, and an error for a misspelt name.
   [[nodiscard]] Result<std::optional<Meaning>> meaning_of(const std::string& name) const {
@@ -108,13 +118,13 @@ class Names {
     if (has_prefix && is_flag(words.substr(prefix.size()))) return Meaning{words.substr(prefix.size()), Rank::variable};
     for (const auto& [other, flag] : known_.also)
       if (flag_form(other) == words) return Meaning{flag, Rank::other_name};
-    const bool is_ours = kind_ == FileKind::toml || has_small_letter(name);
+    const bool is_ours = kind_ == FileKind::toml || (looks_like_flag(name) && !may_be_for_commands(name));
     if (is_ours && is_flag(words)) return Meaning{words, Rank::flag};
     if (is_ours || has_prefix) return fail(Errc::invalid_argument, "unknown setting '" + name + "'; " + names_of_keys());
-    if (std::find(known_.foreign.begin(), known_.foreign.end(), name) != known_.foreign.end()) return std::nullopt;
+    if (is_listed_as_foreign(name)) return std::nullopt;
     if (const auto flag = flag_of_wrong_prefix(words))
       return fail(Errc::invalid_argument, "unknown variable '" + name + "'; rename it to " + variable_name(known_.prefix, *flag));
-    if (const auto meant = variable_like(name))
+    if (const auto meant = variable_like(variable_name("", name)))
       return fail(Errc::invalid_argument, "unknown variable '" + name + "'; rename it to " + *meant);
     return std::nullopt;
   }
@@ -127,7 +137,15 @@ class Names {
     return flag.ends_with("-flags") ? ValueKind::flags : ValueKind::plain;
   }
 
+  [[nodiscard]] bool is_listed_as_foreign(const std::string& name) const {
+    return std::ranges::find(known_.foreign, name) != known_.foreign.end();
+  }
+
  private:
+  [[nodiscard]] bool may_be_for_commands(const std::string& name) const {
+    const auto is_meant = [words = flag_form(name)](const std::string& flag) { return is_typo_of(words, flag); };
+    return is_environment_file_ && is_variable_name(name) && std::ranges::none_of(known_.flags, is_meant);
+  }
   [[nodiscard]] std::string names_of_keys() const {
     if (known_.flags.size() > names_listed_max) return "settings are named like the flags in --help, without the leading dashes";
     std::string names = "valid settings are ";
@@ -139,9 +157,9 @@ class Names {
   }
   [[nodiscard]] std::optional<std::string> variable_like(const std::string& name) const {
     for (const std::string& flag : known_.flags)
-      if (std::string variable = variable_name(known_.prefix, flag); is_typo_of(name, variable)) return variable;
+      if (std::string variable = variable_name(known_.prefix, flag); is_typo_of_variable(name, variable)) return variable;
     for (const auto& [variable, flag] : known_.also)
-      if (is_typo_of(name, variable)) return variable;
+      if (is_typo_of_variable(name, variable)) return variable;
     return std::nullopt;
   }
   /// "STRATEGY" and "LOCKSMITH_STRATEGY" are meant for us; "NGINX_GROUP" is not.
@@ -157,27 +175,75 @@ class Names {
 
   const KnownSettings& known_;
   FileKind kind_;
+  bool is_environment_file_;
 };
 
-/// `has_carriage_returns`: of the file before it was decoded, which is how systemd sees it.
-Result<std::vector<SettingsLine>> lines_of_variables(const Result<std::vector<Assignment>>& assignments, const std::string& path,
-                                                     const Names& names, bool has_carriage_returns) {
-  if (!assignments) return fail(assignments.error());
-  const auto is_setting = [&](const std::string& name) {
-    return !has_small_letter(name) && names.value_kind(name) != ValueKind::foreign;
-  };
-  std::vector<SettingsLine> lines;
-  for (const Assignment& one : *assignments) {
-    const ValueKind kind = names.value_kind(one.name);
-    if (const std::string why = ambiguity_of(one, kind, std::span(*assignments).first(lines.size()), is_setting); !why.empty())
-      return wrong_line(path, one.line, one.name + ": " + why);
-    if (has_carriage_returns && one.is_continued && one.is_read_by_systemd && kind != ValueKind::foreign)
-      return wrong_line(path, one.line,
-                        one.name + ": systemd cannot continue a line that ends in CR; save the file with LF line ends");
-    lines.push_back({one.name, {one.value}, one.line});
+/// Sorts the lines of a file into settings, variables for commands, warnings and errors. A wrong value is an error only if the
+/// program itself would use it.
+class VariableLines {
+ public:
+  VariableLines(const std::string& path, const Names& names, FileExtras& extras) : path_(path), names_(names), extras_(extras) {}
+
+  /// `has_carriage_returns`: of the file before it was decoded, which is how systemd sees it.
+  Result<std::vector<SettingsLine>> read(std::string_view text, bool is_environment_file, bool has_carriage_returns) {
+    const auto assignments = parse_assignments(text, path_, is_environment_file);
+    if (!assignments) return fail(assignments.error());
+    const std::span<const Assignment> all(*assignments);
+    const auto is_setting = [&](const std::string& name) {
+      return !has_small_letter(name) && names_.value_kind(name) != ValueKind::foreign;
+    };
+    std::vector<SettingsLine> lines;
+    for (std::size_t i = 0; i < all.size(); ++i) {
+      const Assignment& one = all[i];
+      if (one.is_builtin) {
+        // All variables are passed on anyway, which is what "set -a" and "export NAME" ask for.
+        if (one.name != "set" && one.name != "export") warn(one, "the line is ignored, because no shell runs this file");
+        continue;
+      }
+      const ValueKind kind = names_.value_kind(one.name);
+      CheckedValue checked = check_assignment(one, kind, {all.first(i), extras_.variables, is_setting});
+      auto& [severity, why] = checked.finding;
+      if (has_carriage_returns && one.is_continued && one.is_read_by_systemd && severity < Severity::wrong)
+        checked.finding = {Severity::wrong, "systemd cannot continue a line that ends in CR; save the file with LF line ends"};
+      if (severity == Severity::hides_setting || (severity == Severity::wrong && is_used(one, kind, all.subspan(i + 1))))
+        return wrong_line(path_, one.line, one.name + ": " + why);
+      if (severity != Severity::none && (is_environment_file || kind != ValueKind::foreign)) warn(one, why);
+      if (is_environment_file) pass_on(one, kind, checked);
+      lines.push_back({one.name, {std::move(checked.value)}, one.line});
+    }
+    return lines;
   }
-  return lines;
-}
+
+ private:
+  [[nodiscard]] bool is_used(const Assignment& one, ValueKind kind, std::span<const Assignment> later) const {
+    const bool is_for_other_service = kind == ValueKind::flags && names_.is_listed_as_foreign(one.name);
+    const auto replaces = [&](const Assignment& other) {
+      return other.name == one.name && (other.is_read_by_systemd || !one.is_read_by_systemd);
+    };
+    return kind != ValueKind::foreign && !is_for_other_service && std::ranges::none_of(later, replaces);
+  }
+
+  void pass_on(const Assignment& one, ValueKind kind, const CheckedValue& checked) {
+    extras_.variables.erase(one.name);
+    if (checked.finding.severity == Severity::wrong || !is_variable_name(one.name)) return;
+    extras_.variables[one.name] = checked.value;
+    if (checked.misread && one.is_read_by_systemd) extras_.misread[one.name] = *checked.misread;
+    if (kind != ValueKind::foreign) return;
+    // systemd gives every service a PATH, for example, and only a line without "export" replaces that.
+    if (const char* const set = std::getenv(one.name.c_str()); one.is_exported && set != nullptr && set != checked.value)
+      warn(one, "the value in the environment takes precedence; remove 'export', so that systemd reads the line");
+    else if (!one.is_exported && looks_like_flag(one.name))
+      warn(one, "this is no setting, so only commands get it; if that is intended, begin the line with 'export'");
+  }
+
+  void warn(const Assignment& one, const std::string& why) {
+    extras_.warnings.push_back(path_ + ":" + std::to_string(one.line) + ": " + one.name + ": " + why);
+  }
+
+  const std::string& path_;
+  const Names& names_;
+  FileExtras& extras_;
+};
 
 bool ends_in_toml(const std::string& path) { return flag_form(path).ends_with(".toml"); }
 
@@ -190,14 +256,20 @@ std::string variable_name(const std::string& prefix, std::string flag) {
 }
 
 Result<Settings> parse_settings(std::string_view bytes, const std::string& path, FileKind kind, const KnownSettings& known) {
+  FileExtras unused;
+  return parse_settings(bytes, path, kind, known, unused);
+}
+
+Result<Settings> parse_settings(std::string_view bytes, const std::string& path, FileKind kind, const KnownSettings& known,
+                                FileExtras& extras) {
   const auto text = decode_text(bytes, path);
   if (!text) return fail(text.error());
   const bool is_environment_file = kind == FileKind::variables;
   if (kind == FileKind::by_name) kind = ends_in_toml(path) ? FileKind::toml : FileKind::variables;
-  const Names names(known, kind);
+  const Names names(known, kind, is_environment_file);
+  const bool has_carriage_returns = bytes.find('\r') != std::string_view::npos;
   auto lines = kind == FileKind::toml ? lines_of_toml(*text, path)
-                                      : lines_of_variables(parse_assignments(*text, path, is_environment_file), path, names,
-                                                           bytes.find('\r') != std::string_view::npos);
+                                      : VariableLines(path, names, extras).read(*text, is_environment_file, has_carriage_returns);
   if (!lines) return fail(lines.error());
   Settings settings;
   std::map<std::string, Meaning::Rank> ranks;
@@ -217,13 +289,23 @@ Result<Settings> parse_settings(std::string_view bytes, const std::string& path,
 }
 
 Result<Settings> read_settings(const std::string& path, FileKind kind, const KnownSettings& known) {
+  FileExtras unused;
+  return read_settings(path, kind, known, unused);
+}
+
+Result<Settings> read_settings(const std::string& path, FileKind kind, const KnownSettings& known, FileExtras& extras) {
   std::ifstream file(path, std::ios::binary);
   std::string bytes(file_bytes_max + 1, '\0');
   if (file.is_open()) file.read(bytes.data(), static_cast<std::streamsize>(bytes.size()));
   if (!file.is_open() || file.bad()) return fail(Errc::io_error, "cannot read " + path + ": " + std::strerror(errno));
   bytes.resize(static_cast<std::size_t>(file.gcount()));
   if (bytes.size() > file_bytes_max) return fail(Errc::too_large, "cannot read " + path + ": the file is larger than 1 MiB");
-  return parse_settings(bytes, path, kind, known);
+  return parse_settings(bytes, path, kind, known, extras);
+}
+
+void apply_extras(const std::string& program, const FileExtras& extras) {
+  for (const std::string& warning : extras.warnings) std::fprintf(stderr, "%s: warning: %s\n", program.c_str(), warning.c_str());
+  for (const auto& [name, value] : extras.variables) ::setenv(name.c_str(), value.c_str(), 0);
 }
 
 std::string with_place(const Settings& settings, std::string message) {

@@ -1,10 +1,12 @@
 #include "conclave/program/environment_file.hpp"
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
 
+#include "conclave/command_line/file_extras.hpp"
 #include "conclave/program/connection.hpp"
 
 namespace conclave::program {
@@ -21,7 +23,7 @@ Words flags_settings(const EnvironmentFileOptions& options) {
   return settings;
 }
 
-command_line::KnownSettings known_settings(const EnvironmentFileOptions& options) {
+command_line::KnownSettings known_settings(const EnvironmentFileOptions& options, const std::string& verb) {
   command_line::KnownSettings known{
       .flags = {"endpoints", "timeout", "cacert", "cert", "key", "server-name", "user", "password-file", "zone", "connection"},
       .prefix = "CONCLAVE_",
@@ -32,6 +34,10 @@ command_line::KnownSettings known_settings(const EnvironmentFileOptions& options
     known.flags.push_back(setting);
     known.also.emplace_back(command_line::variable_name("", setting), setting);
   }
+  // Several services share the file, and a mistake in the flags of one must not stop the others.
+  const bool is_service = std::ranges::find(options.verbs, verb) != options.verbs.end();
+  for (const std::string& other : options.verbs)
+    if (is_service && other != verb) known.foreign.push_back(command_line::variable_name("", other + "-flags"));
   return known;
 }
 
@@ -54,18 +60,26 @@ std::string verb_in(const Words& words) {
   return {};
 }
 
-/// Splits as systemd splits $NAME: at blanks outside of quotes.
+/// Splits as systemd splits $NAME: at blanks outside of quotes. A backslash makes text of a blank or a quote that would otherwise
+/// count, except within single quotes. Unlike in systemd, other backslashes stay, because a flag's value may be a command.
 Words split_flags(const std::string& text) {
   Words words;
   bool is_open = false;
   char quote = 0;
-  for (const char c : text) {
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    const char c = text[i];
     if (quote == 0 && (c == ' ' || c == '\t' || c == '\n')) {
       is_open = false;
       continue;
     }
     if (!is_open) words.emplace_back();
     is_open = true;
+    if (c == '\\' && quote != '\'' && i + 1 < text.size()) {
+      const char next = text[++i];
+      if (std::string_view(quote == 0 ? " \t\"'" : "\"").find(next) == std::string_view::npos) words.back() += c;
+      words.back() += next;
+      continue;
+    }
     if (quote == 0 && (c == '"' || c == '\''))
       quote = c;
     else if (c == quote)
@@ -88,7 +102,9 @@ Result<void> load_environment_file(const EnvironmentFileOptions& options, Words&
   const std::string path = environment_path_in(words);
   std::error_code failed;
   if (path.empty() || !std::filesystem::exists(path, failed)) return {};
-  const auto settings = command_line::read_settings(path, command_line::FileKind::variables, known_settings(options));
+  command_line::FileExtras extras;
+  const auto settings =
+      command_line::read_settings(path, command_line::FileKind::variables, known_settings(options, verb_in(words)), extras);
   if (!settings && is_forbidden(path)) {
     print_error(options.program, "cannot read " + path + " (permission denied); using the environment only");
     return {};
@@ -109,6 +125,9 @@ Result<void> load_environment_file(const EnvironmentFileOptions& options, Words&
     if (is_global || verb_in(words) + "-flags" == setting)
       words.insert(is_global ? words.begin() : words.end(), more.begin(), more.end());
   }
+  // The flags are used up. A command that runs this program again would take them for expanded by systemd, and lose them.
+  for (const std::string& setting : flags_settings(options)) extras.variables.erase(command_line::variable_name("", setting));
+  command_line::apply_extras(options.program, extras);
   return {};
 }
 

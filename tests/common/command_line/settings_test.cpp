@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <cstdlib>
 
+#include "conclave/command_line/file_extras.hpp"
 #include "conclave/test/catch.hpp"
 
 using namespace conclave;
@@ -29,6 +30,14 @@ std::string refusal(const std::string& bytes, FileKind kind = FileKind::variable
   INFO(bytes);
   REQUIRE_FALSE(settings.has_value());
   return settings.error().context;
+}
+
+FileExtras extras_of(const std::string& bytes, FileKind kind = FileKind::variables) {
+  FileExtras extras;
+  const auto settings = parse_settings(bytes, "a.conf", kind, known, extras);
+  INFO(bytes << (settings ? "" : settings.error().context));
+  REQUIRE(settings.has_value());
+  return extras;
 }
 
 std::string hook_of(const std::string& bytes, FileKind kind = FileKind::variables) {
@@ -77,7 +86,7 @@ TEST_CASE("what is not read is refused with its place and the right way") {
         "a.conf:1: unknown variable 'LOCKSMITHCTL_STRATEGY'; rename it to LOCKSMITHD_STRATEGY");
   CHECK(refusal("LOCKSMITHD_STRATGY=off") ==
         "a.conf:1: unknown setting 'LOCKSMITHD_STRATGY'; valid settings are strategy, group, pre-hook, health-hold");
-  CHECK(refusal("a=1\n").starts_with("a.conf:1: unknown setting 'a'"));
+  CHECK(refusal("a=1\n", FileKind::by_name).starts_with("a.conf:1: unknown setting 'a'"));
   CHECK(refusal("set LOCKSMITHD_STRATEGY=off") == "a.conf:1: invalid setting name 'set LOCKSMITHD_STRATEGY'");
   CHECK(refusal("LOCKSMITHD_GROUP=a\nwrong\n") == "a.conf:2: expected NAME=VALUE");
   CHECK(refusal("group=\"a\nb=1") == "a.conf:1: group: the closing quote is missing");
@@ -114,7 +123,7 @@ TEST_CASE("a file that cannot be read is told with the cause") {
   CHECK(read_settings("/", FileKind::by_name, known).error().context == "cannot read /: Is a directory");
 }
 
-TEST_CASE("a word of quotes and escapes has the value that sh gives it, or is refused") {
+TEST_CASE("a word of quotes and escapes has the value that sh gives it, or is reported") {
   const std::vector<std::string> pieces{"",
                                         "a",
                                         "#",
@@ -139,7 +148,7 @@ TEST_CASE("a word of quotes and escapes has the value that sh gives it, or is re
       for (const std::string& third : pieces) {
         const std::string line = std::string(start).append(first).append(second).append(third).append("\n");
         const auto settings = parse_settings(line, "a.conf", FileKind::variables, known);
-        if (!settings) continue;
+        if (!settings || !extras_of(line).warnings.empty()) continue;
         lines.push_back(line);
         values.push_back(settings->at("group").values.front());
       }
@@ -164,20 +173,28 @@ TEST_CASE("a line that only a shell can read is refused") {
   const auto [line, cause] = GENERATE(table<std::string, std::string>({
       {"export LOCKSMITHD_GROUP=db LOCKSMITHD_STRATEGY=off", "several variables"},
       {"LOCKSMITHD_GROUP=\"db\" LOCKSMITHD_STRATEGY=\"off\"", "several variables"},
-      {"export LOCKSMITHD_GROUP=db web", "several variables"},
+      {"export LOCKSMITHD_GROUP=db PATH", "several variables"},
       {"export PATH=/bin LOCKSMITHD_STRATEGY=off", "several variables"},
       {"LOCKSMITHD_PRE_HOOK=a; export LOCKSMITHD_STRATEGY=off", "several variables"},
       {"export LOCKSMITHD_GROUP=$ROLE", "expand '$'"},
       {"LOCKSMITHD_GROUP=\"${ROLE}\"", "expand '$'"},
       {"LOCKSMITHD_GROUP=`hostname`", "expand '`'"},
       {"export LOCKSMITHD_GROUP=web;", "character ;"},
-      {"LOCKSMITHD_PRE_HOOK='grep 'a|b' file'", "quotes differently"},
-      {"LOCKSMITHD_PRE_HOOK=grep 'a\\|b' file", "removes the backslash"},
+      {"LOCKSMITHD_GROUP=web$ROLE", "expand '$'"},
+      {"LOCKSMITHD_GROUP=web-$role", "expand '$'"},
+      {"LOCKSMITHD_GROUP=$ROLE\nexport LOCKSMITHD_GROUP=db", "expand '$'"},
+      {"LOCKSMITHD_GROUP=a LOCKSMITHD_STRATEGY=off\nLOCKSMITHD_GROUP=b", "several variables"},
+      {"LOCKSMITHD_GROUP=web'1'", "character '"},
+      {"LOCKSMITHD_PRE_HOOK='grep '$A' file'", "quotes differently"},
+      {R"(export LOCKSMITHD_PRE_HOOK="a" && "b")", "unexpected text"},
+      {R"(export LOCKSMITHD_PRE_HOOK="a "b c"" LOCKSMITHD_STRATEGY="off")", "unexpected text"},
+      {R"(export LOCKSMITHD_PRE_HOOK="! grep "a b" $ROLE_FILE")", "does not get $ROLE_FILE"},
+      {R"(LOCKSMITHD_PRE_HOOK=grep 'a\|b\\' file)", "removes the backslash"},
       {"LOCKSMITHD_PRE_HOOK=\"! grep primary $ROLE_FILE\"", "does not get $ROLE_FILE"},
-      {"LOCKSMITHD_PRE_HOOK= # none", "comment"},
+      {"LOCKSMITHD_GROUP= # none", "comment"},
       {"LOCKSMITHD_PRE_HOOK=a \\\r\n b\r\n", "LF line ends"},
   }));
-  const std::string message = refusal("export ROLE_FILE=/role\n" + line);
+  const std::string message = refusal("export ROLE_FILE=~/role\n" + line);
   INFO(message);
   CHECK(message.starts_with("a.conf:2: "));
   CHECK(message.find(cause) != std::string::npos);
@@ -225,4 +242,50 @@ TEST_CASE("a variable with a typo is not taken for that of another program") {
     CHECK(refusal(name + "=db").ends_with("rename it to LOCKSMITHD_GROUP"));
   CHECK(refusal("REBOOT_STRATGY=off").ends_with("rename it to REBOOT_STRATEGY"));
   CHECK(read("BLACKSMITH_GROUP=db\nBOOT_STRATEGY=off").empty());
+}
+
+TEST_CASE("the variables of an environment file are passed on, with or without export") {
+  const std::string text =
+      "set -a\nhttps_proxy=http://h:1\nexport no_proxy=a,b\nexport ROLE_FILE='/a b'\nexport ROLE_FILE no_proxy\n";
+  const FileExtras extras = extras_of(text);
+  CHECK(extras.variables ==
+        std::map<std::string, std::string>{{"https_proxy", "http://h:1"}, {"no_proxy", "a,b"}, {"ROLE_FILE", "/a b"}});
+  CHECK(hook_of(text + "LOCKSMITHD_PRE_HOOK=cat $ROLE_FILE") == "cat $ROLE_FILE");
+  CHECK(extras_of(text, FileKind::by_name).variables.empty());
+  CHECK(extras_of("set -a\nhttps_proxy=http://h:1\nCEPH_ARGS=--id 'a b' -l c=d\nREBOOT_STRATEGY2=off").warnings.empty());
+}
+
+TEST_CASE("a line that the program does not use is only a warning, and a wrong value is not passed on") {
+  const std::string line = GENERATE("KUBECONFIG=$HOME/k", "KUBECONFIG=/k # admin", "PATH=$PATH:/snap/bin", "export KUBECONFIG=~/k",
+                                    "export A=1 B=2", "MOTD='it's'", "umask 022", "LOCKSMITHD_GROUP=$ROLE");
+  INFO(line);
+  const FileExtras extras = extras_of("\n" + line + "\nLOCKSMITHD_GROUP='db'\n");
+  CHECK(extras.variables == std::map<std::string, std::string>{{"LOCKSMITHD_GROUP", "db"}});
+  REQUIRE(extras.warnings.size() == 1);
+  CHECK(extras.warnings.front().starts_with("a.conf:2: "));
+}
+
+TEST_CASE("a line that may be meant as a setting is never skipped in silence") {
+  for (const char* const line : {"stratgy=off", "reboot_stratgy=off", "locksmith_strategy=off", "drain-hook=a", ". /etc/more",
+                                 "unset LOCKSMITHD_GROUP", "export LOCKSMITHD_GROUP db", "set -a; . /etc/more"})
+    CHECK(refusal(line).starts_with("a.conf:1: "));
+  CHECK(extras_of("reboot_policy=off").warnings.size() == 1);
+  CHECK(extras_of("export PATH=/only/here").warnings.size() == 1);
+}
+
+TEST_CASE("a line with one sensible meaning has that meaning, and a warning") {
+  const auto [line, value] = GENERATE(table<std::string, std::string>({
+      {"LOCKSMITHD_GROUP=svc$prod", "svc$prod"},
+      {"LOCKSMITHD_GROUP=R&D(1)", "R&D(1)"},
+      {"LOCKSMITHD_GROUP=o'brien", "o'brien"},
+      {"export LOCKSMITHD_GROUP=rack one", "rack one"},
+      {"export LOCKSMITHD_PRE_HOOK=make TARGET=drain", "make TARGET=drain"},
+      {"LOCKSMITHD_PRE_HOOK= # none", ""},
+      {"LOCKSMITHD_PRE_HOOK='grep 'a|b' file'", "grep 'a|b' file"},
+      {R"(LOCKSMITHD_PRE_HOOK=grep 'a\|b' file)", R"(grep 'a\|b' file)"},
+      {R"(export LOCKSMITHD_PRE_HOOK="logger "it's $EVENT"")", R"(logger "it's $EVENT")"},
+  }));
+  INFO(line);
+  CHECK(read(line).begin()->second.values.front() == value);
+  CHECK(extras_of(line).warnings.size() == 1);
 }

@@ -170,5 +170,6 @@ int main(int argc, char** argv) {
     std::fputs(parsed.text.c_str(), parsed.exit_code == 0 ? stdout : stderr);
     return parsed.exit_code;
   }
+  command_line::apply_extras("locksmithd", parsed.extras);
   return run(std::move(*parsed.options));
 }

@@ -366,8 +366,9 @@ CommandLine::CommandLine()
 Parsed parse_options(const std::vector<std::string>& arguments, const Environment& environment) {
   CommandLine line;
   command_line::Sources sources = sources_of(environment);
+  command_line::FileExtras extras;
   try {
-    command_line::parse(line.app, arguments, sources);
+    command_line::parse(line.app, arguments, sources, extras);
   } catch (const CLI::CallForHelp&) {
     return {std::nullopt, line.app.help(), 0};
   } catch (const CLI::CallForVersion& text) {
@@ -382,7 +383,7 @@ Parsed parse_options(const std::vector<std::string>& arguments, const Environmen
   // Often a template's mistake. In the default group this machine could reboot at the same time as the others of its real group.
   if (!line.given.contains("group") && environment("LOCKSMITHD_GROUP") == "")
     return failed_start("LOCKSMITHD_GROUP is empty: name a group, or unset it for the group 'default'");
-  return {std::move(*options), {}, 0};
+  return {std::move(*options), {}, 0, std::move(extras)};
 }
 
 }  // namespace conclave::locksmith::daemon

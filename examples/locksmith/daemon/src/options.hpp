@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "conclave/client.hpp"
+#include "conclave/command_line/file_extras.hpp"
 #include "conclave/locksmith/groups.hpp"
 #include "conclave/locksmith_fleet/agent.hpp"
 
@@ -42,6 +43,7 @@ struct Parsed {
   std::optional<Options> options;  ///< nothing: `text` says why, or is what was asked for
   std::string text;
   int exit_code = 0;
+  command_line::FileExtras extras = {};
 };
 
 using Environment = std::function<std::optional<std::string>(const std::string& name)>;

@@ -79,6 +79,19 @@ TEST_CASE("lines that systemd passed over count as if they were in the environme
             .text.starts_with("locksmithd: " + file + ":2: LOCKSMITHD_STRATEGY: 'never' is not a strategy"));
 }
 
+TEST_CASE("a command that systemd has garbled is taken from the file") {
+  test::ScratchDir scratch;
+  const std::string file = scratch.path() / "locksmithd";
+  std::ofstream(file) << "LOCKSMITHD_NEED_COMMAND= # none\nLOCKSMITHD_NOTIFY_COMMAND=\"mail -s \"a b\" root\"\n";
+  const auto parsed = parse({"--environment-file", file},
+                            {{"LOCKSMITHD_NEED_COMMAND", "# none"}, {"LOCKSMITHD_NOTIFY_COMMAND", "mail -s a b\" root\""}});
+  INFO(parsed.text);
+  REQUIRE(parsed.options);
+  CHECK(parsed.options->need_command.empty());  // as a command, the comment would succeed and so ask for a reboot
+  CHECK(parsed.options->notify_command == "mail -s \"a b\" root");
+  CHECK(parse({"--environment-file", file}, {{"LOCKSMITHD_NEED_COMMAND", "other"}}).options.value().need_command == "other");
+}
+
 TEST_CASE("the flags and variables of all programs work, after locksmithd's own settings") {
   const std::map<std::string, std::string> shared = {{"CONCLAVE_ENDPOINTS", "shared:1"}, {"CONCLAVE_USER", "ann"}};
   const auto parsed = parse({"--cacert", "/ca.pem", "--server-name", "members", "--timeout", "1m"}, shared);

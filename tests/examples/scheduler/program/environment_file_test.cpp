@@ -44,6 +44,13 @@ TEST_CASE("settings of a service count however they were saved, and a line that 
   CHECK(wrong.code == 2);
   CHECK(wrong.err.find("settings:2: expected NAME=VALUE") != std::string::npos);
   CHECK(ran("ENDPOINTS=127.0.0.1:1\n", {"list"}).err.find("rename it to CONCLAVE_ENDPOINTS") != std::string::npos);
+  const Ran escaped = ran(R"(export AGENT_FLAGS='--slots "a\"b c\.d"\ e')", {"agent"});
+  CHECK(escaped.err.find(R"('a"b c\.d e')") != std::string::npos);
+  const std::string shared = "set -a\nhttps_proxy=http://127.0.0.1:1\nAPI_FLAGS=--listen $HOST\n";
+  const Ran agent = ran(shared, {"agent", "--help"});
+  CHECK(agent.code == 0);
+  CHECK(agent.err.find("settings:3: API_FLAGS: only a shell") != std::string::npos);
+  CHECK(ran(shared, {"api", "--help"}).code == 2);
 }
 
 TEST_CASE("a flag overrides a variable, and a variable overrides the environment file") {
