@@ -1,9 +1,9 @@
 #include "json_text.hpp"
 
 #include <algorithm>
+#include <map>
 #include <nlohmann/json.hpp>
 #include <optional>
-#include <set>
 #include <vector>
 
 #include "conclave/base/text.hpp"
@@ -30,14 +30,20 @@ std::string cause_at(std::string_view text, std::size_t at, std::string said) {
 Result<std::string> read_json_text(std::string_view bytes, std::string_view name) {
   auto text = decode_text(bytes, name);
   if (!text) return text;
-  // The parser would keep only the last of two fields with the same name.
-  std::vector<std::set<std::string>> open;
+  // The parser would keep only the last of two fields with the same name. That loses nothing if they are the same scalar.
+  std::vector<std::map<std::string, std::string>> open;
+  std::optional<std::string> key;  // whose value comes next
   std::optional<std::string> twice;
   const auto look = [&](int, nlohmann::json::parse_event_t event, const nlohmann::json& value) {
     using Event = nlohmann::json::parse_event_t;
+    if (key) {
+      const std::string scalar = event == Event::value ? value.dump() : "";
+      const auto [first, is_new] = open.back().emplace(*key, scalar);
+      if (!is_new && (scalar.empty() || first->second != scalar)) twice = key;
+    }
+    key = event == Event::key ? std::optional(value.get<std::string>()) : std::nullopt;
     if (event == Event::object_start) open.emplace_back();
     if (event == Event::object_end) open.pop_back();
-    if (event == Event::key && !open.back().insert(value.get<std::string>()).second) twice = value.get<std::string>();
     return event != Event::object_end;  // the parser scans an object's siblings at its end, so none are kept
   };
   try {

@@ -15,6 +15,8 @@ TEST_CASE("JSON that people saved is read, or refused with its line and its caus
   CHECK(refusal("{\"slots\": 1").starts_with("a.json:1: invalid JSON: unexpected end of input"));
   CHECK(refusal(R"({"slots": 1, "a": {}, "slots": 9})") == "a.json: an object has the field \"slots\" twice");
   CHECK(read_json_text(R"({"a": [{"b": 1}, {"b": 2}], "b": 3})", "a.json").has_value());
+  CHECK(read_json_text(R"({"slots": 1, "a": {"slots": 2}, "slots": 1})", "a.json").has_value());
+  CHECK(refusal(R"({"a": [1, 2], "a": [1, 3]})") == "a.json: an object has the field \"a\" twice");
   CHECK(refusal("").starts_with("a.json:1: invalid JSON: "));
   CHECK(refusal("{\"a\": \"K\xF6ln\"}") == "a.json:1: the byte 0xf6 is not UTF-8; save the file as UTF-8");
 }
