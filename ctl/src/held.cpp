@@ -128,8 +128,10 @@ Ended run_command_under(const EventsPtr& events, const Held& held, const ChildOp
   with.environment.emplace_back("CONCLAVE_NAME", held.name);
   with.environment.emplace_back("CONCLAVE_TOKEN", to_string(held.guard.create_revision));
   with.environment.emplace_back("CONCLAVE_GUARD", guard_text(held.guard));
-  for (std::size_t i = 0; i < held.more_guards.size(); ++i)
+  for (std::size_t i = 0; i < held.more_guards.size(); ++i) {
+    with.environment.emplace_back("CONCLAVE_TOKEN_" + std::to_string(i + 2), to_string(held.more_guards[i].create_revision));
     with.environment.emplace_back("CONCLAVE_GUARD_" + std::to_string(i + 2), guard_text(held.more_guards[i]));
+  }
   auto child = Child::start(with);
   if (!child) return {report(child.error()), false, 0, false};
   return supervise(*events, *child, HeldLock{held.name, held.certain_for, grace});

@@ -79,6 +79,10 @@ class Recipes(Bench):
         inner = "conclavectl put both 1 --guard $CONCLAVE_GUARD --guard $CONCLAVE_GUARD_2; conclavectl lock c --also b --try -- true; echo $?"
         self.assertEqual(self.out("lock", "a", "--also", "b", "--", "sh", "-c", inner), "OK\n3\n")
 
+    def test_each_lock_has_its_token_in_a_variable(self):
+        token, guard = self.out("lock", "a", "--also", "Zürich", "--", "printenv", "CONCLAVE_TOKEN_2", "CONCLAVE_GUARD_2").split()
+        self.assertRegex(guard, rf"^pct:\d+:{token}:")
+
     def test_a_semaphore_warns_only_of_slots_that_were_given(self):
         self.out("semaphore", "s", "--slots", "3", "--", "true")
         self.assertEqual(self.ctl("semaphore", "s", "--", "true").stderr, b"")

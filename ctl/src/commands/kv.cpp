@@ -39,7 +39,7 @@ void add_conditions(CLI::App& app, Conditions& conditions, bool absent) {
                  "Write only if the key was last modified at this revision; otherwise exit with code 3");
   app.add_option("--guard", conditions.guards,
                  "Write only while the lock with this guard is held; otherwise exit with code 3. A guard is "
-                 "LEASE:CREATE_REVISION:KEY, as in CONCLAVE_GUARD. May be repeated")
+                 "the value of CONCLAVE_GUARD, unchanged. May be repeated")
       ->type_name("GUARD")
       ->expected(1)
       ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
@@ -310,7 +310,7 @@ void add_txn(CLI::App& app, Run& run) {
       "It prints SUCCESS or FAILURE for the branch that ran, and exits with 0 after either.");
   txn->add_option("--guard", *guards,
                   "Run only while the lock with this guard is held; otherwise exit with code 3. A guard is "
-                  "LEASE:CREATE_REVISION:KEY, as in CONCLAVE_GUARD. May be repeated")
+                  "the value of CONCLAVE_GUARD, unchanged. May be repeated")
       ->expected(1)
       ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
   txn->callback([guards, &run] { run = [guards](Session& session) { return run_txn(session, *guards); }; });

@@ -227,7 +227,7 @@ void add_lock(CLI::App& app, Run& run) {
                "can finish (default: 0s)");
   auto* also = lock->add_option("--also", flags->also,
                                 "Acquire this lock together with NAME, without risk of deadlock; may be repeated. COMMAND gets its "
-                                "guard in CONCLAVE_GUARD_2, the next one's in CONCLAVE_GUARD_3, and so on")
+                                "guard and token in CONCLAVE_GUARD_2 and CONCLAVE_TOKEN_2, the next one's with _3, and so on")
                    ->type_name("NAME")
                    ->allow_extra_args(false);
   lock->add_flag("--show", flags->take.show, "Print the holders and waiters, and exit")->excludes(also);
