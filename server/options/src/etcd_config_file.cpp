@@ -153,7 +153,8 @@ class EtcdFileReader {
     // Old files have the obsolete ca-file beside its successor.
     if (name == "ca-file" && is_set(flag_of_key(section, "trusted-ca-file"))) return;
     if (is_security_section(section) && may_demand_protection(name, value))
-      reject_yaml_line(line, section + " has no setting '" + key + "'; correct or remove it");
+      reject_yaml_line(line, section + " has no setting '" + key + "'; " +
+                                 (name == "ca-file" ? "rename it to trusted-ca-file" : "correct or remove it"));
     const bool is_anchor = std::ranges::any_of(sections_, [&](const YAML::Node& read) { return read.is(unknown.value); });
     const bool is_of_tls =
         is_key_of_any_section(name) || absl::StrContains(name, "transport") || absl::StrContains(name, "security");
