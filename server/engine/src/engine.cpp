@@ -191,6 +191,7 @@ void Engine::Parts::carry_out(raft::Ready& ready) {
     checkpoints.on_transfer_released(peer);
     context.ports.snapshots.release(peer);
   }
+  if (ready.snapshot_received) stalls.on_snapshot_chunk(ready.snapshot_received->meta.last.index);
   if (ready.snapshot_received) context.ports.snapshots.store(std::move(*ready.snapshot_received), when_to_load_keys());
   log_durable = ready.durable;
   proposals.on_log_durable(log_durable);

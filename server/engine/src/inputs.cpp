@@ -206,6 +206,8 @@ std::string Engine::Parts::why_not_serving() const {
 }
 
 std::string Engine::Parts::why_left_behind() const {
+  if (!context.disk_exhausted && !proposals.disk_hangs())
+    return stalls.awaits_snapshot() ? why_loading() : context.config.name + " is catching up with the leader; use another member";
   return context.config.name + " cannot follow the leader while its disk " + (context.disk_exhausted ? "is full" : "hangs") +
          "; use another member";
 }
@@ -213,6 +215,7 @@ std::string Engine::Parts::why_left_behind() const {
 /// Native clients of all versions go to another member at these two codes.
 void Engine::Parts::turn_clients_away(const std::string& why) {
   reads.refuse_all(Errc::no_leader, why, lag_grace);
+  renewals.give_up(why);
   watches.end_all(Errc::shutting_down, lag_grace);
   // A waiter that stayed would not learn of its turn, and would block the lock while the leader renews its lease.
   watches.end_turns(Errc::shutting_down, lag_grace);

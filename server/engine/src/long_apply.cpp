@@ -57,7 +57,7 @@ LoadKeys Engine::Parts::when_to_load_keys() const {
 /// The snapshot is durable, so nothing can need the old state again.
 void Engine::Parts::begin_long_load() {
   // Loading takes seconds for each gigabyte. Native clients that only renew leases move on when they hear of no leader.
-  lag_grace.begin(context.now);
+  if (!stalls.is_left_behind()) lag_grace.begin(context.now);
   proposals.give_up(why_loading(), lag_grace);
   turn_clients_away(why_loading());
   if (!context.leaderless) watches.tell_leader(false);

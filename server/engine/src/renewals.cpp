@@ -94,6 +94,17 @@ void Renewals::on_outcome(std::uint64_t number, const Outcome& outcome) {
   }
 }
 
+void Renewals::give_up(const std::string& why) {
+  if (due_) due_ = context_.now;
+  flush();
+  for (auto& [number, group] : under_way_) {
+    std::erase_if(group.renewals, [&](const Renewal& renewal) {
+      if (!renewal.accepts_ages) context_.refuse(renewal.connection, renewal.request, Errc::unknown_outcome, why);
+      return !renewal.accepts_ages;
+    });
+  }
+}
+
 void Renewals::tick() {
   for (const std::uint64_t number : to_query_)
     if (Group& group = under_way_.at(number); context_.now >= group.next_query) query(number, group);

@@ -25,6 +25,8 @@ class Renewals {
   void renew(ConnectionId connection, RequestId request, std::uint64_t client, WriteRequest write);
   void on_query(MemberId from, LeaseQuery query);
   void on_answer(const LeaseAnswer& answer);
+  /// Fails the renewals under way that accept only a commit as their answer, which this member will not see soon.
+  void give_up(const std::string& why);
 
   /// Each pass.
   void flush();

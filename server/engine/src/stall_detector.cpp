@@ -30,11 +30,20 @@ void StallDetector::tick() {
   }
   // Heartbeats name no commit beyond what this member has stored, but a read index does.
   const bool hangs = !leads && (proposals_.disk_hangs() || context_.disk_exhausted);
-  if (hangs && !left_behind_ && context_.now >= next_question_) {
+  if ((hangs || left_behind_) && context_.now >= next_question_) {
     next_question_ = context_.now + context_.config.heartbeat_interval;
     reads_.confirm_then([] {});
   }
-  left_behind_ = hangs && reads_.leaders_index() > raft.last;
+  const bool lacks_entries = reads_.leaders_index() > raft.last;
+  const bool snapshot_is_slow = awaits_snapshot() && context_.now - snapshot_began_ >= config.election_timeout;
+  // Without a leader it cannot catch up, and must let an operator log in to recover the cluster.
+  const bool catches_up = context_.other_leader() && (snapshot_is_slow || (left_behind_ && lacks_entries));
+  left_behind_ = (hangs && lacks_entries) || catches_up;
+}
+
+void StallDetector::on_snapshot_chunk(Index last) {
+  if (!awaits_snapshot()) snapshot_began_ = context_.now;
+  snapshot_last_ = last;
 }
 
 }  // namespace conclave::engine

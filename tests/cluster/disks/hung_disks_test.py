@@ -3,6 +3,7 @@
 import concurrent.futures
 import threading
 import time
+import urllib.error
 
 from harness import encode, hanging, main, wait_for
 from harness.fixtures import ClusterTest
@@ -93,19 +94,30 @@ class NothingCommits(HungDisks):
 
 
 class OneFollower(HungDisks):
+    def check_refusal(self, member, path, body, text):
+        with self.assertRaises(urllib.error.HTTPError) as refusal:
+            self.cluster.call(member, path, body)
+        with refusal.exception as response:
+            self.assertIn(text, response.read().decode())
+
     def test_it_sends_its_clients_away_until_its_disk_is_back(self):
         follower, client = self.followers[0], self.client(self.leader)
         watch = self.stream(follower, "/v3/watch")
         watch.request({"create_request": {"key": encode("quiet")}})
         self.assertTrue(watch.result()["created"])
+        lease = str(client.grant_lease(600).id)
         with hanging(follower.disk):
             for number in range(100):
                 client.put("k", str(number))
             wait_for("the follower refuses reads", lambda: "disk hangs" in str(follower.get("/readyz")[1]))
+            self.assertGreater(int(self.cluster.call(follower, "/v3/lease/keepalive", {"ID": lease})["result"]["TTL"]), 590)
+            self.check_refusal(follower, "/recipes/v1/lock/acquire", {"name": "a", "lease": lease, "request_id": "a"}, "server stopped")
             # conclavectl learns of the other members from this one.
             self.cluster.ctl("put", "elsewhere", "v", endpoints=follower.endpoint)
             self.assertEqual(follower.get("/readyz")[0], 503)
             self.assertIn("(end)", watch.read(-1))
+            self.check_refusal(follower, "/v3/kv/put", {"key": encode("k")}, "server stopped")
+            self.check_refusal(follower, "/v3/kv/range", {"key": encode("k")}, "disk hangs")
         wait_for("the follower is ready", lambda: follower.get("/readyz")[0] == 200)
         self.assertEqual(self.cluster.ctl("get", "k", endpoints=follower.endpoint).stdout, "k\n99\n")
         self.cluster.ctl("put", "k", "back", endpoints=follower.endpoint)

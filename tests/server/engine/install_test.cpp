@@ -65,6 +65,15 @@ class Behind {
     deliver(SnapshotStored{meta.last, 1, true, true});
     return meta;
   }
+  /// Chunks arrive, but never the last one.
+  void receive_for(Duration time) {
+    const auto& core = self_->engine->core();
+    const raft::SnapshotMeta meta{{core.term(), Index(1000)}, core.membership(), 1000};
+    for (const Instant end = bench_.now + time; bench_.now < end; run(milliseconds(100))) {
+      deliver(PeerSaid{leader_, raft::SnapshotChunk{core.term(), meta, received_, Bytes("x"), false}});
+      deliver(SnapshotStored{meta.last, ++received_, false, true});
+    }
+  }
   void deliver(Event event) {
     self_->engine->deliver(std::move(event));
     self_->engine->run_once(bench_.now);
@@ -89,6 +98,7 @@ class Behind {
  private:
   Bench bench_;
   MemberId leader_;
+  std::uint64_t received_ = 0;
   std::size_t node_ = 0;
   Bench::Node* self_ = nullptr;
 };
@@ -152,6 +162,15 @@ TEST_CASE("a client that repeats nothing waits while a snapshot loads, but only 
     CHECK(behind.refusal_of_read() == Errc::no_leader);
     CHECK(behind.ended().size() == 1);
   }
+}
+
+TEST_CASE("a member whose snapshot takes long to arrive sends its clients on") {
+  const bool repeats = GENERATE(true, false);
+  Behind behind(1000, repeats ? ClientRepeats::everything : ClientRepeats::nothing);
+  behind.receive_for(milliseconds(repeats ? 800 : 7800));
+  CHECK(behind.ended().empty());
+  behind.receive_for(milliseconds(400));
+  CHECK(behind.ended().size() == 1);
 }
 
 TEST_CASE("a large state is dropped before a snapshot is loaded, and the member claims no revision meanwhile") {

@@ -50,6 +50,7 @@ struct HungFollower : HeldLease {
       bench.write(leader, "put a 1");
       bench.settle();
     }
+    renewal = bench.renew(follower, id);
     forwarded = bench.write(follower, "put b 1");
     bench.run(seconds(1));
   }
@@ -61,6 +62,7 @@ struct HungFollower : HeldLease {
   }
   std::size_t ended_watches() { return bench[follower].clients.ended.size(); }
 
+  RequestId renewal;
   RequestId forwarded;
 };
 
@@ -68,6 +70,25 @@ struct HungFollower : HeldLease {
 
 TEST_CASE("a follower whose disk hangs also sends on a client that only waits for a lock") {
   CHECK(HungFollower(ClientRepeats::everything).ended_watches() == 2);
+}
+
+TEST_CASE("a renewal that was under way when the disk began to hang does not wait for its commit") {
+  const HungFollower hung(ClientRepeats::everything);
+  CHECK(hung.bench.refusal(hung.follower, hung.renewal) == Errc::unknown_outcome);
+}
+
+TEST_CASE("the grace period runs on if the flush ends but the follower does not catch up") {
+  HungFollower hung(ClientRepeats::nothing);
+  Bench& bench = hung.bench;
+  bench[hung.follower].disk_stopped = false;
+  for (const Instant end = bench.now + seconds(7); bench.now < end; bench.now += milliseconds(5)) {
+    std::erase_if(bench[hung.leader].peers.sent, [&](const auto& sent) {
+      return sent.first == bench[hung.follower].config.self &&
+             std::get_if<raft::AppendRequest>(std::get_if<raft::Message>(&sent.second)) != nullptr;
+    });
+    bench.step();
+  }
+  CHECK(hung.ended_watches() == 2);
 }
 
 TEST_CASE("a client that repeats nothing waits out a slow flush") {

@@ -57,6 +57,7 @@ void LoopLinks::push_turn(ConnectionId connection, engine::WatchId watch, const 
 
 /// A member that loads a snapshot claims to have no leader, which is meant for native clients.
 void LoopLinks::push_leader_news(ConnectionId connection, bool has_leader, MemberId leader) {
+  header_.leader = leader;
   tell(connection, Inbox::LeaderNews{has_leader || !leader.is_zero()});
 }
 

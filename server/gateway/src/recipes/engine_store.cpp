@@ -76,6 +76,7 @@ void EngineStore::complete(std::uint64_t operation, Result<Reply> reply) {
   const auto found = operations_.extract(operation);
   if (found.empty()) return;
   cancel_timer(found.mapped().deadline);
+  if (!reply && reply.error().certainty() == Certainty::unknown) had_unknown_outcome_ = true;
   if (!reply) close_if_unusable(reply.error());
   found.mapped().done(std::move(reply));
 }

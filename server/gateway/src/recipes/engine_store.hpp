@@ -18,6 +18,9 @@ class EngineStore final : public client::Store, private StreamSink, public std::
   void close(const Error& why);
   [[nodiscard]] const std::optional<Error>& why_closed() const { return closed_; }
   [[nodiscard]] const std::string& warning() const { return warning_; }
+  /// Whether a request has failed in a way that leaves its effect unknown.
+  [[nodiscard]] bool had_unknown_outcome() const { return had_unknown_outcome_; }
+  [[nodiscard]] engine::ReplyHeader last_header() const { return context_.link.last_header(); }
   /// Further guards for every put and transaction.
   void guard_writes(std::vector<GuardFields> guards) { guards_ = std::move(guards); }
 
@@ -71,6 +74,7 @@ class EngineStore final : public client::Store, private StreamSink, public std::
   std::optional<engine::ConnectionId> stream_;  // for the watches
   std::optional<Error> closed_;
   std::string warning_;
+  bool had_unknown_outcome_ = false;
   std::uint64_t last_id_ = 0;
   std::map<std::uint64_t, Operation> operations_;
   std::map<std::uint64_t, Watch> watches_;

@@ -32,6 +32,11 @@ void RecipeCall::end() {
 ApiError RecipeCall::to_api_error(const Error& error) const {
   Error why = store->why_closed().value_or(error);
   if (!store->warning().empty() && why.code != Errc::unauthenticated) why.context += "; " + store->warning();
+  // Clients take the texts of these two to mean that the call has had no effect.
+  if (store->had_unknown_outcome() && (why.code == Errc::no_leader || why.code == Errc::shutting_down))
+    why.code = Errc::unknown_outcome;
+  if (auto text = unavailable_text({}, {why.code, why.context, {}}, store->last_header()))
+    return {Code::unavailable, std::move(*text)};
   if (why.code == core::request_ended) return {Code::aborted, "conclave: " + why.context};
   if (why.code == Errc::overloaded) return {Code::resource_exhausted, "conclave: " + why.message()};
   if (why.code == Errc::permission_denied) return {Code::permission_denied, "conclave: " + why.message()};

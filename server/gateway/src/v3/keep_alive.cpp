@@ -68,7 +68,7 @@ void KeepAliveStream::ask() {
 
 void KeepAliveStream::on_refused(const engine::ReplyHeader& header, const mvcc::Refused& why) {
   const bool passes = why.code == Errc::overloaded || why.code == Errc::not_leader || why.code == Errc::dropped;
-  const bool lags = why.code == Errc::no_leader && !header.leader.is_zero();
+  const bool lags = (why.code == Errc::no_leader || why.code == Errc::unknown_outcome) && !header.leader.is_zero();
   if (is_kept() ? passes : lags && !std::exchange(member_lags_, true)) return ask_after(keep_alive_pause);
   // A single renewal has waited for a leader as long as a read does, and fails like one.
   const auto kind = is_kept() || !header.leaderless ? RefusedCall::Kind::renewal : RefusedCall::Kind::read;
