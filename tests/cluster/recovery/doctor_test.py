@@ -7,7 +7,7 @@ import shutil
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import TIMEOUT, Certificates, MemberGroup, TestCase, main, wait_for
+from harness import TIMEOUT, Certificates, MemberGroup, TestCase, main, retry, wait_for
 
 COMMANDS_MAX = 2
 
@@ -221,7 +221,7 @@ class LostQuorum(Disasters):
         drill.flags = ["--members", drill.member_list(), "--backup-to", self.backup, "--restore-from", self.backup, *self.common]
         member.start()
         self.ctl("del", "k/early", endpoints=member.endpoint)
-        self.ctl("backup", "status", endpoints=member.endpoint)
+        retry("backup status", lambda: self.ctl("backup", "status", endpoints=member.endpoint), "still writing a snapshot or checking the backup")
         return member
 
     def test_the_backup_is_taken_back_from_a_drill_that_still_runs(self):
