@@ -107,7 +107,7 @@ def heal(fleet: Fleet) -> None:
     wait_for("the alarm for a spare", lambda: any("spare-missing" in status["alarms"] for status in fleet.statuses()))
     fleet.join("s1", "--standby")
     fleet.await_members(n1="voter", n2="voter", n3="voter", s1="spare")
-    with Writer(fleet) as load:
+    with Writer(fleet, pause_seconds=0.02) as load:
         leader = fleet.await_leader().name
         for lost in ("n2", leader if leader != "n2" else "n1"):
             node = fleet.nodes[lost]

@@ -40,7 +40,7 @@ def wait_for(what: str, holds: Callable[[], T | None], timeout: float = TIMEOUT,
 
     Errors in `ignore` count as false, and are printed when they change. That is for observations; a command goes through `retry`.
     """
-    deadline, pause, error = time.monotonic() + timeout, 0.005, None
+    began, pause, error = time.monotonic(), 0.005, None
     while True:
         try:
             if found := holds():
@@ -51,10 +51,12 @@ def wait_for(what: str, holds: Callable[[], T | None], timeout: float = TIMEOUT,
             if repr(raised) != repr(error):
                 print(f"waiting for {what}: {raised!r:.300}", file=sys.stderr, flush=True)
             error = raised
-        if time.monotonic() > deadline:
+        waited = time.monotonic() - began
+        if waited > timeout:
             raise Failure(f"timed out after {timeout:g} s waiting for: {what}\n{details()}".rstrip()) from error
         time.sleep(pause)
-        pause = min(2 * pause, 0.05)
+        # Many observations start a program, so a long wait polls less often. It ends at most 5 % late, because benchmarks time it.
+        pause = min(2 * pause, max(0.05, waited / 20), 0.25)
 
 
 def eventually(what: str, check: Callable[[], T], timeout: float = TIMEOUT) -> T:

@@ -36,13 +36,13 @@ class Write:
 class Writer:
     """Threads that write through each running member in turn, from now until `stop` or the end of `with`. No write is repeated."""
 
-    def __init__(self, group: MemberGroup, threads: int = 3, choose: Choice = new_key, timeout: float = 20) -> None:
+    def __init__(self, group: MemberGroup, threads: int = 3, choose: Choice = new_key, timeout: float = 20, pause_seconds: float = 0) -> None:
         self._group, self._choose, self._timeout = group, choose, timeout
         self._started = time.time()
         self.writes: list[Write] = []  # those that were acknowledged and changed something
         self.refused: list[str] = []  # the error responses
         self.uncertain: set[str] = set()  # the keys of writes that were sent but not acknowledged
-        self._loads = [Load(functools.partial(self._write, thread), 0) for thread in range(threads)]
+        self._loads = [Load(functools.partial(self._write, thread), pause_seconds) for thread in range(threads)]
 
     def __enter__(self) -> "Writer":
         return self

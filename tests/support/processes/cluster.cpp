@@ -19,10 +19,13 @@ constexpr int slowness = 1;
 }  // namespace
 
 bool await(std::chrono::milliseconds patience, const std::function<bool()>& condition) {
-  const auto until = std::chrono::steady_clock::now() + patience * slowness;
+  using std::chrono::milliseconds;
+  const auto began = std::chrono::steady_clock::now();
   while (!condition()) {
-    if (std::chrono::steady_clock::now() > until) return false;
-    std::this_thread::sleep_for(std::chrono::milliseconds(5));  // between two looks at the condition
+    const auto waited = std::chrono::duration_cast<milliseconds>(std::chrono::steady_clock::now() - began);
+    if (waited > patience * slowness) return false;
+    // Many conditions start a program or a client, so a long wait polls less often.
+    std::this_thread::sleep_for(std::clamp(waited / 20, milliseconds(5), milliseconds(100)));
   }
   return true;
 }

@@ -51,7 +51,7 @@ class Cluster {
   std::vector<std::optional<Process>> processes_;
 };
 
-/// Waits for a condition, looking every few milliseconds; false after `patience`.
+/// Waits for a condition, looking every 5 to 100 ms; false after `patience`.
 [[nodiscard]] bool await(std::chrono::milliseconds patience, const std::function<bool()>& condition);
 
 }  // namespace conclave::test
