@@ -6,10 +6,9 @@
 #   SMOKE             is a short test on three real members
 # tests/needs.txt lists the packages and programs that a test needs. All functions also take these options:
 #   TIMEOUT SECONDS   300 unless given, and 900 for UNIT
-#   ALONE             bounds time tightly, so it runs at the end, with no other test and no build beside it
+#   ALONE             bounds time tightly, so it runs at the end, beside nothing but IDLE tests
 #   BUSY              keeps a processor busy, so no other BUSY test runs beside it
-#   IDLE              has no clock, so it runs at idle priority while the tests with members wait
-#   BUILDS            runs among the IDLE tests, but lowers the priority of its compilers itself, because its other steps have timeouts
+#   IDLE              only computes and has no clock, so it runs at idle priority while the other tests wait
 #   AFTER TEST        begins after that test, if both are selected
 #   DISK              is about files or flushes, so it keeps its files on a real disk, as ALONE tests do
 #   MEMORY            bounds a program's memory or processor time, so builds with sanitizers skip it
@@ -63,7 +62,7 @@ endfunction()
 # conclave_command_test(NAME [OPTION...] COMMAND WORD...). Exit status 77 shows as skipped: it is only for what the system forbids
 # or Debian lacks. A line of output that begins with "skipped: " gives the reason, which ./dev test lists at its end.
 function(conclave_command_test name)
-  cmake_parse_arguments(T "UNIT;SMOKE;ALONE;BUSY;MEMORY;IDLE;BUILDS;DISK;PYTHON_PACKAGE" "TIMEOUT;AFTER;IMPORTS" "SKIP_IF;COMMAND" ${ARGN})
+  cmake_parse_arguments(T "UNIT;SMOKE;ALONE;BUSY;MEMORY;IDLE;DISK;PYTHON_PACKAGE" "TIMEOUT;AFTER;IMPORTS" "SKIP_IF;COMMAND" ${ARGN})
   if(T_UNPARSED_ARGUMENTS)
     message(FATAL_ERROR "test '${name}' has unknown options: ${T_UNPARSED_ARGUMENTS}")
   elseif((T_UNIT OR T_SMOKE) AND (T_ALONE OR T_MEMORY OR T_IDLE))
@@ -124,7 +123,7 @@ function(conclave_command_test name)
       set_tests_properties(${name} PROPERTIES LABELS ${label})
     endif()
   endforeach()
-  if(T_IDLE OR T_BUILDS)
+  if(T_IDLE)
     set_tests_properties(${name} PROPERTIES ${idle_properties})
   endif()
 endfunction()

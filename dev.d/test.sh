@@ -65,8 +65,8 @@ run_group() {
   end_step "the group of tests \"$1\""
 }
 
-# run_rest JOBS: the tests with the label idle use the time that the others spend waiting. They include whole builds, so the tests with the
-# label alone begin only after them.
+# run_rest JOBS: the tests with the label idle use the time that the others spend waiting. They start no member and flush no
+# file, so they may go on beside the tests with the label alone.
 run_rest() {
   local log=$build_dir/idle-tests.log
   prepare_tests "the slow tests" -LE "$QUICK_LABELS"
@@ -75,13 +75,13 @@ run_rest() {
   timeout "$((TEST_SECONDS * slowdown))" "${ctest[@]}" -L idle >"$log" 2>&1 &
   trap 'kill "$!" 2>/dev/null' EXIT
   run_group slow "$1" -LE "$QUICK_LABELS|idle|alone"
+  say "== the tests that run alone"
+  run_group alone 1 -L alone
   say "== the idle tests, which ran beside these; waiting for their end"
   wait "$!" || test_status=$?
   trap - EXIT
   cat "$log"
   end_step "the rest of the group \"idle\""
-  say "== the tests that run alone"
-  run_group alone 1 -L alone
 }
 
 run_quick() {

@@ -39,7 +39,7 @@ foreach(script IN LISTS scripts)
   endif()
 endforeach()
 
-conclave_script_test(packaging_python_from_git python/from_git.py ${only_in_release} BUILDS ARGS "${bin}")
+conclave_script_test(packaging_python_from_git python/from_git.py TIMEOUT 3600 ${only_in_release} ARGS "${bin}")
 
 # The thin clients. They need Go or Node, so even their unit tests are not in the quick suite.
 conclave_script_test(go_unit go/unit_test.py TIMEOUT 900 ARGS "${conclave_BINARY_DIR}")

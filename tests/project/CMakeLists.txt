@@ -10,7 +10,7 @@ conclave_script_test(purity lint/check_purity.py ARGS ${pure_archives})
 conclave_script_test(purity_checker lint/check_purity.py ARGS --self-test)
 conclave_script_test(lint lint/lint.sh IDLE)
 conclave_script_test(lint_go lint/lint.sh IDLE ARGS --go)
-conclave_script_test(lint_javascript lint/lint.sh IDLE ARGS --javascript "${conclave_BINARY_DIR}")
+conclave_script_test(lint_javascript lint/lint.sh TIMEOUT 900 ARGS --javascript "${conclave_BINARY_DIR}")
 
 # The options of all programs, in one program.
 conclave_test(command_lines command_lines IDLE
@@ -61,16 +61,15 @@ conclave_script_test(docs_changing_steps docs/changing.py ARGS "${bin}")
 conclave_script_test(dev_install dev/install_test.py ARGS "${tree}")
 conclave_script_test(deploy_units packaging/units.py ARGS "${tree}")
 conclave_script_test(deploy_maintainer_scripts packaging/maintainer_scripts.py ARGS "${tree}")
-foreach(part progress one_build selection skipped)
+foreach(part progress one_build selection skipped release_cache simulation_cache)
   conclave_script_test(dev_${part} dev/${part}.sh ARGS "${tree}")
 endforeach()
 
 conclave_script_test(dev_debian_alone dev/debian_alone.py ${only_in_release} ARGS "${bin}")
 conclave_script_test(dev_needs dev/needs_test.py ARGS "${conclave_BINARY_DIR}")
 conclave_script_test(dev_cases dev/cases_test.py ARGS "${bin}")
-conclave_script_test(dev_release_cache dev/release_cache.sh ARGS "${tree}")
-conclave_script_test(dev_second_clone dev/second_clone.sh IDLE ${only_in_release} ARGS "${tree}")
-conclave_script_test(presets dev/presets_test.py IDLE ${only_in_release} ARGS "${conclave_BINARY_DIR}")
+conclave_script_test(dev_second_clone dev/second_clone.sh TIMEOUT 900 ${only_in_release} ARGS "${tree}")
+conclave_script_test(presets dev/presets_test.py ${only_in_release} ARGS "${conclave_BINARY_DIR}")
 
 set(empty_environment SKIP_IF CONCLAVE_SANITIZE "it gives the programs an empty environment, without the sanitizer's settings")
 conclave_script_test(dev_demo dev/demo_test.py ALONE_CASES Story ${empty_environment} ARGS "${bin}")
@@ -85,7 +84,7 @@ conclave_script_test(tidy lint/lint.sh IDLE ${only_in_release} ARGS --tidy "${co
 
 # Programs use what is installed.
 set(installs SKIP_IF CONCLAVE_SANITIZE "it checks installed files, which must not depend on a sanitizer's libraries")
-conclave_script_test(packaging_library packaging/library.sh BUILDS ${installs}
+conclave_script_test(packaging_library packaging/library.sh TIMEOUT 3600 ${installs}
   ARGS "${CMAKE_COMMAND}" "${conclave_BINARY_DIR}" "${CMAKE_CXX_COMPILER}" "${CMAKE_C_COMPILER}")
 conclave_script_test(packaging_examples packaging/examples.py ${installs} ARGS "${CMAKE_COMMAND}" "${conclave_BINARY_DIR}" "${CMAKE_CXX_COMPILER}")
 conclave_script_test(packaging_image packaging/image.py ${installs} ARGS "${bin}")

@@ -33,8 +33,8 @@ conclave_use_precompiled(simulation_test tests)
 set(one_thread SKIP_IF thread_sanitizer "the simulation has one thread")
 conclave_command_test(simulation_short UNIT ${one_thread} COMMAND $<TARGET_FILE:simulation_test> "~[long]~[later]~[year]")
 # The many seeds are in two halves, so that two processors can share them.
-conclave_command_test(simulation IDLE ${one_thread} COMMAND $<TARGET_FILE:simulation_test> "[long]")
-conclave_command_test(simulation_later IDLE ${one_thread} COMMAND $<TARGET_FILE:simulation_test> "[later]")
+conclave_script_test(simulation unless_passed.sh IDLE ${one_thread} ARGS $<TARGET_FILE:simulation_test> "[long]")
+conclave_script_test(simulation_later unless_passed.sh IDLE ${one_thread} ARGS $<TARGET_FILE:simulation_test> "[later]")
 
 # The simulator with the layers that have planted bugs compiled once more, so that it can switch each bug on (find_mutants.sh).
 # The switch is part of every build, because clang-tidy checks only what was compiled.

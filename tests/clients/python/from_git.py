@@ -7,7 +7,7 @@ from harness.checks import require_modules
 from installed import PROJECT, Environment, run
 
 TREE = PROJECT.parent.parent
-BUILD_SECONDS = 3000  # at idle priority, and perhaps without a compiler cache
+BUILD_SECONDS = 3000  # beside other tests, and perhaps without a compiler cache
 # With -Werror the commands equal those of the main build, so that ccache has every object already.
 CMAKE_ARGS = ["-DCONCLAVE_WERROR=ON", *(f"-DCMAKE_DISABLE_FIND_PACKAGE_{name}=ON" for name in ("CLI11", "CURL", "Protobuf", "absl"))]
 
@@ -29,7 +29,7 @@ class FromGit(unit.TestCase):
     def test_the_example_runs(self):
         environment = Environment(self.folder / "venv")
         environment.install("--no-build-isolation", f"git+{self.repository().as_uri()}#subdirectory=clients/python",
-                            variables={"CMAKE_ARGS": " ".join(CMAKE_ARGS)}, timeout=BUILD_SECONDS, idle=True)
+                            variables={"CMAKE_ARGS": " ".join(CMAKE_ARGS)}, timeout=BUILD_SECONDS)
         environment.check_example(self.programs)
 
 

@@ -32,10 +32,8 @@ class Environment:
         self.interpreter = folder / "bin/python"
         self.site_packages, = folder.glob("lib/python*/site-packages")
 
-    def install(self, *arguments, idle=False, **how):
-        """`idle`: compilers give way to the tests beside this one."""
-        priority = ["chrt", "--idle", "0"] if idle else []
-        run(*priority, sys.executable, "-m", "pip", "--python", self.interpreter, "--isolated", "--disable-pip-version-check", "--no-cache-dir",
+    def install(self, *arguments, **how):
+        run(sys.executable, "-m", "pip", "--python", self.interpreter, "--isolated", "--disable-pip-version-check", "--no-cache-dir",
             "install", "--no-index", "--no-compile", *arguments, **how)
 
     def python(self, source):

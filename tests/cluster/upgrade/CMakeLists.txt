@@ -3,10 +3,9 @@ conclave_script_test(upgrade_directory directory.py DISK ARGS "${bin}")
 conclave_script_test(upgrade_backup backup.py DISK ARGS "${bin}")
 
 # conclave_release_programs(NAME COMMIT PROGRAM...): the fixture NAME provides programs of a release. Sets `old_bin` to their folder.
-# The tests that need them get the label idle, so that the same ctest starts them as soon as the programs are there, and no other test waits.
 function(conclave_release_programs name commit)
   set(folder "${conclave_BINARY_DIR}/releases/${commit}")
-  conclave_script_test(${name} build_release.sh IDLE ARGS "${conclave_SOURCE_DIR}" ${commit} "${folder}" ${ARGN})
+  conclave_script_test(${name} build_release.sh TIMEOUT 5400 ARGS "${conclave_SOURCE_DIR}" ${commit} "${folder}" ${ARGN})
   set_tests_properties(${name} PROPERTIES FIXTURES_SETUP ${name})
   set(old_bin "${folder}/bin" PARENT_SCOPE)
 endfunction()
@@ -15,7 +14,7 @@ endfunction()
 conclave_release_programs(upgrade_programs d3e0663 conclaved conclavectl conclave-restore)
 conclave_script_test(upgrade_rolling rolling.py TIMEOUT 600 DISK ARGS "${old_bin}" "${bin}" --initial-cluster)
 conclave_script_test(upgrade_released released.py TIMEOUT 600 DISK IMPORTS cluster/recovery/disaster ARGS "${old_bin}" "${bin}")
-set_tests_properties(upgrade_rolling upgrade_released PROPERTIES LABELS idle FIXTURES_REQUIRED upgrade_programs)
+set_tests_properties(upgrade_rolling upgrade_released PROPERTIES FIXTURES_REQUIRED upgrade_programs)
 
 # The latest release. Those in between are only recorded, because each build takes minutes.
 set(latest_version 0.4.0)
@@ -23,5 +22,5 @@ set(latest_commit b15f48fd)
 conclave_release_programs(upgrade_latest_programs ${latest_commit} conclaved conclavectl)
 conclave_script_test(upgrade_latest_rolling rolling.py TIMEOUT 600 DISK ARGS "${old_bin}" "${bin}" --members)
 conclave_script_test(upgrade_latest_snapshots snapshots.py TIMEOUT 600 ARGS "${old_bin}" "${bin}" ${latest_version})
-set_tests_properties(upgrade_latest_rolling upgrade_latest_snapshots PROPERTIES LABELS idle FIXTURES_REQUIRED upgrade_latest_programs)
+set_tests_properties(upgrade_latest_rolling upgrade_latest_snapshots PROPERTIES FIXTURES_REQUIRED upgrade_latest_programs)
 conclave_script_test(upgrade_changelog changelog.py ARGS "${conclave_SOURCE_DIR}/CHANGELOG.md" ${latest_version})

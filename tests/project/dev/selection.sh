@@ -24,7 +24,7 @@ grep -qx 'installing with apt: small' said || fail "it does not say what it inst
 expect small 'daemon unit_test' 'smoke unit'
 
 dev_test --all || fail "--all fails"
-[ "$(tail -n 1 ran)" = alone ] || fail "the test that runs alone does not come last"
+[ "$(grep -v idle ran | tail -n 1)" = alone ] || fail "the test that runs alone does not come last"
 dev.d/summary.py --step 20 installing --step 70 building build/unit-tests.xml >said
 [[ $(xargs <said) == 'The run took 1 min 30 s. Its largest parts: 70 s building 20 s installing '* ]] || fail "it does not say where the time went"
 expect 'small server' 'checker daemon unit_test' 'alone idle slow smoke unit'

@@ -11,8 +11,6 @@ trap 'rm -rf "$scratch"' EXIT
 readonly prefix=$scratch/prefix
 
 fail() { printf '%s\n' "$*" >&2; exit 1; }
-# Compilers give way to the tests beside this one; the programs that they make have time limits, and must not.
-when_idle() { chrt --idle 0 "$@"; }
 
 for component in development library; do "$cmake" --install "$build" --prefix "$prefix" --component $component >/dev/null; done
 
@@ -27,25 +25,25 @@ echo "with find_package: the program of docs/use/cpp.md"
 mkdir "$scratch/first"
 block cpp >"$scratch/first/first.cpp"
 block cmake >"$scratch/first/CMakeLists.txt"
-when_idle "$cmake" -G Ninja -S "$scratch/first" -B "$scratch/cmake" -DCMAKE_PREFIX_PATH="$prefix" -DCMAKE_CXX_COMPILER="$cxx" >"$scratch/configure.log" 2>&1 ||
+"$cmake" -G Ninja -S "$scratch/first" -B "$scratch/cmake" -DCMAKE_PREFIX_PATH="$prefix" -DCMAKE_CXX_COMPILER="$cxx" >"$scratch/configure.log" 2>&1 ||
   { cat "$scratch/configure.log"; fail "find_package failed"; }
-when_idle "$cmake" --build "$scratch/cmake" >"$scratch/build.log" 2>&1 || { cat "$scratch/build.log"; fail "the program does not build"; }
+"$cmake" --build "$scratch/cmake" >"$scratch/build.log" 2>&1 || { cat "$scratch/build.log"; fail "the program does not build"; }
 
 echo "with FetchContent from a git URL, nothing installed"
 tree=$(cd "$sources/../../../.." && pwd)
 mkdir "$scratch/fetched"
 cp "$scratch/first/first.cpp" "$scratch/fetched/"
 block cmake 2 | sed "s|URL_OF_CONCLAVE|file://$tree|; s|GIT_TAG main|GIT_TAG $(git -C "$tree" rev-parse HEAD)|" >"$scratch/fetched/CMakeLists.txt"
-when_idle "$cmake" -G Ninja -S "$scratch/fetched" -B "$scratch/fetched/build" -DCMAKE_CXX_COMPILER="$cxx" -DCMAKE_C_COMPILER="$cc" >"$scratch/configure.log" 2>&1 ||
+"$cmake" -G Ninja -S "$scratch/fetched" -B "$scratch/fetched/build" -DCMAKE_CXX_COMPILER="$cxx" -DCMAKE_C_COMPILER="$cc" >"$scratch/configure.log" 2>&1 ||
   { cat "$scratch/configure.log"; fail "FetchContent failed"; }
 if ninja -C "$scratch/fetched/build" -t targets all | grep -E 'conclaved|_test([^i]|$)'; then fail "FetchContent brings the server or tests along"; fi
-when_idle "$cmake" --build "$scratch/fetched/build" --target first >"$scratch/build.log" 2>&1 || { tail -n 50 "$scratch/build.log"; fail "the program does not build with FetchContent"; }
+"$cmake" --build "$scratch/fetched/build" --target first >"$scratch/build.log" 2>&1 || { tail -n 50 "$scratch/build.log"; fail "the program does not build with FetchContent"; }
 
 echo "with pkg-config"
 export PKG_CONFIG_PATH
 PKG_CONFIG_PATH=$(dirname "$(find "$prefix" -name conclave.pc)")
 # shellcheck disable=SC2046  # the flags are words
-when_idle "$cxx" -std=c++20 -O0 "$scratch/first/first.cpp" $(pkg-config --cflags --libs conclave) -o "$scratch/first/first"
+"$cxx" -std=c++20 -O0 "$scratch/first/first.cpp" $(pkg-config --cflags --libs conclave) -o "$scratch/first/first"
 
 echo "each finds the cluster of ./dev up"
 {
@@ -57,7 +55,7 @@ python3 "$tree/tests/project/docs/page.py" "$build/bin" "$scratch/page.md"
 
 echo "as C++23"
 # shellcheck disable=SC2046  # the flags are words
-when_idle "$cxx" -std=c++23 -O0 "$sources/refused.cpp" $(pkg-config --cflags --libs conclave) -o "$scratch/refused"
+"$cxx" -std=c++23 -O0 "$sources/refused.cpp" $(pkg-config --cflags --libs conclave) -o "$scratch/refused"
 timeout 20 "$scratch/refused"
 
 echo "what most programs include is light: no Asio, no OpenSSL, no FlatBuffers"
@@ -69,15 +67,15 @@ echo "with a recipe: the lock of docs/use/cpp.md, and one that nobody can be ask
 block cpp 2 >"$scratch/lock.cpp"
 grep -q Mutex "$scratch/lock.cpp" || fail "docs/use/cpp.md has no lock"
 # shellcheck disable=SC2046
-when_idle "$cxx" -std=c++20 -O0 -Wall -Wextra -Werror "$scratch/lock.cpp" $(pkg-config --cflags --libs conclave) -o "$scratch/lock"
+"$cxx" -std=c++20 -O0 -Wall -Wextra -Werror "$scratch/lock.cpp" $(pkg-config --cflags --libs conclave) -o "$scratch/lock"
 # shellcheck disable=SC2046
-when_idle "$cxx" -std=c++20 -O0 "$sources/locks.cpp" $(pkg-config --cflags --libs conclave) -o "$scratch/locks"
+"$cxx" -std=c++20 -O0 "$sources/locks.cpp" $(pkg-config --cflags --libs conclave) -o "$scratch/locks"
 timeout 20 "$scratch/locks"
 
 echo "with the program's own Asio, and with Boost.Asio"
 for flavour in -DASIO_ENABLE_BUFFER_DEBUGGING -DWITH_BOOST; do
   # shellcheck disable=SC2046
-  when_idle "$cxx" -std=c++20 -O0 $flavour "$sources/awaits.cpp" $(pkg-config --cflags --libs conclave-asio) -o "$scratch/awaits"
+  "$cxx" -std=c++20 -O0 $flavour "$sources/awaits.cpp" $(pkg-config --cflags --libs conclave-asio) -o "$scratch/awaits"
   timeout 20 "$scratch/awaits"
 done
 
@@ -103,9 +101,9 @@ find_package(conclave REQUIRED COMPONENTS c)
 add_executable(refused refused.c)
 target_link_libraries(refused PRIVATE conclave::c)
 CMAKE
-when_idle "$cmake" -G Ninja -S "$scratch/c" -B "$scratch/c/build" -DCMAKE_PREFIX_PATH="$prefix" >"$scratch/configure.log" 2>&1 ||
+"$cmake" -G Ninja -S "$scratch/c" -B "$scratch/c/build" -DCMAKE_PREFIX_PATH="$prefix" >"$scratch/configure.log" 2>&1 ||
   { cat "$scratch/configure.log"; fail "find_package(conclave COMPONENTS c) failed"; }
-when_idle "$cmake" --build "$scratch/c/build" >"$scratch/build.log" 2>&1 || { cat "$scratch/build.log"; fail "the C program does not build"; }
+"$cmake" --build "$scratch/c/build" >"$scratch/build.log" 2>&1 || { cat "$scratch/build.log"; fail "the C program does not build"; }
 timeout 20 "$scratch/c/build/refused"
 
 echo "the examples of the last release: those in C++ compile, and those in C run as they were built, with its headers"
@@ -128,4 +126,4 @@ for source in "$old"/clients/cpp/examples/*.cpp "$old"/recipes/examples/*.cpp; d
   printf 'namespace example%d {\n#include "%s"\n}\n' $((count += 1)) "$source"
 done >"$old/all.cpp"
 # shellcheck disable=SC2046
-when_idle "$cxx" -std=c++20 -fsyntax-only -include "$old/includes.hpp" "$old/all.cpp" $(pkg-config --cflags conclave-asio)
+"$cxx" -std=c++20 -fsyntax-only -include "$old/includes.hpp" "$old/all.cpp" $(pkg-config --cflags conclave-asio)
