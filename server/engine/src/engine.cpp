@@ -59,8 +59,7 @@ Engine::Parts::Parts(const Config& config, Recovered recovered, const Ports& por
       client_snapshots(context),
       accounts(context, proposals, reads, leases),
       next_tick(now + config.tick),
-      last_run(now),
-      leader_seen(now) {
+      last_run(now) {
   context.db_size = recovered.db_size;
   CONCLAVE_ASSERT(context.machine != nullptr);
   on_membership_applied(applied_membership);
@@ -241,12 +240,13 @@ void Engine::Parts::leader_changed() {
 /// A member without a leader for an election timeout says so, and says when there is one again.
 void Engine::Parts::watch_for_silence() {
   if (context.core.leader()) {
-    leader_seen = context.now;
+    without_leader = {};
     if (context.leaderless) watches.tell_leader(true);
     context.leaderless = false;
     return;
   }
-  if (context.leaderless || context.now - leader_seen < context.config.election_timeout) return;
+  without_leader += context.config.tick;
+  if (context.leaderless || without_leader < context.config.election_timeout) return;
   context.leaderless = true;
   watches.tell_leader(false);
 }

@@ -133,7 +133,7 @@ struct Engine::Parts {
 
   Instant next_tick;
   Instant last_run;
-  Instant leader_seen;  ///< when a leader was last known
+  Duration without_leader{};  ///< the sum of ticks, because a pause of this process says nothing about its leader
   std::optional<MemberId> known_leader;
   bool was_leader = false;
   Term known_term;

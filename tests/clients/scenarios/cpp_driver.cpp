@@ -50,7 +50,7 @@ class Driver {
     ttl_ = milliseconds(request["ttl_ms"].get<int>());
     timeout_ = milliseconds(request["timeout_ms"].get<int>());
     conclave::ClientOptions options{
-        .endpoints = {}, .request_timeout = timeout_, .follow_leader = request.value("follow_leader", true)};
+        .endpoints = {}, .request_timeout = timeout_, .session_ttl = ttl_, .follow_leader = request.value("follow_leader", true)};
     std::istringstream endpoints(request["endpoints"].get<std::string>());
     for (std::string endpoint; std::getline(endpoints, endpoint, ',');) options.endpoints.push_back(endpoint);
     auto client = conclave::Client::open(std::move(options));

@@ -8,7 +8,7 @@ import time
 
 import conclave
 from drivers import NATIVE
-from harness import hanging, main, report_skipped, wait_for
+from harness import TIMEOUT, hanging, main, report_skipped, wait_for
 from harness.golang import DEBIAN
 from participant import Participant
 from stage import LONG_TTL, THIN, Scenario
@@ -31,7 +31,7 @@ class Drill(Scenario):
         self.member = self.cluster[(self.cluster.await_leader() + (not at_leader)) % 3]
         self.others = [member for member in self.cluster.members if member is not self.member]
         known = {"one": [self.member], "all": [self.member, *self.others]}
-        drivers = [self.connect(self.start_driver(language, f"knows-{which}"), ttl, members=known[which], follow_leader=False)
+        drivers = [self.connect(self.start_driver(language, f"knows-{which}"), ttl, members=known[which], timeout=TIMEOUT, follow_leader=False)
                    for language in self.languages for which in knowing]
         rivals = {rival.language: rival for rival in self.drivers(*ETCD, "cpp", ttl=ttl, members=self.others)}  # etcd's Mutex has keys of its own
         self.participants = []
@@ -56,7 +56,7 @@ class Drill(Scenario):
                 one.finish(self.read, unknown_max if one.driver.language in unknown_at else 0)
 
     def bystander(self, member):
-        return self.enterContext(conclave.Client(member.endpoint, follow_leader=False, timeout=60))
+        return self.enterContext(conclave.Client(member.endpoint, follow_leader=False, timeout=TIMEOUT))
 
     def leave_member_behind(self):
         """The leader stops sending to a follower that has not acknowledged some dozens of entries."""

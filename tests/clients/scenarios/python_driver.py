@@ -20,7 +20,8 @@ class NativeDriver:
 
     def connect(self, request):
         self.client = conclave.aio.Client(request["endpoints"], timeout=request["timeout_ms"] / 1000, ca_file=request.get("ca"),
-                                          user=request.get("user"), password=request.get("password"), follow_leader=request.get("follow_leader", True))
+                                          user=request.get("user"), password=request.get("password"), session_ttl=request["ttl_ms"] / 1000,
+                                          follow_leader=request.get("follow_leader", True))
         self.options = {"ttl": request["ttl_ms"] / 1000, "owner": request["owner"]}
         self.queue = functools.cache(lambda name: self.client.queue(name, **self.options))
 

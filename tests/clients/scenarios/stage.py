@@ -89,11 +89,11 @@ class Scenario(TestCase):
         self.addCleanup(driver.finish)
         return driver
 
-    def connect(self, driver, ttl=LONG_TTL, endpoints=None, members=None, **options):
+    def connect(self, driver, ttl=LONG_TTL, endpoints=None, members=None, timeout=TIMEOUT / 2, **options):
         """`endpoints` are for HTTP, so a native client always gets those of `members`."""
         if driver.is_native or not endpoints:
             endpoints = ",".join(f"127.0.0.1:{member.client if driver.is_native else member.http}" for member in members or self.cluster.members)
-        return driver.send("connect", endpoints=endpoints, ttl_ms=1000 * ttl, timeout_ms=int(1000 * TIMEOUT / 2), owner=driver.name, **options)
+        return driver.send("connect", endpoints=endpoints, ttl_ms=1000 * ttl, timeout_ms=int(1000 * timeout), owner=driver.name, **options)
 
     def drivers(self, *languages, **options):
         """A connected driver for each language."""

@@ -172,6 +172,20 @@ TEST_CASE_METHOD(HeldLease, "a follower whose disk hangs sends clients on, and s
   CHECK(bench.response(follower, later) != nullptr);
 }
 
+TEST_CASE_METHOD(HeldLease, "a follower does not count its own pause as time without a leader") {
+  bench.run(milliseconds(100));
+  bench[follower].paused = bench[follower].cut_off = true;
+  bench.run(seconds(5));
+  bench[follower].clients.leader_news.clear();
+  bench[follower].engine->deliver(PeerClosed{.peer = bench[leader].config.self, .by_other_side = true});
+  bench[follower].paused = false;
+  bench.run(milliseconds(500));
+  REQUIRE_FALSE(bench[follower].engine->core().leader());
+  CHECK(bench[follower].clients.leader_news.empty());
+  bench.run(milliseconds(500));
+  CHECK(bench[follower].clients.leader_news == std::vector<bool>{false});
+}
+
 TEST_CASE_METHOD(HeldLease, "a leader that alone is slow hands over, but not again and again") {
   const auto throttle = [&](std::size_t node) {
     const Term before = bench[node].engine->core().term();

@@ -19,8 +19,8 @@ using std::chrono::steady_clock;
 /// Each waits for a leader as long as the engine does, two seconds.
 constexpr int tries_max = 4;
 /// etcd's Go client repeats a call 100 times, 25 ms apart. With this delay of each refusal, a client that knows no other member
-/// outlasts a stall of 12 s instead of 2.5 s. Old versions of that client also reopen a watch without any pause.
-constexpr std::chrono::milliseconds go_refusal_delay{100};
+/// outlasts a stall of 27 s instead of 2.5 s. Old versions of that client also reopen a watch without any pause.
+constexpr std::chrono::milliseconds go_refusal_delay{250};
 /// Identities whose connection is kept although nobody waits on it.
 constexpr std::size_t idle_identities_max = 4096;
 /// Then an identity says again who it is: its home may have changed.
