@@ -5,7 +5,7 @@
 #   UNIT              tests one layer, without members
 #   SMOKE             is a short test on three real members
 # tests/needs.txt lists the packages and programs that a test needs. All functions also take these options:
-#   TIMEOUT SECONDS   300 unless given, and 900 for UNIT
+#   TIMEOUT SECONDS   300 unless given, and 900 for UNIT; at least four times its line in tests/durations.txt
 #   ALONE             bounds time tightly, so it runs at the end, beside nothing but IDLE tests
 #   BUSY              keeps a processor busy, so no other BUSY test runs beside it
 #   IDLE              only computes and has no clock, so it runs at idle priority while the other tests wait
@@ -105,15 +105,21 @@ function(conclave_command_test name)
   elseif(NOT T_TIMEOUT)
     set(T_TIMEOUT 300)
   endif()
+  set(duration 0)
+  if(";${durations};" MATCHES "([0-9]+) ${name};")
+    set(duration ${CMAKE_MATCH_1})
+  endif()
+  # The timeout is only for a test that hangs, and some machines are half as fast as others.
+  math(EXPR timeout_min "${duration} * 4")
+  if(T_TIMEOUT LESS timeout_min)
+    set(T_TIMEOUT ${timeout_min})
+  endif()
   if(CONCLAVE_SANITIZE)
     math(EXPR T_TIMEOUT "${T_TIMEOUT} * 4")
   endif()
   add_test(NAME ${name} COMMAND ${T_COMMAND} WORKING_DIRECTORY "${conclave_BINARY_DIR}")
-  set_tests_properties(${name} PROPERTIES TIMEOUT ${T_TIMEOUT} RUN_SERIAL ${T_ALONE} SKIP_RETURN_CODE 77 DEPENDS "${T_AFTER}"
+  set_tests_properties(${name} PROPERTIES TIMEOUT ${T_TIMEOUT} COST ${duration} RUN_SERIAL ${T_ALONE} SKIP_RETURN_CODE 77 DEPENDS "${T_AFTER}"
     ENVIRONMENT "PYTHONPATH=${python_path};${environment}")
-  if(";${durations};" MATCHES "([0-9]+) ${name};")
-    set_tests_properties(${name} PROPERTIES COST ${CMAKE_MATCH_1})
-  endif()
   if(T_BUSY)
     set_tests_properties(${name} PROPERTIES RESOURCE_LOCK processor)
   endif()

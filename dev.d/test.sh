@@ -1,7 +1,7 @@
 # ./dev test: selects tests by the labels of cmake/tests.cmake, provides what tests/needs.txt lists for them, and runs them.
 # shellcheck disable=SC2154  # build.sh sets build_dir
 
-# Most slow tests wait far more than they compute, so many fit on two processors. The quick suite and the idle tests mostly compute.
+# The slow tests wait much of their time, and six of them keep two processors busy. The quick suite and the idle tests mostly compute.
 readonly WAITING_JOBS=6 COMPUTING_JOBS=3 TEST_SECONDS=7200
 readonly QUICK_LABELS='unit|smoke'
 

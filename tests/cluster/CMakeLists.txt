@@ -52,7 +52,7 @@ foreach(part quota memory)
   conclave_script_test(overload_${part} overload/room.py BUSY MEMORY ARGS "${bin}" ${part})
 endforeach()
 foreach(part transfers slow_readers)
-  conclave_script_test(overload_${part} overload/${part}_test.py MEMORY ARGS "${bin}")
+  conclave_script_test(overload_${part} overload/${part}_test.py BUSY MEMORY ARGS "${bin}")
 endforeach()
 
 add_subdirectory(upgrade)

@@ -90,6 +90,6 @@ conclave_script_test(packaging_examples packaging/examples.py ${installs} ARGS "
 conclave_script_test(packaging_image packaging/image.py ${installs} ARGS "${bin}")
 conclave_script_test(packaging_symbols packaging/symbols.py ${installs} ARGS $<TARGET_FILE:conclave_package> $<TARGET_FILE:conclave_shared>)
 conclave_script_test(packaging_programs packaging/programs.sh TIMEOUT 600 ${installs} ARGS "${CMAKE_COMMAND}" "${conclave_BINARY_DIR}" "${PROJECT_VERSION}")
-conclave_script_test(packaging_debian packaging/debian.sh TIMEOUT 600 BUSY ${installs}
+conclave_script_test(packaging_debian packaging/debian.sh ${installs}
   ARGS "${conclave_BINARY_DIR}" $<IF:$<BOOL:${files_in_memory}>,in-memory,on-disk>)
 set_tests_properties(headers tidy packaging_examples PROPERTIES RESOURCE_LOCK ninja)
