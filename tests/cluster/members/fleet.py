@@ -24,6 +24,7 @@ class Fleet(MemberGroup):
     def await_members(self, **roles: str) -> None:
         """Every member has this view, so that it does not matter which one responds next."""
         for node in self.running():
+            node.await_caught_up()  # it may only have been launched, and a joining member lists nothing
             wait_for(f"{node.name} lists {roles}", lambda: self.roles(endpoints=node.endpoint) == roles, details=self.roles)
 
     def await_leader(self) -> Member:

@@ -81,7 +81,7 @@ class StaleMemberTest(TestCase):
         for _ in range(2):
             self.group.launch(n2)
             wait_for("n2 reports its status", lambda: "is joining" in self.status(n2).get("step", ""))
-            self.assertIn("is joining", self.group.ctl("--timeout", "3s", "member", "list", endpoints=n2.endpoint, code=None).stderr)
+            self.assertIn("is joining", self.group.ctl("member", "list", endpoints=n2.endpoint, code=None).stderr)
             with self.assertRaises(urllib.error.HTTPError) as refused:
                 self.group.call(n2, "/v3/kv/range", {"key": "aw==", "serializable": True})
             self.assertEqual(refused.exception.code, 503)
