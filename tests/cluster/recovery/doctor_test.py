@@ -8,6 +8,7 @@ import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
 from harness import TIMEOUT, Certificates, MemberGroup, TestCase, main, retry, wait_for
+from harness.refusals import COPIES_CHANGED
 
 COMMANDS_MAX = 2
 
@@ -70,6 +71,11 @@ class Disasters(TestCase):
         for member in members:
             shutil.rmtree(member.directory)
 
+    def run_advice(self, command):
+        environment = {**os.environ, "PATH": f"{self.programs}:{os.environ['PATH']}"}
+        ran = subprocess.run(command, shell=True, env=environment, capture_output=True, text=True, timeout=2 * TIMEOUT)
+        self.assertEqual(ran.returncode, 0, ran)
+
     def follow_the_doctor(self):
         """Returns the reports whose commands it has run."""
         def decided():
@@ -86,9 +92,7 @@ class Disasters(TestCase):
                 self.assertEqual(report["next"], "systemctl start conclaved")
                 self.group.launch(*(self.group[name] for name in report["next_on"]))
             else:
-                environment = {**os.environ, "PATH": f"{self.programs}:{os.environ['PATH']}"}
-                ran = subprocess.run(report["next"], shell=True, env=environment, capture_output=True, text=True, timeout=2 * TIMEOUT)
-                self.assertEqual(ran.returncode, 0, ran)
+                retry("the doctor's command", lambda: self.run_advice(report["next"]), COPIES_CHANGED)
         for member in self.members:
             self.assertEqual(set(self.ctl("get", "k/", "--prefix", "--keys-only", endpoints=member.endpoint).split()), self.keys)
         self.assertNotEqual(self.group.ctl(*self.trust, "get", "k/early", code=None).returncode, 0)
