@@ -4,8 +4,10 @@ namespace conclave::http {
 namespace {
 
 /// What is spoken, the preferred first.
-constexpr const char* both_protocols = "\x02h2\x08http/1.1";
-constexpr const char* http1_alone = both_protocols + 3;
+const char* protocols_of(const Options& options) {
+  const char* const with_http2 = options.take_native ? "\002h2\010http/1.1\012conclave/1" : "\002h2\010http/1.1";
+  return options.http2 ? with_http2 : with_http2 + 3;
+}
 
 int verify_mode_of(const TlsFiles& files) {
   if (files.trusted_ca_file.empty()) return SSL_VERIFY_NONE;
@@ -14,12 +16,13 @@ int verify_mode_of(const TlsFiles& files) {
 
 }  // namespace
 
-Result<std::unique_ptr<net::TlsContext>> open_certificates(const TlsFiles& files, bool http2, LogSink& log, Counters& counters) {
+Result<std::unique_ptr<net::TlsContext>> open_certificates(const Options& options, LogSink& log, Counters& counters) {
+  const TlsFiles& files = options.tls;
   net::TlsSettings settings;
   settings.cert_file = files.cert_file;
   settings.key_file = files.key_file;
   settings.ca_file = files.trusted_ca_file;
-  settings.protocols = http2 ? both_protocols : http1_alone;
+  settings.protocols = protocols_of(options);
   settings.verify_mode = verify_mode_of(files);
   settings.rules = files.rules;
   settings.reloaded = [file = files.cert_file, &log, &counters](const Result<void>& outcome) {

@@ -10,9 +10,9 @@
 
 namespace conclave::http {
 
-/// TLS of the port: HTTP/2 for those who ask for it, if `http2`, else HTTP/1.1. What becomes of changed files is logged and
+/// TLS of the port, with the ALPN names of the protocols that it serves. What becomes of changed files is logged and
 /// counted; both must live as long.
-[[nodiscard]] Result<std::unique_ptr<net::TlsContext>> open_certificates(const TlsFiles& files, bool http2, LogSink& log,
+[[nodiscard]] Result<std::unique_ptr<net::TlsContext>> open_certificates(const Options& options, LogSink& log,
                                                                          Counters& counters);
 
 }  // namespace conclave::http

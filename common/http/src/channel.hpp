@@ -29,6 +29,8 @@ class Channel {
   virtual void end_sending(Then then) = 0;
   virtual void close() = 0;
   [[nodiscard]] virtual asio::ip::tcp::socket& socket() = 0;
+  /// Gives up the TLS state, which goes with the socket; null without TLS. Only before the first write, and while no read waits.
+  [[nodiscard]] virtual net::SslPtr release_tls() = 0;
   [[nodiscard]] virtual bool is_tls() const = 0;
   /// After the handshake: whether the client asked for HTTP/2 there.
   [[nodiscard]] virtual bool chose_http2() = 0;

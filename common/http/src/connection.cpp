@@ -5,6 +5,7 @@
 #include <exception>
 
 #include "conclave/http_core/http2_session.hpp"
+#include "conclave/net/accepted_connection.hpp"
 #include "http2_connection.hpp"
 #include "unix_listener.hpp"
 
@@ -15,14 +16,20 @@ namespace {
 /// A client that has just connected is about to ask: a server that stops still answers it.
 constexpr Duration first_request_patience = seconds(1);
 
+/// A native frame begins with its length in four bytes, little-endian, and the first frame is far shorter than 64 KiB. So its third
+/// and fourth bytes are zero, which they never are in HTTP.
+constexpr std::size_t native_length_bytes = 4;
+bool may_be_native(std::string_view input) {
+  return input.substr(0, native_length_bytes).find_first_not_of('\0', 2) == std::string_view::npos;
+}
+
 }  // namespace
 
 Connection::Connection(std::shared_ptr<Shared> shared, std::unique_ptr<Channel> channel)
     : shared_(std::move(shared)),
       channel_(std::move(channel)),
       parser_(shared_->options.limits.parse),
-      since_(shared_->now),
-      may_speak_http2_(shared_->options.http2) {
+      since_(shared_->now) {
   if (is_unix_socket(channel_->socket().native_handle())) {
     remote_ = {"unix", 0, channel_->is_tls(), {}};
     return;
@@ -58,13 +65,26 @@ void Connection::speak_http2() {
   next->start(input_);
 }
 
+void Connection::speak_native() {
+  auto connection = std::make_shared<net::AcceptedConnection>();
+  std::error_code failed;
+  connection->descriptor = channel_->socket().release(failed);
+  connection->ssl = channel_->release_tls();
+  connection->input = std::exchange(input_, {});
+  close();
+  channel_.reset();
+  if (!failed) shared_->options.take_native(std::move(connection));
+}
+
 bool Connection::speaks_http1() {
-  if (!may_speak_http2_) return true;
-  const std::size_t seen = std::min(input_.size(), http2_preface.size());
-  if (input_.compare(0, seen, http2_preface, 0, seen) != 0) {
-    may_speak_http2_ = false;
-    return true;
+  if (is_http1_) return true;
+  if (shared_->options.take_native && may_be_native(input_)) {
+    if (input_.size() >= native_length_bytes) speak_native();
+    return false;
   }
+  const std::size_t seen = std::min(input_.size(), http2_preface.size());
+  is_http1_ = !shared_->options.http2 || input_.compare(0, seen, http2_preface, 0, seen) != 0;
+  if (is_http1_) return true;
   if (seen == http2_preface.size()) speak_http2();
   return false;
 }
@@ -82,7 +102,7 @@ void Connection::on_read(std::error_code failed, std::size_t size) {
   if (phase_ == Phase::closed) return;
   if (failed) return on_end_of_input(failed);
   shared_->counters.bytes_in += size;
-  if (may_speak_http2_ && input_.empty()) since_ = shared_->now;
+  if (!is_http1_ && input_.empty()) since_ = shared_->now;
   input_.append(buffer_.data(), size);
   pump();
 }

@@ -70,12 +70,13 @@ class Connection final : public AnyConnection, public Carrier, public std::enabl
   [[nodiscard]] bool end_exchange();
   void refuse_request(const Refusal& refusal);
   void linger();
-  /// False if the client turned out to speak HTTP/2 and has another connection object now, or may still turn out so.
+  /// False if the client turned out to speak another protocol and has another connection object now, or may still turn out so.
   [[nodiscard]] bool speaks_http1();
   void speak_http2();
+  void speak_native();
   /// Nobody waits for an answer, nor is about to.
   [[nodiscard]] bool is_idle() const;
-  [[nodiscard]] bool in_request() const { return parser_.in_request() || (may_speak_http2_ && !input_.empty()); }
+  [[nodiscard]] bool in_request() const { return parser_.in_request() || (!is_http1_ && !input_.empty()); }
 
   // Bodies (connection_body.cpp).
   void take_body(std::string_view piece);
@@ -103,7 +104,7 @@ class Connection final : public AnyConnection, public Carrier, public std::enabl
   Instant since_;  // the beginning of what the phase waits for
   std::size_t requests_ = 0;
   bool pumping_ = false;
-  bool may_speak_http2_;  // until its first bytes have told
+  bool is_http1_ = false;  // its first bytes have ruled out the other protocols
 
   std::array<char, 16 * 1024> buffer_{};
   std::string input_;

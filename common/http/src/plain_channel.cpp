@@ -26,6 +26,7 @@ class PlainChannel final : public Channel {
     socket_.close(ignored);
   }
   [[nodiscard]] asio::ip::tcp::socket& socket() override { return socket_; }
+  [[nodiscard]] net::SslPtr release_tls() override { return nullptr; }
   [[nodiscard]] bool is_tls() const override { return false; }
   [[nodiscard]] bool chose_http2() override { return false; }
   [[nodiscard]] std::string why_refused(std::error_code failed) override { return failed.message(); }

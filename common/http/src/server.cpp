@@ -236,7 +236,7 @@ Result<std::unique_ptr<Server>> Server::open(asio::io_context& io, Options optio
   if (!options.error_body) options.error_body = json_error;
   const auto parts = std::make_shared<Parts>(io, std::move(options), std::move(handler), log);
   if (parts->shared->options.tls.enabled()) {
-    auto certificates = open_certificates(parts->shared->options.tls, parts->shared->options.http2, log, parts->shared->counters);
+    auto certificates = open_certificates(parts->shared->options, log, parts->shared->counters);
     if (!certificates.has_value()) return fail(certificates.error());
     parts->certificates = std::move(*certificates);
   }

@@ -1,46 +1,86 @@
+#include <openssl/err.h>
 #include <openssl/x509.h>
+#include <sys/socket.h>
 
 #include <array>
 #include <asio/buffer.hpp>
+#include <asio/post.hpp>
 #include <asio/ssl/error.hpp>
 #include <asio/ssl/stream.hpp>
+#include <cerrno>
 
 #include "channel.hpp"
+#include "conclave/base/assert.hpp"
 
 namespace conclave::http {
 namespace {
 
+/// The error, as Asio has it, for this result of SSL_get_error().
+std::error_code tls_error(int outcome) {
+  if (outcome == SSL_ERROR_NONE) return {};
+  if (outcome == SSL_ERROR_ZERO_RETURN) return asio::error::eof;
+  if (outcome == SSL_ERROR_SYSCALL && errno != 0) return {errno, asio::error::get_system_category()};
+  const unsigned long code = ERR_get_error();
+  if (code == 0) return asio::ssl::error::stream_truncated;
+  return {static_cast<int>(code), asio::error::get_ssl_category()};
+}
+
+/// Asio's stream reads ahead into buffers that it never gives back. So until the first write OpenSSL works on the socket itself,
+/// and the connection can still go to another server.
 class TlsChannel final : public Channel {
  public:
-  TlsChannel(asio::ip::tcp::socket socket, net::SslPtr ssl) : stream_(std::move(socket), ssl.release()) {}
+  TlsChannel(asio::ip::tcp::socket socket, net::SslPtr ssl) : socket_(std::move(socket)), ssl_(std::move(ssl)) {
+    std::error_code ignored;  // a socket that is gone already shows that in the handshake
+    socket_.native_non_blocking(true, ignored);
+    SSL_set_fd(ssl_.get(), socket_.native_handle());
+    SSL_set_options(ssl_.get(), SSL_OP_IGNORE_UNEXPECTED_EOF);  // a client that closes only its own half still gets the reply
+  }
 
-  void handshake(Then then) override { stream_.async_handshake(asio::ssl::stream_base::server, std::move(then)); }
+  void handshake(Then then) override {
+    ERR_clear_error();
+    const int outcome = SSL_get_error(ssl_.get(), SSL_do_handshake(ssl_.get()));
+    if (must_wait(outcome)) return wait(outcome, [this, then](std::error_code failed) { failed ? then(failed) : handshake(then); });
+    const std::error_code failed = tls_error(outcome);
+    if (failed) discard_input();
+    then(failed);
+  }
   void read_some(std::span<char> into, ThenSize then) override {
-    stream_.async_read_some(asio::buffer(into.data(), into.size()), std::move(then));
+    if (stream_) return stream_->async_read_some(asio::buffer(into.data(), into.size()), std::move(then));
+    ERR_clear_error();
+    std::size_t size = 0;
+    const int outcome = SSL_get_error(ssl_.get(), SSL_read_ex(ssl_.get(), into.data(), into.size(), &size));
+    if (must_wait(outcome))
+      return wait(outcome, [this, into, then](std::error_code failed) { failed ? then(failed, 0) : read_some(into, then); });
+    const std::error_code failed = tls_error(outcome);
+    asio::post(socket_.get_executor(), [failed, size, then = std::move(then)] { then(failed, size); });
   }
   void write_some(std::string_view from, ThenSize then) override {
-    stream_.async_write_some(asio::buffer(from.data(), from.size()), std::move(then));
+    stream().async_write_some(asio::buffer(from.data(), from.size()), std::move(then));
   }
-  void end_sending(Then then) override { stream_.async_shutdown(std::move(then)); }
+  void end_sending(Then then) override { stream().async_shutdown(std::move(then)); }
   void close() override {
     std::error_code ignored;
-    stream_.next_layer().close(ignored);
+    socket_.close(ignored);
   }
-  [[nodiscard]] asio::ip::tcp::socket& socket() override { return stream_.next_layer(); }
+  [[nodiscard]] asio::ip::tcp::socket& socket() override { return socket_; }
+  [[nodiscard]] net::SslPtr release_tls() override {
+    CONCLAVE_ASSERT(!stream_);
+    return std::move(ssl_);
+  }
   [[nodiscard]] bool is_tls() const override { return true; }
   [[nodiscard]] bool chose_http2() override {
     const unsigned char* name = nullptr;
     unsigned size = 0;
-    SSL_get0_alpn_selected(stream_.native_handle(), &name, &size);
+    SSL_get0_alpn_selected(ssl(), &name, &size);
     return size == 2 && name[0] == 'h' && name[1] == '2';
   }
 
   [[nodiscard]] std::string why_refused(std::error_code failed) override {
     const bool of_tls = failed.category() == asio::error::get_ssl_category();
-    return of_tls ? net::tls_failure(stream_.native_handle(), static_cast<unsigned int>(failed.value())) : failed.message();
+    return of_tls ? net::tls_failure(ssl(), static_cast<unsigned int>(failed.value())) : failed.message();
   }
   [[nodiscard]] std::string common_name() override {
-    const ASN1_STRING* user = net::user_in_certificate(stream_.native_handle());
+    const ASN1_STRING* user = net::user_in_certificate(ssl());
     if (user == nullptr) return {};
     unsigned char* text = nullptr;
     const int size = ASN1_STRING_to_UTF8(&text, user);
@@ -50,10 +90,30 @@ class TlsChannel final : public Channel {
     // A zero byte within would make two names of it for whoever compares up to there.
     return name.find('\0') == std::string::npos ? name : std::string();
   }
-  [[nodiscard]] std::optional<std::string> revocation() override { return net::revocation_of(stream_.native_handle()); }
+  [[nodiscard]] std::optional<std::string> revocation() override { return net::revocation_of(ssl()); }
 
  private:
-  asio::ssl::stream<asio::ip::tcp::socket> stream_;
+  using TlsStream = asio::ssl::stream<asio::ip::tcp::socket&>;
+
+  [[nodiscard]] TlsStream& stream() { return stream_ ? *stream_ : stream_.emplace(socket_, ssl_.release()); }
+  [[nodiscard]] SSL* ssl() { return stream_ ? stream_->native_handle() : ssl_.get(); }
+  [[nodiscard]] static bool must_wait(int outcome) { return outcome == SSL_ERROR_WANT_READ || outcome == SSL_ERROR_WANT_WRITE; }
+  /// After close() OpenSSL must not use its descriptor, whose number may belong to another connection by then.
+  void wait(int outcome, Then then) {
+    socket_.async_wait(outcome == SSL_ERROR_WANT_READ ? asio::socket_base::wait_read : asio::socket_base::wait_write,
+                       [this, then = std::move(then)](std::error_code failed) {
+                         then(socket_.is_open() ? failed : std::error_code(asio::error::operation_aborted));
+                       });
+  }
+  /// Closing a socket with unread input resets the connection, and the client may miss the alert that says why it was refused.
+  void discard_input() {
+    std::array<char, 16 * 1024> unread{};
+    static_cast<void>(::recv(socket_.native_handle(), unread.data(), unread.size(), MSG_DONTWAIT));
+  }
+
+  asio::ip::tcp::socket socket_;
+  net::SslPtr ssl_;  // until stream_ owns it
+  std::optional<TlsStream> stream_;
 };
 
 }  // namespace

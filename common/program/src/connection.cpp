@@ -27,6 +27,7 @@ Result<std::string> address_of(const std::string& endpoint) {
   const auto invalid = [&](const std::string& why) {
     return fail(Errc::invalid_argument, "--endpoints: invalid endpoint '" + endpoint + "': " + why);
   };
+  if (endpoint.starts_with("unix://") || endpoint.starts_with("unixs://")) return "unix" + endpoint.substr(endpoint.find(':'));
   std::string address = endpoint;
   if (const std::size_t scheme = address.find("://"); scheme != std::string::npos) {
     if (!address.starts_with("http://") && !address.starts_with("https://")) return invalid("expected HOST:PORT or an http(s) URL");
@@ -103,7 +104,7 @@ Result<ClientOptions> client_options(const ConnectionFlags& flags, std::string n
     if (!address) return fail(address.error());
     options.endpoints.push_back(std::move(*address));
     has_http = has_http || endpoint.starts_with("http://");
-    has_https = has_https || endpoint.starts_with("https://");
+    has_https = has_https || endpoint.starts_with("https://") || endpoint.starts_with("unixs://");
   }
   if (options.endpoints.empty()) return fail(Errc::invalid_argument, "--endpoints: no endpoint given; expected HOST:PORT,...");
   if (has_http && has_https) return fail(Errc::invalid_argument, "--endpoints: cannot mix http and https endpoints");

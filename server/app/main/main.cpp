@@ -10,6 +10,8 @@
 #include "conclave/app/conclaved.hpp"
 #include "conclave/app/log.hpp"
 #include "conclave/app/option_types.hpp"
+#include "conclave/app/pipe_copies.hpp"
+#include "conclave/app/reserved_ports.hpp"
 
 int main(int argc, char** argv) {
   using namespace conclave;
@@ -23,8 +25,13 @@ int main(int argc, char** argv) {
   if (std::filesystem::path(argv[0]).filename() == "etcd") arguments.insert(arguments.begin(), "--as-etcd");
   std::vector<std::string> environment;
   for (char** variable = environ; *variable != nullptr; ++variable) environment.emplace_back(*variable);
-  const auto parse = [&] { return options::parse_options(arguments, version, environment); };
-  const app::Parsed parsed = parse();
+  app::PipeCopies pipes;
+  const auto parse = [&] {
+    app::Parsed read = options::parse_options(arguments, version, environment);
+    if (read.options) pipes.use_in(*read.options);
+    return read;
+  };
+  app::Parsed parsed = parse();
   if (!parsed.options) {
     std::fputs(parsed.output.c_str(), parsed.exit_code == 0 ? stdout : stderr);
     return parsed.exit_code;
@@ -34,6 +41,11 @@ int main(int argc, char** argv) {
   app::StreamLog warnings(stderr, LogLevel::warning, parsed.options->log_format, parsed.options->name);
   for (const std::string& warning : parsed.warnings) warnings.warning("configuration", {{"what", warning}});
   try {
+    app::ReservedPorts ports;
+    if (const auto reserved = ports.fill_in(*parsed.options); !reserved) {
+      log.error("cannot start", {{"why", reserved.error().message()}});
+      return app::exit_failed;
+    }
     if (const int code = app::run(*parsed.options, version, parse, log); code != app::exit_to_restart) return code;
     std::error_code ignored;
     ::execv(std::filesystem::read_symlink("/proc/self/exe", ignored).c_str(), argv);  // keeps the name of the process

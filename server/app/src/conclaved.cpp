@@ -5,6 +5,7 @@
 #include <asio/post.hpp>
 #include <csignal>
 #include <cstdio>
+#include <functional>
 #include <memory>
 #include <random>
 
@@ -102,6 +103,13 @@ Result<void> ask_whether_known(const Options& options, const lifecycle::Identity
                                         "` against the other members and start " + self.name + " with an empty directory");
 }
 
+const raft::Membership& newest_membership(const raft::Recovered& recovered) {
+  const raft::Membership* newest = &recovered.membership;
+  for (const raft::EntryPtr& entry : recovered.entries)
+    if (const auto* change = std::get_if<raft::Membership>(&entry->body)) newest = change;
+  return *newest;
+}
+
 /// Verifies the data directory of a stopped member, and returns the exit code.
 int check_data(const Options& options, LogSink& log) {
   const codec::BatchCodec batches;
@@ -148,6 +156,8 @@ class Member final : public lifecycle::RunningMember {
   Result<void> open(const raft::Membership& bootstrap, const std::optional<std::string>& zone);
 
   [[nodiscard]] const lifecycle::Identity& identity() const override { return self_; }
+  [[nodiscard]] raft::Membership stored_membership() const override { return newest_membership(recovered_.value().raft); }
+  Result<void> start() override;
   [[nodiscard]] const engine::Engine& engine() const override { return *engine_; }
   [[nodiscard]] transport::Transport& transport() override { return *transport_; }
   [[nodiscard]] bool is_http_at_limit() const override { return gateway_ != nullptr && gateway_->is_at_limit(); }
@@ -177,6 +187,8 @@ class Member final : public lifecycle::RunningMember {
   codec::EventEncoder events_;
   monitoring::Meter meter_{transport::Transport::clock};
   std::unique_ptr<storage::Storage> storage_;
+  std::optional<engine::Recovered> recovered_;  // until the engine takes it
+  std::string zone_;
   std::unique_ptr<transport::Transport> transport_;
   std::unique_ptr<monitoring::ReadProbe> probe_;  // null: no port serves health checks
   std::unique_ptr<gateway::Gateway> gateway_;  // null: without HTTP
@@ -208,8 +220,16 @@ Result<void> Member::open(const raft::Membership& bootstrap, const std::optional
     if (auto fits = check_restored_members(options_, self_, opened->recovered.raft.membership); !fits.has_value()) return fits;
     if (auto fits = check_peer_tls(options_, true, log_); !fits.has_value()) return fits;
   }
+  recovered_ = std::move(opened->recovered);
+  const auto& members = newest_membership(recovered_->raft).members;
+  const auto own = std::ranges::find(members, self_.id(), &raft::Member::id);
+  zone_ = zone.value_or(own == members.end() ? "" : own->zone);
+  return {};
+}
+
+Result<void> Member::start() {
   auto config = engine_settings(options_, self_, version_);
-  config.zone = zone ? *zone : recorded_zone(opened->recovered.raft, config.self);
+  config.zone = zone_;
   auto password = root_password(options_);
   if (!password.has_value()) return fail(password.error());
   config.memory_max = options_.memory_max == 0 ? memory_limit() : options_.memory_max;
@@ -241,7 +261,7 @@ Result<void> Member::open(const raft::Membership& bootstrap, const std::optional
                             &worker_,
                             &storage_->scrub(),
                             [] { return backup::time_now().time_since_epoch().count(); }};
-  engine_ = std::make_unique<engine::Engine>(config, std::move(opened->recovered), ports, log_, Prng(random_seed()),
+  engine_ = std::make_unique<engine::Engine>(config, std::exchange(recovered_, std::nullopt).value(), ports, log_, Prng(random_seed()),
                                              transport::Transport::clock());
   log_.info("memory limit", {{"bytes", config.memory_max}});
   driver_ = std::make_unique<EngineDriver>(*engine_, *storage_, threads_, meter_, MemoryGuard(config.memory_max), [this] {
@@ -278,6 +298,7 @@ Result<void> Member::open_http(std::uint64_t memory_max) {
   gateway::Config config = http_settings(options_, version_, descriptors_);
   config.cluster = self_.cluster;
   config.http.tls.is_approved = [&links = *transport_](const std::string& digest) { return links.has_approved_client_tls(digest); };
+  config.http.take_native = std::bind_front(&transport::Transport::adopt_client, transport_.get());
   if (memory_max != 0) config.memory_share = [memory_max] { return static_cast<double>(own_memory()) / static_cast<double>(memory_max); };
   auto opened = gateway::Gateway::open(
       transport_->io(), std::move(config), [this](std::vector<engine::Event> events) { transport_->post(std::move(events)); }, log_);
@@ -386,8 +407,9 @@ void Member::tell_ready() const {
   };
   std::string http = gateway_ == nullptr ? "" : " http " + with_port(options_.listen_http, gateway_->port());
   if (metrics_port_ != nullptr) http += " metrics " + with_port(options_.listen_metrics, metrics_port_->port());
-  const std::string line = "conclaved ready: " + self_.name + " clients " + with_port(options_.listen_client, transport_->client_port()) +
-                           " peers " + with_port(options_.listen_peer, transport_->peer_port()) + http + " data " + options_.data_dir;
+  const std::string clients = options_.listen_client.empty() ? with_port(options_.listen_http, gateway_->port()) : options_.listen_client;
+  const std::string line =
+      "conclaved ready: " + self_.name + " clients " + clients + " peers " + options_.listen_peer + http + " data " + options_.data_dir;
   if (options_.as_etcd && options_.log_format == LogFormat::json) {
     // Programs that run etcd parse every line of its output.
     StreamLog(stdout, LogLevel::info, LogFormat::json, self_.name).info("listening", {{"what", line}});

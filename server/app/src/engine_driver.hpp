@@ -57,6 +57,7 @@ class EngineDriver final : public transport::Driven {
     meter_.pass_begins();
     engine_.run_once(now);
     if (gateway_ != nullptr) {
+      gateway_->set_timeline(engine_.timeline());
       gateway_->follow(engine_.core().membership().settings, engine_.header());
       gateway_->flush();
     }

@@ -21,9 +21,6 @@ bool is_same_address(const std::string& one, const std::string& other) {
 }  // namespace
 
 Result<void> check_peer_tls(const Options& options, bool is_first, LogSink& log) {
-  std::error_code ignored;
-  for (const std::string& file : {options.peer_tls.cert_file, options.peer_tls.key_file, options.peer_tls.trusted_ca_file})
-    if (std::filesystem::is_fifo(file, ignored)) return {};  // it can be read only once
   auto checked = transport::check_peer_certificates(lifecycle::inquiry_settings(options));
   if (checked || checked.error().code == Errc::io_error) return checked;
   const bool is_alone = options.initial_cluster.size() == 1 && options.initial_cluster.front().name == options.name;
@@ -64,13 +61,15 @@ Result<void> check_restored_members(const Options& options, const lifecycle::Ide
                                          "; empty it, and run conclave-restore again with --members " +
                                          (is_whole ? list : "and the whole list"));
   };
-  if (restored.members.size() == 1 && !lifecycle::other_members(self, options.initial_cluster).empty())
-    return mismatch("for a cluster of one member, but --initial-cluster lists others");
+  if (restored.members.size() == 1 && !lifecycle::other_members(self, options.initial_cluster).empty() &&
+      !options.force_new_cluster)
+    return mismatch(
+        "for a cluster of one member, but --initial-cluster lists others (if it is to run alone, take them off that list)");
   std::vector<InitialMember> expected = options.initial_cluster;
   expected.push_back({self.name, options.advertise_peer});
   for (const InitialMember& member : expected) {
     const auto record = std::ranges::find(restored.members, member.name, &raft::Member::name);
-    if (record == restored.members.end() || member.peer_address.ends_with(":0")) continue;
+    if (record == restored.members.end() || (options.random_peer_port && member.name == self.name)) continue;
     if (!is_same_address(record->peer_address, member.peer_address))
       return mismatch("with the peer address " + record->peer_address + " for " + member.name + ", but the options say " +
                       member.peer_address);

@@ -66,12 +66,4 @@ std::optional<std::string> find_zone(const Options& options, LogSink& log) {
   return zone ? std::optional(*zone) : std::nullopt;
 }
 
-std::string recorded_zone(const raft::Recovered& recovered, MemberId self) {
-  const raft::Membership* newest = &recovered.membership;
-  for (const raft::EntryPtr& entry : recovered.entries)
-    if (const auto* change = std::get_if<raft::Membership>(&entry->body)) newest = change;
-  const auto own = std::ranges::find(newest->members, self, &raft::Member::id);
-  return own == newest->members.end() ? std::string() : own->zone;
-}
-
 }  // namespace conclave::app

@@ -1,5 +1,6 @@
 #include "waiting_ports.hpp"
 
+#include <functional>
 #include <nlohmann/json.hpp>
 #include <utility>
 
@@ -15,8 +16,11 @@ Result<std::unique_ptr<WaitingPorts>> WaitingPorts::open(const transport::Config
   if (!transport) return fail(transport.error());
   self->transport_ = std::move(*transport);
   if (http) {
+    http::Options options = *http;
+    options.limits.pipelined_requests_max = 1;  // a request on a kept connection could be cut off when the wait ends
+    options.take_native = std::bind_front(&transport::Transport::adopt_client, self->transport_.get());
     auto server = http::Server::open(
-        self->transport_->io(), *http, [self](const http::ExchangePtr& exchange) { self->serve_http(exchange); }, log);
+        self->transport_->io(), std::move(options), [self](const http::ExchangePtr& exchange) { self->serve_http(exchange); }, log);
     if (!server) return fail(server.error());
     self->http_ = std::move(*server);
   }
@@ -73,9 +77,15 @@ void WaitingPorts::serve_http(const http::ExchangePtr& exchange) const {
   lock.unlock();
   const std::string& path = exchange->request().head.path;
   if (path == "/livez" || path.starts_with("/livez/")) return exchange->reply({200, "ok\n", text});
-  if (path == "/health") {
-    const nlohmann::ordered_json health = {{"health", "false"}, {"reason", reason}};
-    return exchange->reply({unavailable, health.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace)});
+  const auto reply_json = [&](const nlohmann::ordered_json& body) {
+    exchange->reply({unavailable, body.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace)});
+  };
+  if (path == "/health") return reply_json({{"health", "false"}, {"reason", reason}});
+  if (path.starts_with("/v3") || path.starts_with("/recipes/")) {
+    // This text tells the Go and JavaScript clients that a write has had no effect, so they repeat it at another member.
+    constexpr const char* stopped = "etcdserver: server stopped";
+    constexpr int grpc_unavailable = 14;
+    return reply_json({{"error", stopped}, {"message", stopped}, {"code", grpc_unavailable}, {"reason", reason}});
   }
   exchange->reply({unavailable, reason + "\n", text});
 }

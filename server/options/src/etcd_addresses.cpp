@@ -123,7 +123,7 @@ Result<void> EtcdTranslation::translate_client_tls(const Urls& listen) {
   ignore("host-whitelist", "conclave does not check the Host header");
   const bool has_certificate = given_.contains("cert-file");
   if (!listen.front().tls) {
-    if (has_certificate && !given_["listen-client"].starts_with("127."))
+    if (has_certificate && given_.contains("listen-client") && !given_["listen-client"].starts_with("127."))
       return refusal("cert-file", "no client URL is https, so --listen-client would have no TLS either; add an https URL");
     ignore_tls({"cert-file", "key-file", "trusted-ca-file", "client-cert-auth", "client-crl-file", "client-cert-allowed-hostname",
                 "auto-tls"},

@@ -68,13 +68,13 @@ void add_mapped_flags(EtcdFlagTable& table) {
   table.translated("config-file", "config");
   for (const std::string_view name : {"auto-tls!", "peer-auto-tls!", "peer-client-cert-file", "peer-client-key-file"})
     table.translated(name, {}, "it works only with --as-etcd");
+  table.translated("force-new-cluster!", {}, "run `conclavectl recover`, or add --as-etcd to take etcd's options");
   table.translated("host-whitelist", {}, "conclave does not check the Host header of requests without TLS; use https URLs");
   table.translated("auth-token-ttl", {}, "a login token of conclave expires after about an hour without use");
   table.translated("bcrypt-cost", {}, "conclave hashes new passwords with scrypt, at a fixed cost");
 }
 
 void add_refused_flags(EtcdFlagTable& table) {
-  table.refused({"force-new-cluster!"}, "make a new cluster from a member's data with `conclave-restore --from DATA_DIR`", "false");
   table.refused({"proxy"}, "conclave has no proxy mode", "off");
   table.refused({"discovery", "discovery-srv", "discovery-endpoints", "discovery-token"},
                 "conclave cannot use etcd's discovery; list the members in --initial-cluster");

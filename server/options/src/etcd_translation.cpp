@@ -7,6 +7,7 @@
 #include <cerrno>
 #include <cstdlib>
 
+#include "conclave/base/address.hpp"
 #include "conclave/base/assert.hpp"
 #include "conclave/base/limits.hpp"
 #include "conclave/command_line/quantity.hpp"
@@ -36,6 +37,18 @@ constexpr std::uint64_t in_milliseconds(Duration span) {
   return static_cast<std::uint64_t>(std::chrono::duration_cast<milliseconds>(span).count());
 }
 
+/// etcd lets a member advertise a wildcard, but native clients need an address that leads to this member.
+std::string native_address_of_client_url(const Options& options) {
+  const std::string& url = options.advertise_http;
+  const std::size_t scheme = url.find("://");
+  std::string address = scheme == std::string::npos ? url : url.substr(scheme + 3);
+  if (scheme != std::string::npos && url.starts_with("unix")) return "unix://" + address;
+  const auto is_one_host = [](const std::string& text) { return !parse_address(text, true).map(is_wildcard).value_or(true); };
+  if (is_one_host(address)) return address;
+  const std::string& reachable = is_one_host(options.listen_http) ? options.listen_http : options.advertise_peer;
+  return reachable.substr(0, reachable.rfind(':')) + address.substr(address.rfind(':'));
+}
+
 }  // namespace
 
 EtcdTranslation::EtcdTranslation(EtcdArguments arguments)
@@ -62,6 +75,11 @@ void EtcdTranslation::adjust(Options& options) const {
   options.more_http.assign(http_.begin() + 1, http_.end());
   options.plain_http = plain_http_;
   if (!advertised_url_.empty()) options.advertise_http = advertised_url_;
+  // No firewall rule that was written for etcd covers a further port, and any fixed number could be taken by another member.
+  if (!given_.contains("listen-client")) {
+    options.listen_client.clear();
+    if (!given_.contains("advertise-client")) options.advertise_client = native_address_of_client_url(options);
+  }
   options.client_tls.self_signed_for = client_self_signed_for_;
   options.peer_tls.self_signed_for = peer_self_signed_for_;
   if (!peer_self_signed_for_.empty()) options.peer_tls.trusted_ca_file.clear();
@@ -70,6 +88,7 @@ void EtcdTranslation::adjust(Options& options) const {
     options.peer_tls.client_key_file = text_of("peer-client-key-file");
   }
   if (cluster_exists_) options.mode = StartMode::etcd_existing;
+  options.force_new_cluster = text_of("force-new-cluster") == "true";
   options.token_given = false;  // as in etcd, the token of an existing data directory wins
   // etcd demands a certificate as soon as it has an authority, but logs its owner in only with --client-cert-auth.
   options.client_tls.rules.user = text_of("client-cert-auth") == "true" ? CertificateUser::last_common_name : CertificateUser::none;
@@ -127,8 +146,6 @@ Result<void> EtcdTranslation::apply_table() {
     }
   }
   given_.try_emplace("data-dir", text_of("name", "default") + ".etcd");
-  // No firewall rule that was written for etcd covers this port, and any fixed number could be taken by another member.
-  given_.try_emplace("listen-client", "127.0.0.1:0");
   return {};
 }
 

@@ -112,16 +112,14 @@ void use_sources_of_credentials(Options& options) {
 Result<void> check_recovery(Options& options) {
   const bool has_members = options.mode == StartMode::members;
   if (!options.restore_from.empty() && !has_members) return invalid("--restore-from needs --members, even for a cluster of one member");
-  if (!options.standby_members.empty() && !has_members) return invalid("--standby-members requires --members");
-  if (options.recover_after != Duration::zero() && !has_members) return invalid("--recover-after requires --members");
   InitialMember& survivor = options.recover_from;
   if (survivor.name.empty() != options.recovery_id.empty()) return invalid("--recover-from and --recovery-id must be given together");
   if (survivor.name.empty()) return {};
-  if (!has_members) return invalid("--recover-from requires --members");
   const auto listed = std::ranges::find(options.initial_cluster, survivor.name, &InitialMember::name);
   if (listed != options.initial_cluster.end()) survivor = *listed;
+  if (survivor.name == options.name && survivor.peer_address.empty()) survivor.peer_address = options.advertise_peer;
   if (!survivor.peer_address.empty()) return {};
-  return invalid_value("recover-from", survivor.name, "a name in --members, or NAME=HOST:PORT with the peer address of a spare or replica");
+  return invalid_value("recover-from", survivor.name, "a name in --members, or NAME=HOST:PORT with the peer address of another member");
 }
 
 Result<void> check_http(Options& options) {
@@ -185,6 +183,11 @@ bool is_first_start(const std::string& data_dir) {
   return !std::filesystem::exists(std::filesystem::path(data_dir) / "IDENTITY", failed);
 }
 
+bool advertises_tls(const Options& options) {
+  const bool is_plain_url = options.advertise_http.starts_with("http://") || options.advertise_http.starts_with("unix://");
+  return !options.client_tls.cert_file.empty() && !(options.listen_client.empty() && is_plain_url);
+}
+
 Result<void> complete(Options& options, const std::map<std::string, std::string>& given) {
   if (auto filled = fill_advertised(options.advertise_client, options.listen_client, "client"); !filled.has_value()) return filled;
   if (auto http = check_http(options); !http.has_value()) return http;
@@ -198,8 +201,10 @@ Result<void> complete(Options& options, const std::map<std::string, std::string>
   if (auto role = check_role(options); !role.has_value()) return role;
   fill_join_login(options);
   if (options.doctor) use_sources_of_credentials(options);
-  if (auto recovery = check_recovery(options); !recovery.has_value()) return recovery;
   if (auto filled = fill_cluster(options); !filled.has_value()) return filled;
+  if (auto recovery = check_recovery(options); !recovery.has_value()) return recovery;
+  if (options.mode != StartMode::alone && options.advertise_peer.ends_with(":0") && is_first_start(options.data_dir))
+    return invalid_value("listen-peer", options.listen_peer, "a fixed port, at which the other members find this one after a restart");
   if (options.election_timeout < 3 * options.heartbeat_interval) {
     return invalid_value("election-timeout", duration_text(options.election_timeout),
                          "at least three times --heartbeat-interval, " + duration_text(3 * options.heartbeat_interval));

@@ -259,7 +259,7 @@ std::vector<OptionSpec> basic_options() {
       listen_addresses("listen-peer", "Addresses to listen on for other members", &Options::listen_peer, &Options::more_peer),
       with_default(listen_addresses("listen-http",
                                     "Addresses to listen on for etcd's API (gRPC, v3 JSON, v2 keys), health checks, metrics and the "
-                                    "dashboard at /ui; uses the TLS settings of the client port",
+                                    "dashboard at /ui; also serves the native protocol, and uses the TLS settings of the client port",
                                     &Options::listen_http, &Options::more_http),
                    "no HTTP or gRPC"),
       with_default(address("advertise-client", "Client address to advertise; required if --listen-client is 0.0.0.0 or [::]",
@@ -307,7 +307,7 @@ std::vector<OptionSpec> cluster_options() {
   return {
       {"standby-members", "NAME=HOST:PORT,...",
        "Names and peer addresses of spares and replicas (at most 9). No new cluster is bootstrapped while one of them responds that "
-       "it has data; requires --members",
+       "it has data",
        "", cluster_allowed, list_setter(&Options::standby_members)},
       {"cluster-token", "TOKEN", "Name that distinguishes this cluster from others with the same member names",
        Options{}.cluster_token, name_allowed, set_token},
@@ -371,7 +371,7 @@ std::vector<OptionSpec> backup_options() {
            "data directory; requires --members, and is ignored once the cluster exists",
            &Options::restore_from),
       with_default(duration("recover-after",
-                            "With --members: recover the cluster from its newest copy without an operator, once most voters have been "
+                            "Recover the cluster from its newest copy without an operator, once most voters have been "
                             "back empty for this long",
                             &Options::recover_after, Duration::zero(), std::chrono::hours(24 * 365)),
                    "0s, which is off"),
@@ -455,7 +455,7 @@ std::vector<OptionSpec> older_start_options() {
            &Options::discovery_srv),
       {"recover-from", "NAME[=HOST:PORT]",
        "After the loss of a majority, restart the cluster from the data of this member, once for each --recovery-id; requires "
-       "--members, and the peer address of a member that is not listed there; prefer `conclavectl recover`",
+       "the peer address of another member that --members does not list; prefer `conclavectl recover`",
        "", "the name of a member, or NAME=HOST:PORT", set_recover_from},
       checked_text(text("recovery-id", "NAME", "Names one recovery, so that --recover-from may stay set", &Options::recovery_id), is_name,
                    "1 to 64 letters, digits, '-', '_' or '.'"),

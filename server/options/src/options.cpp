@@ -92,7 +92,7 @@ void warn_of_unserved_ipv6(const Options& options, std::vector<std::string>& war
   };
   check(options.advertise_peer, options.listen_peer, options.more_peer);
   check(options.advertise_http, options.listen_http, options.more_http);
-  check(options.advertise_client, options.listen_client, {});
+  if (!options.listen_client.empty()) check(options.advertise_client, options.listen_client, {});
 }
 
 Parsed parse_as_etcd(std::span<const std::string> arguments, const std::string& version, std::span<const std::string> environment,

@@ -115,6 +115,7 @@ void ClientLink::send_hello() {
   answer.requests_max = static_cast<std::uint32_t>(config.limits.requests_in_flight_max);
   answer.machine_version = hub_.member.machine_version;
   answer.timeline = hub_.member.timeline;
+  answer.ancestry = hub_.member.ancestry;
   send(protocol::encode(answer));
 }
 

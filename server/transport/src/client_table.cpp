@@ -1,5 +1,6 @@
 #include "client_table.hpp"
 
+#include "conclave/net/accepted_connection.hpp"
 #include "conclave/protocol/handshake.hpp"
 
 namespace conclave::transport {
@@ -7,11 +8,23 @@ namespace conclave::transport {
 using engine::ConnectionId;
 
 void ClientTable::accept(asio::ip::tcp::socket socket) {
+  admit(Stream(std::move(socket), tls_ == nullptr ? nullptr : tls_->accepting()));
+}
+
+void ClientTable::adopt(net::AcceptedConnection& connection) {
+  asio::ip::tcp::socket socket(hub_.io);
+  std::error_code failed;
+  socket.assign(asio::ip::tcp::v4(), connection.descriptor, failed);  // the family does not matter to a connected socket
+  if (failed) return;
+  connection.descriptor = -1;
+  admit(Stream(std::move(socket), std::move(connection.ssl), std::move(connection.input)));
+}
+
+void ClientTable::admit(Stream stream) {
   ++hub_.counters.accepted;
-  Stream stream(std::move(socket), tls_ == nullptr ? nullptr : tls_->accepting());
   if (links_.size() >= hub_.config.limits.connections_max) {
     hub_.refused(Refusal::too_many, "client", stream.remote(), "limit of " + std::to_string(links_.size()) + " connections reached");
-    if (tls_ == nullptr) {
+    if (!stream.needs_handshake()) {
       const Bytes farewell = protocol::encode_farewell({Errc::overloaded, "this member has too many connections"});
       const ByteView chunk = farewell.view();
       static_cast<void>(stream.write({&chunk, 1}));

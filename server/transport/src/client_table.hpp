@@ -19,6 +19,7 @@ class ClientTable final : public engine::ClientLinks {
   ClientTable(Hub& hub, net::TlsContext* tls) : hub_(hub), tls_(tls) {}
 
   void accept(asio::ip::tcp::socket socket);
+  void adopt(net::AcceptedConnection& connection);
   void close_all(const Error& why);
   /// Tells the connected clients of a new timeline or request limit.
   void repeat_hellos();
@@ -36,6 +37,7 @@ class ClientTable final : public engine::ClientLinks {
   void flush() override;
 
  private:
+  void admit(Stream stream);
   [[nodiscard]] std::shared_ptr<ClientLink> find(engine::ConnectionId connection) const;
 
   Hub& hub_;

@@ -24,7 +24,7 @@ Link::Link(Hub& hub, Stream stream, Options options)
 void Link::start() {
   opened_ = heard_ = pinged_ = progressed_ = hub_.patience();
   hub_.add(shared_from_this());
-  if (options_.accepted && stream_.ssl() != nullptr) {
+  if (options_.accepted && stream_.needs_handshake()) {
     wait_readable();  // the first bytes tell TLS from plain text
   } else {
     secure();
@@ -35,7 +35,7 @@ void Link::start() {
 // ----------------------------------------------------------------------------------------------------------------------------
 
 void Link::secure() {
-  if (options_.accepted && stream_.ssl() != nullptr && !first_bytes_seen_) {
+  if (options_.accepted && stream_.needs_handshake() && !first_bytes_seen_) {
     std::array<char, 2> peeked{};
     const ssize_t count = ::recv(stream_.socket().native_handle(), peeked.data(), peeked.size(), MSG_PEEK);
     if (count > 0 && speaks_other_language(ByteView(peeked.data(), static_cast<std::size_t>(count)))) return;
@@ -59,7 +59,7 @@ bool Link::speaks_other_language(ByteView first) {
   if (!options_.accepted) return false;
   if (stream_.ssl() == nullptr && looks_like_tls(first)) {
     refuse(Refusal::tls_on_plain, "TLS connection to a plaintext port");
-  } else if (stream_.ssl() != nullptr && first[0] != 0x16) {
+  } else if (stream_.needs_handshake() && first[0] != 0x16) {
     refuse(Refusal::plain_on_tls, "plaintext connection to a TLS port");
   }
   return !open_;

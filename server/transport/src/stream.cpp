@@ -18,6 +18,9 @@ constexpr std::size_t tls_bytes_per_call_max = 1 << 20;  // OpenSSL takes an int
 
 std::string address_text(const asio::ip::tcp::socket& socket) {
   std::error_code failed;
+  asio::detail::socket_option::integer<SOL_SOCKET, SO_DOMAIN> family;
+  socket.get_option(family, failed);
+  if (family.value() == AF_UNIX) return "unix:0";
   const auto remote = socket.remote_endpoint(failed);
   if (failed) return "unknown";
   const std::string host = remote.address().to_string();
@@ -34,8 +37,8 @@ IoResult system_result(IoState when_full) {
 
 }  // namespace
 
-Stream::Stream(asio::ip::tcp::socket socket, SslPtr ssl)
-    : socket_(std::move(socket)), ssl_(std::move(ssl)), remote_(address_text(socket_)) {
+Stream::Stream(asio::ip::tcp::socket socket, SslPtr ssl, std::string input)
+    : socket_(std::move(socket)), ssl_(std::move(ssl)), remote_(address_text(socket_)), input_(std::move(input)) {
   std::error_code ignored;  // a socket that is gone already shows that at the first read
   socket_.native_non_blocking(true, ignored);
   socket_.set_option(asio::ip::tcp::no_delay(true), ignored);
@@ -74,6 +77,11 @@ IoResult Stream::handshake() {
 }
 
 IoResult Stream::read(std::span<char> into) {
+  if (!input_.empty()) {
+    const std::size_t count = input_.copy(into.data(), into.size());
+    input_.erase(0, count);
+    return {IoState::done, count, {}};
+  }
   if (ssl_ != nullptr) {
     ERR_clear_error();
     const int result = SSL_read(ssl_.get(), into.data(), static_cast<int>(std::min(into.size(), tls_bytes_per_call_max)));

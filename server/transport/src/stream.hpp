@@ -28,8 +28,8 @@ struct IoResult {
 /// are plain calls and nothing is copied in between.
 class Stream {
  public:
-  /// `ssl` may be empty. The socket becomes non-blocking.
-  Stream(asio::ip::tcp::socket socket, SslPtr ssl);
+  /// `ssl` may be empty. The socket becomes non-blocking. `input` was already read from it, and is what read() gives first.
+  Stream(asio::ip::tcp::socket socket, SslPtr ssl, std::string input = {});
 
   /// Until done: call again when the socket is ready. Done at once without TLS.
   [[nodiscard]] IoResult handshake();
@@ -40,6 +40,7 @@ class Stream {
   void close();
 
   [[nodiscard]] asio::ip::tcp::socket& socket() { return socket_; }
+  [[nodiscard]] bool needs_handshake() const { return ssl_ != nullptr && SSL_in_before(ssl_.get()) == 1; }
   [[nodiscard]] SSL* ssl() const { return ssl_.get(); }
   [[nodiscard]] const std::string& remote() const { return remote_; }  ///< ADDRESS:PORT, for logs
 
@@ -49,6 +50,7 @@ class Stream {
   asio::ip::tcp::socket socket_;
   SslPtr ssl_;
   std::string remote_;
+  std::string input_;
   bool tls_broken_ = false;
 };
 

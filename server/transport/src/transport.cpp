@@ -61,16 +61,19 @@ struct Transport::Parts {
   std::unique_ptr<asio::signal_set> signals;
   std::function<void(int)> on_signal;
   bool started = false;
+  bool stopped = false;
 };
 
 Result<void> Transport::Parts::open() {
   if (auto opened = tls.open(); !opened.has_value()) return opened;
   clients = std::make_unique<ClientTable>(hub, tls.for_clients());
   peers = std::make_unique<PeerTable>(hub, tls.for_accepting_peers(), tls.for_connecting_to_peers());
-  auto for_clients = Listener::open(hub.io, config.listen_client, log,
-                                    [this](asio::ip::tcp::socket socket) { clients->accept(std::move(socket)); });
-  if (!for_clients.has_value()) return fail(for_clients.error());
-  client_listener = std::move(*for_clients);
+  if (!config.listen_client.empty()) {
+    auto for_clients = Listener::open(hub.io, config.listen_client, log,
+                                      [this](asio::ip::tcp::socket socket) { clients->accept(std::move(socket)); });
+    if (!for_clients.has_value()) return fail(for_clients.error());
+    client_listener = std::move(*for_clients);
+  }
   std::vector<std::string> addresses = config.more_listen_peer;
   addresses.insert(addresses.begin(), config.listen_peer);
   for (const std::string& address : addresses) {
@@ -83,14 +86,15 @@ Result<void> Transport::Parts::open() {
 
 void Transport::Parts::start() {
   if (std::exchange(started, true)) return;
-  client_listener->start();
+  if (client_listener != nullptr) client_listener->start();
   for (const auto& listener : peer_listeners) listener->start();
   sweep();
   if (signals != nullptr) wait_for_signal();
 }
 
 void Transport::Parts::stop() {
-  client_listener->stop();
+  stopped = true;
+  if (client_listener != nullptr) client_listener->stop();
   for (const auto& listener : peer_listeners) listener->stop();
   sweeper.cancel();
   if (signals != nullptr) signals->cancel();
@@ -149,13 +153,19 @@ Transport::~Transport() = default;
 engine::PeerLinks& Transport::peers() { return *parts_->peers; }
 engine::ClientLinks& Transport::clients() { return *parts_->clients; }
 const Counters& Transport::counters() const { return parts_->counters; }
-std::uint16_t Transport::client_port() const { return parts_->client_listener->port(); }
+std::uint16_t Transport::client_port() const { return parts_->client_listener == nullptr ? 0 : parts_->client_listener->port(); }
 std::uint16_t Transport::peer_port() const { return parts_->peer_listeners.front()->port(); }
 
 asio::io_context& Transport::io() { return parts_->hub.io; }
 
 void Transport::post(engine::Event event) { parts_->mailbox.post(std::move(event)); }
 void Transport::post(std::vector<engine::Event> events) { parts_->mailbox.post(std::move(events)); }
+
+void Transport::adopt_client(std::shared_ptr<net::AcceptedConnection> connection) {
+  asio::post(parts_->hub.io, [parts = parts_.get(), connection = std::move(connection)] {
+    if (!parts->stopped) parts->clients->adopt(*connection);
+  });
+}
 
 void Transport::on_signals(std::initializer_list<int> signals, std::function<void(int)> handler) {
   parts_->signals = std::make_unique<asio::signal_set>(parts_->hub.io);

@@ -1,3 +1,5 @@
+#include <future>
+
 #include "conclave/test/catch.hpp"
 #include "conclave/test/certificates.hpp"
 #include "raw_http.hpp"
@@ -46,6 +48,34 @@ TEST_CASE("a handler knows the name in the certificate that was verified") {
   RawHttp nobody(site.port());
   REQUIRE(nobody.start_tls(as("")));
   CHECK(nobody.ask(http_request("GET", "/hello")).body == "hello ");
+}
+
+TEST_CASE("a connection that begins with a native frame is handed over, also if it comes byte by byte") {
+  const bool tls = GENERATE(false, true);
+  std::promise<void> taken;
+  http::Options options = tls ? with_tls(true) : http::Options();
+  options.http2 = true;
+  options.limits.handshake_deadline = seconds(30);
+  options.take_native = [&](const auto&) { taken.set_value(); };
+  Site site(options);
+  const auto send_slowly = [&](RawHttp& client, const std::string& bytes) {
+    if (tls) REQUIRE(client.start_tls(as("alice")));
+    std::uint64_t sent = site.counters().bytes_in;
+    for (const char byte : bytes) {
+      REQUIRE(client.send(std::string(1, byte)));
+      ++sent;
+      REQUIRE(site.eventually([&](const http::Counters& counters) { return counters.bytes_in == sent; }));
+    }
+  };
+  RawHttp native(site.port());
+  send_slowly(native, std::string("P\0\0\0", 4));  // a length of 80 begins like POST and like the preface of HTTP/2
+  CHECK(taken.get_future().wait_for(seconds(30)) == std::future_status::ready);
+  CHECK(native.is_closed());  // nobody has kept it
+  CHECK(site.counters().connections == 0);
+
+  RawHttp other(site.port());
+  send_slowly(other, "POST");
+  CHECK(other.ask(http_request("POST", "/echo", "text").substr(4)).body == "text");
 }
 
 TEST_CASE("a certificate of another authority is refused") {

@@ -65,7 +65,7 @@ class Deployments(LikeEtcd):
         file = self.folder / "etcd.yml"
         self.assertIn("No such file", self.refusal("--config-file", file))
         for text, message in (("", "has no settings"), ("name: a\ncors: [", "etcd.yml:"), ("ETCD_NAME=a", "etcd.yml:1: expected lines"),
-                              ("name: a\nforce-new-cluster: true", "etcd.yml:2: force-new-cluster: not supported"), ("name: {a: b}", "takes a value")):
+                              ("name: a\nproxy: readonly", "etcd.yml:2: proxy: not supported"), ("name: {a: b}", "takes a value")):
             file.write_text(text)
             self.assertIn(message, self.refusal("--config-file", file))
 
@@ -103,10 +103,10 @@ class Deployments(LikeEtcd):
 
     def test_the_advertised_url_may_be_the_plain_one_or_have_no_port(self):
         plain, secure, peer = local_urls(3)
-        for advertised in (plain, "http://0.0.0.0:0"):
+        for advertised, listed in ((plain, plain), ("http://0.0.0.0:0", plain.replace("127.0.0.1", "0.0.0.0"))):
             member = self.start("a", "--listen-client-urls", f"{plain},{secure.replace('http', 'https')}", "--auto-tls",
                                 "--advertise-client-urls", advertised, "--listen-peer-urls", peer)
-            wait_for("it is listed", lambda: f", {advertised}," in until_done(plain, "member", "list"))
+            wait_for("it is listed", lambda: f", {listed}," in until_done(plain, "member", "list"))
             member.stop()
 
     def test_a_peer_that_hangs_up_does_not_end_the_first_start(self):

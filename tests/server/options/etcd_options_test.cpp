@@ -59,7 +59,7 @@ const std::string https_peers = " --listen-peer-urls=https://h:2 --peer-cert-fil
 
 }  // namespace
 
-TEST_CASE("--as-etcd alone has etcd's defaults, and the native port on loopback") {
+TEST_CASE("--as-etcd alone has etcd's defaults, and no further port") {
   const Options options = as_etcd("");
   CHECK(options.data_dir == "default.etcd");
   CHECK(options.listen_http == "127.0.0.1:2379");
@@ -67,11 +67,43 @@ TEST_CASE("--as-etcd alone has etcd's defaults, and the native port on loopback"
   CHECK(options.listen_peer == "127.0.0.1:2380");
   CHECK(options.initial_cluster == std::vector<InitialMember>{{"default", "localhost:2380"}});
   CHECK(options.cluster_token == "etcd-cluster");
-  CHECK(options.listen_client == "127.0.0.1:0");
+  CHECK(options.listen_client.empty());
   CHECK(options.history_retention == std::chrono::hours(24 * 365));
   CHECK(options.log_format == LogFormat::json);
   CHECK(warnings_of("").empty());
   CHECK(as_etcd("--name n1").data_dir == "n1.etcd");
+}
+
+TEST_CASE("native clients are sent to the advertised client URL") {
+  const std::string mixed = https_clients + "--listen-client-urls http://h:1,https://h:2 ";
+  const auto check = [](const std::string& line, const std::string& address, bool tls) {
+    INFO(line);
+    CHECK(as_etcd(line).advertise_client == address);
+    CHECK(advertises_tls(as_etcd(line)) == tls);
+  };
+  check("", "localhost:2379", false);
+  check(https_clients + "--advertise-client-urls https://[::1]:3", "[::1]:3", true);
+  check(mixed, "h:2", true);
+  check(mixed + "--advertise-client-urls http://a:1", "a:1", false);
+  check(mixed + "--advertise-client-urls http://a:1 --listen-client h:7", "h:7", true);
+  check("--advertise-client proxy:7", "proxy:7", false);
+  check("--listen-client-urls http://h:1 --listen-client-http-urls http://h:2", "h:1", false);
+  check("--listen-client-urls http://h:1 --advertise-client-urls http://0.0.0.0:1", "h:1", false);
+  check("--listen-client-urls http://0.0.0.0:1 --advertise-client-urls http://0.0.0.0:1 --listen-peer-urls http://p:2", "p:1",
+        false);
+  check("--listen-client-urls unix:///run/a", "unix:///run/a", false);
+  check(https_clients + "--listen-client-urls unixs://a:0", "unix://a:0", true);
+  CHECK(warnings_of("--listen-client-urls http://[::1]:1").empty());
+}
+
+TEST_CASE("--force-new-cluster is taken from a flag, a variable or the file") {
+  const test::ScratchDir folder;
+  CHECK_FALSE(as_etcd("").force_new_cluster);
+  CHECK_FALSE(as_etcd("--force-new-cluster=false").force_new_cluster);
+  CHECK(as_etcd("--force-new-cluster").force_new_cluster);
+  CHECK(as_etcd("", {"ETCD_FORCE_NEW_CLUSTER=1"}).force_new_cluster);
+  CHECK(as_etcd(config_flag(folder, "force-new-cluster: yes\n")).force_new_cluster);
+  check_refused("--force-new-cluster", "conclavectl recover");
 }
 
 TEST_CASE("etcd's flags have Go's syntax and units") {

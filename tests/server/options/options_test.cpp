@@ -232,10 +232,17 @@ TEST_CASE("a --max-txn-ops below the minimum of the cluster setting is raised wi
   CHECK(parse({"--max-txn-ops", "128"}).warnings.empty());
 }
 
-TEST_CASE("--recover-after is off by default and requires --members") {
+TEST_CASE("--recover-after is off by default, and no option of a recovery needs --members") {
   CHECK(parse({"--recover-after", "0"}).options.value().recover_after == Options().recover_after);
   CHECK(parse({"--recover-after", "5m", "--members", "default=h:1"}).options.value().recover_after == seconds(300));
-  CHECK(parse({"--recover-after", "5m"}).output == "conclaved: --recover-after requires --members\n");
+  CHECK(parse({"--recover-after", "5m", "--standby-members", "s=h:1"}).options.value().recover_after == seconds(300));
+  CHECK(parse({"--recover-from", "default", "--recovery-id", "a"}).options.value().recover_from.peer_address == "127.0.0.1:7401");
+  CHECK(parse({"--recover-from", "unknown", "--recovery-id", "a"}).exit_code == 2);
+}
+
+TEST_CASE("only a member that starts alone may leave its peer port to the system") {
+  CHECK(parse({"--listen-peer", "h:0"}).options.has_value());
+  CHECK(parse({"--listen-peer", "h:0", "--join", "h:1"}).output.find("a fixed port") != std::string::npos);
 }
 
 TEST_CASE("a switch may have a value on the command line, and a wrong one exits 2") {

@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -11,6 +12,10 @@
 #include "conclave/http_core/http2_session.hpp"
 #include "conclave/http_core/message.hpp"
 #include "conclave/http_core/request_parser.hpp"
+
+namespace conclave::net {
+struct AcceptedConnection;
+}
 
 namespace conclave::http {
 
@@ -67,6 +72,9 @@ struct Options {
   Limits limits;
   /// Speak HTTP/2, too: with clients that ask for it in the TLS handshake, and with those that begin with its preface.
   bool http2 = false;
+  /// Takes the connections that begin with a frame of conclave's native protocol, once they have passed the limits and the TLS
+  /// handshake. They no longer count as this server's. Called on any of its threads. Empty: the server speaks only HTTP.
+  std::function<void(std::shared_ptr<net::AcceptedConnection>)> take_native{};
   std::string server_name;  ///< of the Server header; empty: without
   /// The body of replies that the server makes itself (400, 404, 405, 408, 413, ...).
   std::function<std::string(const Refusal&)> error_body;

@@ -45,7 +45,7 @@ struct ConnectionStyle {
 ///     --zone
 void add_connection_flags(CLI::App& app, ConnectionFlags& flags, const ConnectionStyle& style = {});
 
-/// Checks the flags without connecting. An endpoint is HOST:PORT, http://HOST:PORT or https://HOST:PORT. An https endpoint, a CA
+/// Checks the flags without connecting. An endpoint is HOST:PORT, http(s)://HOST:PORT or unix(s)://PATH. An https endpoint, a CA
 /// file or a client certificate turns TLS on. `name` appears beside the session. Errors: invalid_argument, naming the flag.
 [[nodiscard]] Result<ClientOptions> client_options(const ConnectionFlags& flags, std::string name);
 [[nodiscard]] Result<Client> open_client(const ConnectionFlags& flags, std::string name);

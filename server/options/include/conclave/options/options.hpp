@@ -36,16 +36,16 @@ struct TlsPaths {
   bool operator==(const TlsPaths&) const = default;
 };
 
-/// What conclaved was asked to do, complete and checked: addresses that were left out are filled in. It does not change after
-/// parsing; what a member learns later is its lifecycle::Identity.
+/// What conclaved was asked to do, complete and checked: addresses that were left out are filled in. Once port 0 is replaced
+/// by a free port it does not change; what a member learns later is its lifecycle::Identity.
 struct Options {
   std::string name = "default";
   std::string data_dir = "conclave.data";
-  std::string listen_client = "127.0.0.1:7400";
+  std::string listen_client = "127.0.0.1:7400";  ///< empty: only the HTTP addresses serve the native protocol
   std::string listen_peer = "127.0.0.1:7401";
   std::string listen_http;                     ///< empty: no HTTP
   std::string listen_metrics;                  ///< empty: no separate port for metrics and probes
-  std::string advertise_client;                ///< after parsing: never empty
+  std::string advertise_client;                ///< HOST:PORT, or unix://PATH; after parsing: never empty
   std::string advertise_peer;                  ///< after parsing: never empty
   std::string advertise_http;                  ///< after parsing: empty only without HTTP
   std::vector<std::string> more_peer;          ///< further addresses like `listen_peer`
@@ -60,6 +60,7 @@ struct Options {
   InitialMember recover_from;                  ///< the survivor of a lost majority, with its peer address; no name: none
   std::string recovery_id;                     ///< a recovery happens once for each id
   Duration recover_after{};                    ///< how long most voters are empty before a recovery without an operator; zero: never
+  bool force_new_cluster = false;              ///< etcd's flag: recover the cluster from this member's data
   bool realtime = false;                       ///< the threads that replicate have a real-time priority
   std::vector<std::string> join_endpoints;     ///< of --join: where the clients of the running cluster connect
   bool as_etcd = false;                        ///< the options came as etcd's
@@ -75,6 +76,7 @@ struct Options {
   std::string cluster_token = "conclave";
   bool token_given = false;
   bool name_given = false;
+  bool random_peer_port = false;  ///< the system chose the port of `advertise_peer`
   std::string discovery;      ///< URL of a meeting place; empty: none
   std::string discovery_srv;  ///< domain whose SRV records name the members; empty: none
   bool formats = false;       ///< only print which formats and versions this program knows
@@ -120,6 +122,9 @@ inline constexpr int exit_usage = 2;
 
 /// True unless `data_dir` belongs to a member already.
 [[nodiscard]] bool is_first_start(const std::string& data_dir);
+
+/// Whether the native protocol has TLS at the address that this member advertises.
+[[nodiscard]] bool advertises_tls(const Options& options);
 
 /// Reads flags (without the program's name), the CONCLAVED_* variables among the NAME=VALUE entries of `environment`, and the file
 /// named by --config, in this order of precedence. A wrong value names the flag, its origin, the value and what is allowed, with

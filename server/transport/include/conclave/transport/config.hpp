@@ -63,7 +63,7 @@ struct Config {
   /// the log says more, others learn from it that they are to let it in, or that it was removed since.
   Index let_in_at;
   std::vector<ListedMember> listed;  ///< --members: where to look for a peer that is not at its recorded address
-  std::string listen_client;  ///< HOST:PORT; port 0: the system chooses
+  std::string listen_client;  ///< HOST:PORT; port 0: the system chooses; empty: clients come only through adopt_client()
   std::string listen_peer;
   std::vector<std::string> more_listen_peer;  ///< further addresses for members
   std::vector<std::string> client_addresses;  ///< HOST:PORT as advertised; a renewed certificate must stay valid for them

@@ -24,6 +24,10 @@ namespace asio {
 class io_context;
 }
 
+namespace conclave::net {
+struct AcceptedConnection;
+}
+
 namespace conclave::transport {
 
 using peering::Disowned;
@@ -45,10 +49,11 @@ struct OperatorCall {
   std::promise<Result<protocol::OperatorReply>> reply{};  ///< any thread sets it, exactly once
   std::vector<std::string> tls_problems{};  ///< for a rehearsal: expiring certificates and refused files of this member
 };
-/// Both are called on the loop thread.
+/// All are called on the loop thread.
 struct Examiner {
   std::function<void(PeerReport&)> complete;  ///< adds what only the program knows to a report for a peer
   std::function<void(OperatorCall)> take;
+  std::function<void(const ListedMember&)> on_caller{};  ///< another member has connected; may be empty
 };
 
 /// What the loop drives: an engine, or a recorder in tests. Called on the thread that runs the loop only.
@@ -80,7 +85,7 @@ class Transport {
   [[nodiscard]] engine::PeerLinks& peers();
   [[nodiscard]] engine::ClientLinks& clients();
   [[nodiscard]] const Counters& counters() const;
-  /// The ports in use, also when the system chose them.
+  /// The ports in use, also when the system chose them. Zero without Config::listen_client.
   [[nodiscard]] std::uint16_t client_port() const;
   [[nodiscard]] std::uint16_t peer_port() const;
 
@@ -89,6 +94,8 @@ class Transport {
   /// Hands an event to the engine from any thread; wakes the loop only if it sleeps.
   void post(engine::Event event);
   void post(std::vector<engine::Event> events);
+  /// Serves a client that the HTTP port has accepted, under the TLS rules of that port. For any thread.
+  void adopt_client(std::shared_ptr<net::AcceptedConnection> connection);
   /// Calls `handler` on the loop thread for each of these signals. At most once, before run().
   void on_signals(std::initializer_list<int> signals, std::function<void(int)> handler);
   /// Called on the loop thread when a peer says that this member may not go on.
