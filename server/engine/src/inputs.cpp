@@ -198,8 +198,7 @@ std::string Engine::Parts::why_not_serving() const {
   const std::string& name = context.config.name;
   if (log_lost) {
     return name + " lacks log entries that it had acknowledged, as after a rollback of its disk, and neither votes nor serves. " +
-           "With --members it rejoins by itself once the others have a quorum; otherwise stop it, empty its data directory, run " +
-           "`conclavectl member replace " + name + "` and start it";
+           "It rejoins by itself once the others have a quorum";
   }
   if (admission == Admission::joining) return name + " is joining the cluster, and serves no requests until it has caught up";
   return is_loading() ? why_loading() : std::string();

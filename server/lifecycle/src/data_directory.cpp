@@ -50,7 +50,8 @@ Result<Administrators> administrators_in(const restore::RestoredState& state) {
 
 Administrators administrators_in(const engine::Engine& engine) {
   // Nobody is known as root during a long apply, or before the member has the cluster's users.
-  Administrators administrators{engine.is_applying_long() || engine.timeline().id.is_zero()};
+  const bool is_known = !engine.is_applying_long() && !engine.timeline().id.is_zero();
+  Administrators administrators{.access_control = !is_known, .is_known = is_known};
   if (!engine.is_applying_long())
     engine.machine().for_each_row(mvcc::Table::access, [&](const mvcc::Row& row) { note_access_row(row, administrators); });
   return administrators;
@@ -72,14 +73,27 @@ action::Inspect::Outcome inspect(const Options& options, LogSink& log) {
   if (auto finished = options.doctor ? Result<void>() : storage::finish_replacement(options.data_dir); !finished)
     return fail(finished.error());
   const auto owner = storage::owner_of(options.data_dir);
-  if (!owner) return fail(owner.error());
-  action::Inspect::Contents contents{.set_aside = set_aside_copy(options, log)};
+  if (!owner && owner.error().code != Errc::corruption) return fail(owner.error());
+  // A note that cannot be read counts as a damaged one, which the data replaces.
+  const auto peers = storage::read_peers_note(options.data_dir);
+  if (!peers && owner && !*owner) return fail(peers.error());
+  action::Inspect::Contents contents{.peers_note = peers.value_or("unreadable")};
+  if (!owner) {
+    if (options.doctor) return fail(owner.error());
+    contents.damage = owner.error();
+    return contents;
+  }
+  contents.set_aside = set_aside_copy(options, log);
+  if (!options.force_new_cluster && !options.doctor) {
+    if (auto forgotten = storage::forget_recovery(options.data_dir, forced_recovery_id); !forgotten) return fail(forgotten.error());
+  }
   if (!*owner) return contents;
   contents.owner = {(*owner)->name, (*owner)->cluster_token, (*owner)->cluster, (*owner)->member};
   const auto note = storage::read_rival_note(options.data_dir);
   if (!note) return fail(note.error());
   contents.rival_note = *note;
-  const auto used = options.recovery_id.empty() ? false : storage::is_recovery_used(options.data_dir, options.recovery_id);
+  const std::string recovery_id = config_of(options).recovery_id;
+  const auto used = recovery_id.empty() ? false : storage::is_recovery_used(options.data_dir, recovery_id);
   if (!used) return fail(used.error());
   contents.is_recovery_id_used = *used;
   return contents;

@@ -2,6 +2,7 @@
 #include <pthread.h>
 #include <random>
 #include <thread>
+#include <tuple>
 #include <utility>
 #include "conclave/storage/damage.hpp"
 #include "conclave/storage/replacement.hpp"
@@ -38,6 +39,7 @@ class Driver {
   }
   [[nodiscard]] Identity self() { return lifecycle_.with(&Lifecycle::identity); }
   [[nodiscard]] Result<void> update_ports();
+  [[nodiscard]] Result<std::unique_ptr<RunningMember>> open_directory(const raft::Membership& bootstrap);
   [[nodiscard]] Action serve(Action action);
 
   action::Pause::Outcome execute(const action::Pause& request) {
@@ -54,12 +56,24 @@ class Driver {
     return Incarnation(std::uniform_int_distribution<std::uint64_t>(1)(device));
   }
   action::UseRecoveryId::Outcome execute(const action::UseRecoveryId&) const {
-    return storage::mark_recovery_used(options_.data_dir, options_.recovery_id);
+    return storage::mark_recovery_used(options_.data_dir, config_of(options_).recovery_id);
   }
   action::Remember::Outcome execute(const action::Remember& request) const {
     return storage::write_rival_note(options_.data_dir, request.rival_note);
   }
+  action::RecordPeers::Outcome execute(const action::RecordPeers& request) const {
+    return storage::write_peers_note(options_.data_dir, request.peers_note);
+  }
+  action::Load::Outcome execute(const action::Load&) {
+    Identity owner = self();
+    owner.incarnation = {};
+    auto member = program_.open(owner, {});
+    if (!member) return fail(member.error());
+    loaded_ = std::move(*member);
+    return loaded_->stored_membership();
+  }
   action::ReadData::Outcome execute(const action::ReadData& request) {
+    loaded_.reset();
     auto survivor = read_closed_directory(options_, options_.data_dir, log_);
     if (!survivor && survivor.error().code == Errc::invalid_argument) return std::nullopt;
     if (!survivor) return fail(survivor.error());
@@ -77,7 +91,9 @@ class Driver {
   action::Probe::Outcome execute(const action::Probe& request) { return probe(options_, self(), request); }
   action::Discover::Outcome execute(const action::Discover&) { return discover(options_, log_); }
   action::ListMembers::Outcome execute(const action::ListMembers&) { return list_members(options_); }
-  action::ChangeMembers::Outcome execute(const action::ChangeMembers& request) { return change_members(options_, request); }
+  action::ChangeMembers::Outcome execute(const action::ChangeMembers& request) {
+    return change_members(options_, self().name, request);
+  }
   action::CheckBackup::Outcome execute(const action::CheckBackup&) { return check_backups(options_); }
   action::FindSuccessors::Outcome execute(const action::FindSuccessors& request) {
     return find_successors(backup_of(options_, request.membership));
@@ -90,8 +106,9 @@ class Driver {
     return recover(options_, request, std::exchange(survivor_, std::nullopt), log_);
   }
   action::Serve::Outcome execute(const action::Serve& request) {
-    auto member = program_.open(self(), request.bootstrap);
+    auto member = loaded_ ? std::move(loaded_) : open_directory(request.bootstrap);
     if (!member) return fail(member.error());
+    if (auto started = (*member)->start(); !started) return fail(started.error());
     const Incarnation incarnation = (*member)->identity().incarnation;
     engine_.emplace(std::move(*member), options_, lifecycle_, doctor_);
     return incarnation;
@@ -107,6 +124,7 @@ class Driver {
   Surveyor surveyor_;
   Doctor doctor_;
   std::optional<restore::Survivor> survivor_;  // between ReadData and Recover
+  std::unique_ptr<RunningMember> loaded_;      // between Load and Serve
   std::unique_ptr<WaitingPorts> ports_;
   std::optional<EngineLink> engine_;
 };
@@ -142,19 +160,38 @@ Action Driver::serve(Action action) {
   return action;
 }
 
+/// Creating a directory takes seconds on a busy machine. The peer port responds meanwhile, so that the doctor does not take the
+/// member for stopped.
+Result<std::unique_ptr<RunningMember>> Driver::open_directory(const raft::Membership& bootstrap) {
+  OwnView view{
+      self(),
+      {.state = MemberState::closed, .obstacle = "it is starting", .waits_for = "opening its data directory", .starting = true}};
+  view.self.incarnation = unknown_incarnation;
+  transport::Config links = inquiry_settings(options_, view.self);
+  links.listen_client.clear();
+  // If it cannot be opened, RunningMember::start() says why.
+  const auto peer_port = WaitingPorts::open(links, std::nullopt, view, lifecycle_, doctor_, log_);
+  return program_.open(self(), bootstrap);
+}
+
 Result<void> Driver::update_ports() {
   const std::optional<OwnView> view = lifecycle_.with(&Lifecycle::waiting);
-  if (ports_ && (!view || view->self.incarnation != ports_->view().self.incarnation)) ports_.reset();
+  const auto settings_in = [](const OwnView& own) { return std::tuple(own.self.incarnation, own.self.token, own.report.starting); };
+  if (ports_ && (!view || settings_in(*view) != settings_in(ports_->view()))) ports_.reset();
   if (!view) return {};
   const bool is_news = !ports_ || ports_->view().report.waits_for != view->report.waits_for;
   if (!ports_) {
-    auto opened =
-        WaitingPorts::open(inquiry_settings(options_, view->self), program_.http_port(), *view, lifecycle_, doctor_, log_);
-    if (!opened) return fail(opened.error());
+    // HTTP clients know that a refused connection has sent nothing, so an ordinary start opens their port only for the doctor's
+    // sake.
+    const bool opens_http = !view->report.starting || options_.listen_client.empty();
+    auto opened = WaitingPorts::open(inquiry_settings(options_, view->self), opens_http ? program_.http_port() : std::nullopt,
+                                     *view, lifecycle_, doctor_, log_);
+    // Load or Serve names the real cause, such as another process that has the directory.
+    if (!opened) return view->report.starting ? Result<void>() : fail(opened.error());
     ports_ = std::move(*opened);
   }
   ports_->update(*view);
-  if (is_news) program_.show_waiting(view->report.waits_for, lifecycle_.with(&Lifecycle::has_announced));
+  if (is_news && !view->report.starting) program_.show_waiting(view->report.waits_for, lifecycle_.with(&Lifecycle::has_announced));
   return {};
 }
 

@@ -20,7 +20,10 @@ EngineLink::EngineLink(std::unique_ptr<RunningMember> member, const Options& opt
         std::move(call), full_view(), [this](engine::Event event) { member_->transport().post(std::move(event)); },
         lists ? member_->engine().clients() : engine::ClientList());
   };
-  member_->transport().set_examiner({complete, take});
+  const auto on_caller = [&lifecycle](const ListedMember& caller) {
+    lifecycle.with([&](Lifecycle& machine) { machine.note_visitor(caller, transport::Transport::clock()); });
+  };
+  member_->transport().set_examiner({complete, take, on_caller});
 }
 
 OwnView EngineLink::full_view() const {

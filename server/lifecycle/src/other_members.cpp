@@ -1,28 +1,69 @@
 #include "other_members.hpp"
 #include <algorithm>
+#include <set>
 #include <utility>
+#include "conclave/base/assert.hpp"
 
 namespace conclave::lifecycle {
+namespace {
 
-Result<Client> join_client(const Options& options, const std::vector<std::string>& endpoints) {
-  ClientOptions client;
-  client.endpoints = endpoints;
-  client.name = options.name;
-  client.request_timeout = std::chrono::seconds(30);
-  client.user = options.join_user;
-  client.password_file = options.join_password_file;
-  const options::TlsPaths& tls = options.client_tls;
-  if (!tls.cert_file.empty()) client.tls = TlsOptions{tls.trusted_ca_file, tls.cert_file, tls.key_file, {}};
-  return Client::open(std::move(client));
-}
-
-action::Probe::Outcome probe(const Options& options, const Identity& self, const action::Probe& request) {
+action::Probe::Outcome probe_as(const Options& options, const Identity& self, const action::Probe& request) {
   std::vector<transport::ProbeTarget> targets = other_members(self, request.peers);
   if (targets.empty()) return std::vector<PeerAnswer>();
   for (transport::ProbeTarget& target : targets) target.roll_call = request.roll_call;
   // Where machines or links need a longer election timeout, so does a TLS handshake. A stop waits for the probe, hence the limit.
   const Duration timeout = std::clamp<Duration>(options.election_timeout, probe_timeout, 5 * probe_timeout);
   return transport::probe_peers(inquiry_settings(options, self), targets, timeout);
+}
+
+std::set<std::string> tokens_to_try(const Options& options, const Identity& self) {
+  const std::vector<std::string> defaults = other_tokens(self.token);
+  std::set<std::string> tokens(defaults.begin(), defaults.end());
+  // An import has conclave's default token unless it was given one, while etcd's flags still have the old one.
+  if (const std::string imported = config_of(options).import_token; !imported.empty())
+    tokens.insert({imported, options.cluster_token});
+  tokens.erase(self.token);
+  return tokens;
+}
+
+}  // namespace
+
+Result<Client> join_client(const Options& options, const std::vector<std::string>& endpoints) {
+  ClientOptions client;
+  client.endpoints = endpoints;
+  // Members before version 0.5 record port 0 if they have only etcd's flags.
+  std::erase_if(client.endpoints, [](const std::string& endpoint) { return endpoint.ends_with(":0"); });
+  client.name = options.name;
+  client.request_timeout = std::chrono::seconds(30);
+  client.user = options.join_user;
+  client.password_file = options.join_password_file;
+  const options::TlsPaths& tls = options.client_tls;
+  if (options::advertises_tls(options)) client.tls = TlsOptions{tls.trusted_ca_file, tls.cert_file, tls.key_file, {}};
+  return Client::open(std::move(client));
+}
+
+action::Probe::Outcome probe(const Options& options, const Identity& self, const action::Probe& request) {
+  auto answers = probe_as(options, self, request);
+  if (!answers) return answers;
+  CONCLAVE_ASSERT(answers->size() == request.peers.size());
+  for (const std::string& token : tokens_to_try(options, self)) {
+    action::Probe again{{}, request.roll_call};
+    std::vector<PeerAnswer*> refused;
+    for (std::size_t i = 0; i < answers->size(); ++i) {
+      if (!(*answers)[i].refuses_token) continue;
+      again.peers.push_back(request.peers[i]);
+      refused.push_back(&(*answers)[i]);
+    }
+    const auto second = probe_as(options, {.name = self.name, .token = token, .incarnation = self.incarnation}, again);
+    for (std::size_t i = 0; second && i < refused.size(); ++i) {
+      if (!(*second)[i].failure.empty()) continue;
+      *refused[i] = (*second)[i];
+      refused[i]->token = token;
+    }
+  }
+  for (PeerAnswer& answer : *answers)
+    if (answer.refuses_token) answer.failure += "; compare --cluster-token or --initial-cluster-token";
+  return answers;
 }
 
 /// The member list stands in for the answer to a probe, which members of 0.1.0 do not give.
@@ -47,7 +88,8 @@ action::ListMembers::Outcome list_members(const Options& options) {
   return action::ListMembers::List{std::move(answer), cluster->cluster_token};
 }
 
-action::ChangeMembers::Outcome change_members(const Options& options, const action::ChangeMembers& request) {
+action::ChangeMembers::Outcome change_members(const Options& options, const std::string& name,
+                                              const action::ChangeMembers& request) {
   using Verb = action::ChangeMembers::Verb;
   // A member with --join does not try again. One with --members must soon see what else has happened.
   const milliseconds timeout =
@@ -60,10 +102,10 @@ action::ChangeMembers::Outcome change_members(const Options& options, const acti
   if (status->cluster != request.cluster)
     return fail(Errc::wrong_cluster, "the client address of " + status->name + " belongs to another cluster, " +
                                          to_string(status->cluster) + "; check the members' --advertise-client");
-  const Ask change = request.verb == Verb::remove_self ? Ask{Ask::MemberRemove{options.name}}
+  const Ask change = request.verb == Verb::remove_self ? Ask{Ask::MemberRemove{name}}
                      : request.verb == Verb::move_self
-                         ? Ask{Ask::MemberUpdate{options.name, options.advertise_peer}}
-                         : Ask{Ask::MemberAdd{options.name, options.advertise_peer, request.standby, request.replica}};
+                         ? Ask{Ask::MemberUpdate{name, options.advertise_peer}}
+                         : Ask{Ask::MemberAdd{name, options.advertise_peer, request.standby, request.replica}};
   const auto changed = client->submit(change, timeout).get();
   if (changed) return {};
   // The cluster has just responded, so it is not this member's settings that keep the request from being sent.

@@ -31,7 +31,8 @@ action::Recover::Outcome recover(const Options& options, const action::Recover& 
     return restore::write_member(*cluster, succession.self.name, directory, log);
   };
   const std::vector<StateCopy>& old = request.view.report.copies;
-  if (auto written = old.empty() ? fill(options.data_dir) : storage::replace_data(options.data_dir, options.recovery_id, fill);
+  if (auto written =
+          old.empty() ? fill(options.data_dir) : storage::replace_data(options.data_dir, config_of(options).recovery_id, fill);
       !written)
     return fail(written.error());
   if (!old.empty()) summarize_set_aside(options, old.front());

@@ -25,7 +25,7 @@ Config config_of(const Options& options) {
           .replica = options.replica,
           .restore_from = options.restore_from,
           .recover_from = options.recover_from,
-          .recovery_id = options.recovery_id,
+          .recovery_id = options.force_new_cluster ? forced_recovery_id : options.recovery_id,
           .recover_after = options.recover_after,
           .election_timeout = options.election_timeout,
           .import_token = options.as_etcd ? Options().cluster_token : ""};

@@ -21,6 +21,9 @@ class SharedLifecycle {
   void complete(PeerReport& report) {
     with([&](const Lifecycle& lifecycle) { lifecycle.complete(report); });
   }
+  void complete(OwnView& view) {
+    with([&](const Lifecycle& lifecycle) { lifecycle.complete(view); });
+  }
 
  private:
   std::mutex mutex_;

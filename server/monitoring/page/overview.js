@@ -38,7 +38,7 @@ const ALARMS = new Map([
   ["disk-damaged", ["The member has found damage in its files that it could not repair.", "Run `conclavectl scrub`, which names it."]],
   ["disk-failing", ["The member has found damage in its files three times within a day.", "Replace its disk."]],
   ["log-lost", ["The member lacks log entries that it had acknowledged, as after a rollback of its disk. It neither votes nor serves.",
-    "With `--members` it rejoins by itself. Otherwise empty its data directory and run `conclavectl member replace NAME`."]],
+    "It rejoins by itself once the other members have a quorum."]],
   ["spare-missing", ["Fewer spares respond than the cluster should have.", "Start another spare."]],
   ["zone-at-risk", ["The cluster would not survive the loss of a zone.", "Start the voters that are down, or run voters or spares in three zones."]],
   ["clock-skew", ["The member's time of day differs by more than 5 s from that of most other members. Leases and locks are not affected, but times in the backup and the history may be wrong.",

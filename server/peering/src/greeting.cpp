@@ -21,6 +21,8 @@ Greeting Peers::greet(protocol::PeerHello hello, const Reception& reception, con
                       : reception.waiting != nullptr ? turn_away(hello)
                                                      : answer_member(hello, reception, now);
   if (greeting.welcome && is_called_by_name) greeting.welcome->member = self_.id_of_name;
+  greeting.shows_visitor = greeting.kind != Greeting::Kind::link && hello.token_hash == self_.token_hash && !hello.name.empty() &&
+                           !hello.address.empty() && reception.is_certified_for(hello.address);
   return greeting;
 }
 

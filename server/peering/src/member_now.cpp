@@ -1,5 +1,6 @@
 #include "conclave/peering/member_now.hpp"
 
+#include "conclave/engine/ancestry.hpp"
 #include "conclave/engine/engine.hpp"
 
 namespace conclave::peering {
@@ -21,7 +22,8 @@ MemberNow member_now(const engine::Engine& engine) {
           .timeline = engine.timeline().id,
           .restored_from = engine.timeline().restored_from,
           .requests = engine::RequestLimits::set_in(core.membership().settings),
-          .last = last};
+          .last = last,
+          .ancestry = engine::ancestry_of(engine.timeline())};
 }
 
 }  // namespace conclave::peering

@@ -102,7 +102,7 @@ Incarnation draw_incarnation() {
 bool outlives_data(const std::filesystem::path& name) {
   constexpr const char* self_signed_certificates = "fixtures";
   return name == self_signed_certificates || name == "LOCK" || name == "lost+found" || name == set_aside_name || name.string().starts_with(recoveries_name) ||
-         name.stem() == scrub_record_name;
+         name.stem() == scrub_record_name || name.stem() == peers_note_name;
 }
 
 Result<bool> counts_as_empty(const std::filesystem::path& root) {

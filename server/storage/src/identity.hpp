@@ -40,6 +40,7 @@ struct DataDirectory {
 [[nodiscard]] Result<File> lock_directory(const std::filesystem::path& root);
 /// The file with the ids of used recoveries.
 inline constexpr const char* recoveries_name = "RECOVERIES";
+inline constexpr const char* peers_note_name = "PEERS";
 /// Whether this entry of a data directory is no part of the member's data, and stays when that is removed.
 [[nodiscard]] bool outlives_data(const std::filesystem::path& name);
 /// True if it holds nothing but what precedes the file IDENTITY.

@@ -74,12 +74,18 @@ Result<void> finish_part(const std::filesystem::path& root, const char* part) {
   return std::string_view(part) == replacement_name ? move_into_place(root / part, root) : move_out_rest(root, part);
 }
 
-/// One on each line.
-Result<std::string> used_recoveries(const std::filesystem::path& root) {
-  const auto there = is_there(root / recoveries_name);
-  if (!there) return fail(there.error());
-  return *there ? read_file(root / recoveries_name) : Result<std::string>();
+/// A missing file stands for the empty text.
+Result<std::string> read_note(const std::filesystem::path& path) {
+  return is_there(path).and_then([&](bool there) { return there ? read_file(path) : Result<std::string>(); });
 }
+
+Result<void> write_note(const std::filesystem::path& path, const std::string& note) {
+  if (!note.empty()) return write_file_atomically(path, note);
+  return remove_file(path).and_then([&] { return sync_directory(path.parent_path()); });
+}
+
+/// One on each line.
+Result<std::string> used_recoveries(const std::filesystem::path& root) { return read_note(root / recoveries_name); }
 
 Result<void> write_recoveries(const std::filesystem::path& root, const std::string& added, const std::filesystem::path& target) {
   const auto used = used_recoveries(root);
@@ -137,19 +143,30 @@ Result<bool> is_recovery_used(const std::filesystem::path& directory, const std:
 Result<void> mark_recovery_used(const std::filesystem::path& directory, const std::string& recovery_id) {
   const auto used = is_recovery_used(directory, recovery_id);
   if (!used) return fail(used.error());
-  return *used ? Result<void>() : write_recoveries(directory, recovery_id, directory);
+  if (*used) return {};
+  const auto lock = lock_directory(directory);  // which also creates it
+  return lock ? write_recoveries(directory, recovery_id, directory) : fail(lock.error());
 }
 
-Result<std::string> read_rival_note(const std::filesystem::path& directory) {
-  const auto there = is_there(directory / rival_note_name);
-  if (!there) return fail(there.error());
-  return *there ? read_file(directory / rival_note_name) : Result<std::string>();
+Result<void> forget_recovery(const std::filesystem::path& directory, const std::string& recovery_id) {
+  auto used = used_recoveries(directory);
+  if (!used) return fail(used.error());
+  const std::size_t at = ("\n" + *used).find("\n" + recovery_id + "\n");
+  if (at == std::string::npos) return {};
+  const auto lock = lock_directory(directory);
+  return lock ? write_note(directory / recoveries_name, used->erase(at, recovery_id.size() + 1)) : fail(lock.error());
 }
+
+Result<std::string> read_rival_note(const std::filesystem::path& directory) { return read_note(directory / rival_note_name); }
 
 Result<void> write_rival_note(const std::filesystem::path& directory, const std::string& note) {
-  if (!note.empty()) return write_file_atomically(directory / rival_note_name, note);
-  if (auto removed = remove_file(directory / rival_note_name); !removed) return removed;
-  return sync_directory(directory);
+  return write_note(directory / rival_note_name, note);
+}
+
+Result<std::string> read_peers_note(const std::filesystem::path& directory) { return read_note(directory / peers_note_name); }
+
+Result<void> write_peers_note(const std::filesystem::path& directory, const std::string& note) {
+  return write_note(directory / peers_note_name, note);
 }
 
 Result<std::filesystem::path> make_scratch_directory(const std::filesystem::path& directory) {

@@ -43,7 +43,7 @@ class ProbeLink final : public Link {
   void on_frame(protocol::Frame frame) override {
     const auto probe = probe_.lock();
     if (probe != nullptr && frame.kind == protocol::FrameKind::farewell) {
-      if (const auto why = protocol::decode_farewell(frame.payload)) probe->failed("rejected by the peer: " + why->context);
+      if (const auto why = protocol::decode_farewell(frame.payload)) probe->rejected(*why);
     }
     if (probe == nullptr || frame.kind != protocol::FrameKind::peer_welcome) return close(std::nullopt);
     const auto welcome = protocol::decode_peer_welcome(frame.payload);
@@ -73,6 +73,12 @@ void PeerProbe::answered(const protocol::PeerWelcome& welcome) {
 
 void PeerProbe::failed(const std::string& why) {
   if (!std::exchange(ended_, true)) answer_.failure = target_.peer_address + ": " + why;
+}
+
+void PeerProbe::rejected(const Error& why) {
+  // An inquiry names no cluster, so only its token can be wrong.
+  if (!ended_) answer_.refuses_token = why.code == Errc::wrong_cluster && hub_.config.cluster.is_zero();
+  failed("rejected by the peer: " + why.context);
 }
 
 void PeerProbe::start() {

@@ -22,6 +22,7 @@ class PeerProbe : public std::enable_shared_from_this<PeerProbe> {
   [[nodiscard]] bool has_ended() const { return ended_; }
   void answered(const protocol::PeerWelcome& welcome);
   /// Only the first answer or failure counts.
+  void rejected(const Error& why);
   void failed(const std::string& why);
 
  private:

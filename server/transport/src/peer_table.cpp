@@ -182,6 +182,7 @@ peering::Greeting PeerTable::greet(const protocol::PeerHello& hello, std::functi
   link_to_members();
   if (greeting.welcome && greeting.welcome->report && hub_.examiner) hub_.examiner->complete(*greeting.welcome->report);
   if (greeting.welcome && greeting.welcome->report && hello.roll_call) hub_.emit(engine::RollCallAsked{});
+  if (greeting.shows_visitor && hub_.examiner && hub_.examiner->on_caller) hub_.examiner->on_caller({hello.name, hello.address});
   return greeting;
 }
 

@@ -23,13 +23,16 @@ PeerReport report_with_copies() {
                       .serves = true,
                       .parent_cluster = ClusterId(9),
                       .branch = {Term(10), Index(11), Revision(12)},
-                      .successor_revision = Revision(13)};
+                      .successor_revision = Revision(13),
+                      .successor_is_unconfirmed = true};
   return {.state = MemberState::closed,
           .client_address = "h:1",
           .copies = {own, {.kind = StateCopy::Kind::set_aside}},
           .waits_for = "n2",
           .recovering = true,
-          .stored = Index()};
+          .stored = Index(),
+          .name = "n1",
+          .starting = true};
 }
 
 }  // namespace

@@ -164,7 +164,7 @@ TEST_CASE_METHOD(AdmissionBench, "a member whose disk was rolled back raises log
   const std::size_t lost = roll_back_follower();
   bench.run(seconds(13));
   CHECK(bench[lost].engine->status().alarms == std::vector<std::string>{"log-lost"});
-  check_only_status(lost, "conclavectl member replace n" + std::to_string(lost + 1));
+  check_only_status(lost, "It rejoins by itself");
   CHECK(raft::log_loss(bench[lost].engine->core()).value().replaceable);
   CHECK(bench[bench.leader()].engine->status().alarms == std::vector<std::string>{"member-down"});
 }

@@ -23,6 +23,26 @@ TEST_CASE("a recovery replaces its parent and earlier recoveries, and a restore 
   CHECK(find_rival(child(3), std::vector{child(2)}) == Rival{"n2"});
   CHECK_FALSE(find_rival(child(2), std::vector{parent}).has_value());
 
+  SECTION("what only a backup has shown does not count beside a leader, and any member's copy confirms it") {
+    StateCopy backup = child(3);
+    backup.kind = StateCopy::Kind::backup;
+    StateCopy reader = parent;
+    reader.successor_revision = Revision(3000);
+    reader.successor_is_unconfirmed = true;
+    StateCopy serving = parent;
+    serving.serves = true;
+    for (const StateCopy& witness : {backup, reader}) {
+      const auto rival = find_rival(parent, std::vector{witness});
+      CHECK(rival.value().is_unconfirmed);
+      CHECK(decode_rival(encode_rival(rival)).value() == rival);
+      CHECK_FALSE(find_rival(serving, std::vector{witness}).has_value());
+      CHECK_FALSE(find_rival(parent, std::vector{witness, serving}).has_value());
+      CHECK(find_rival(parent, std::vector{witness, child(2)}) == Rival{"n2", Revision(3000)});
+    }
+    reader.successor_is_unconfirmed = false;
+    CHECK(find_rival(serving, std::vector{reader}) == Rival{"n1", Revision(3000)});
+  }
+
   StateCopy restored = child(2);
   restored.recovered = false;
   CHECK(find_rival(parent, std::vector{restored}) == Rival{"n2"});
@@ -33,7 +53,7 @@ TEST_CASE("a recovery replaces its parent and earlier recoveries, and a restore 
 }
 
 TEST_CASE("the note of a rival survives its encoding, and a damaged one is not taken for none") {
-  const Rival rival{"the backup /mnt/my backup", Revision(7)};
+  const Rival rival{"the backup /mnt/my backup", Revision(7), true};
   CHECK(decode_rival(encode_rival(rival)).value() == rival);
   CHECK_FALSE(decode_rival("").value().has_value());
   for (const char* note : {"7", "7 ", "7 n1", "x n1\n", "\n"}) CHECK(decode_rival(note).error().code == Errc::corruption);

@@ -1,4 +1,5 @@
 #include "context.hpp"
+#include <algorithm>
 #include <utility>
 #include "conclave/base/assert.hpp"
 #include "mutants.hpp"
@@ -30,12 +31,13 @@ OwnView Context::unread_view() const {
   return {.self = self,
           .report = {.state = MemberState::closed,
                      .obstacle = "it has data of cluster " + to_string(self.cluster) + "; run `conclavectl doctor`"},
-          .administrators = Administrators{true}};
+          .administrators = Administrators{.access_control = true, .is_known = false}};
 }
 
 OwnView Context::closed_view(const std::optional<OwnView>& data) const {
   OwnView view = unread_view();
   view.report.copies = {{.cluster = self.cluster}};
+  view.administrators = Administrators{true};
   if (!data) return view;
   view.report.voters = data->report.voters;
   view.report.copies = {data->report.copies.at(0)};
@@ -47,13 +49,45 @@ OwnView Context::closed_view(const std::optional<OwnView>& data) const {
 
 void Context::complete(PeerReport& report) const {
   report.client_address = config.client_address;
-  for (StateCopy& copy : report.copies)
-    if (rival && copy.cluster == self.cluster) copy.successor_revision = rival->successor_revision;
+  report.name = self.name;
+  for (StateCopy& copy : report.copies) {
+    if (!rival || copy.cluster != self.cluster) continue;
+    copy.successor_revision = rival->successor_revision;
+    copy.successor_is_unconfirmed = rival->is_unconfirmed;
+  }
   if (set_aside) report.copies.push_back(*set_aside);
   report.recovering = report.recovering || (order && order->kind == Order::Kind::recover);
   if (!report.recovering || report.state != MemberState::empty) return;
   report.state = MemberState::blocked;
   report.obstacle = "it is recovering the cluster";
+}
+
+void Context::complete(OwnView& view) const {
+  complete(view.report);
+  view.callers = left_behind;
+  view.callers.insert(view.callers.end(), peers.begin(), peers.end());
+  for (ListedMember& caller : waiting ? caller_addresses() : std::vector<ListedMember>()) view.callers.push_back(std::move(caller));
+}
+
+/// Until a recovered cluster has its voters back, it keeps calling its old peers. One of them may have recovered the cluster too,
+/// behind a broken link, and the two must meet.
+void Context::follow(const raft::Membership& membership) {
+  const std::vector<ListedMember> earlier = std::exchange(peers, addresses_in(membership));
+  if (peers_note.empty() || membership.voters.size() >= membership.timeline.former_voters) return;
+  for (const ListedMember& peer : earlier)
+    if (std::ranges::count(peers, peer.name, &ListedMember::name) == 0) peers.push_back(peer);
+}
+
+std::vector<ListedMember> Context::contacts(std::span<const PeerAnswer> answers) const {
+  std::vector<ListedMember> known = known_members(config, self);
+  known.insert(known.end(), peers.begin(), peers.end());
+  return peers_to_ask({self.name, {}, {}}, known, answers);
+}
+
+action::RecordPeers Context::record_peers() const {
+  std::vector<ListedMember> all = peers;
+  all.insert(all.end(), left_behind.begin(), left_behind.end());
+  return {encode_peers({self.name, self.token, probe(std::move(all)).peers})};
 }
 
 std::vector<ListedMember> Context::caller_addresses() const {
@@ -64,28 +98,29 @@ std::vector<ListedMember> Context::caller_addresses() const {
 }
 
 action::TakeSurvey Context::survey(OwnView view) const {
-  view.callers = caller_addresses();
-  complete(view.report);
+  complete(view);
   return {std::move(view), order ? order->recovery.keep : ClusterId()};
 }
 
-action::Probe Context::probe(std::vector<ListedMember> peers, bool roll_call) const {
-  std::erase_if(peers, [&](const ListedMember& peer) { return peer.name == self.name; });
-  return {std::move(peers), roll_call};
+action::Probe Context::probe(std::vector<ListedMember> targets, bool roll_call) const {
+  std::erase_if(targets, [&](const ListedMember& peer) { return peer.name == self.name; });
+  return {std::move(targets), roll_call};
 }
 
 bool Context::learn(const StateCopy& own, std::span<const StateCopy> others) {
   const std::optional<Rival> found = find_rival(own, others);
+  if (!found || (mutants::check_only_with_members && config.mode != StartMode::members)) return false;
+  const Rival both = combine(rival, *found);
   // The next recovery adds the margin, so the successor's ordinary writes need no new note.
   const Revision known = is_replaced() ? rival->successor_revision.plus(revision_margin / 2) : Revision();
-  if (!found || (rival && found->successor_revision <= known)) return false;
+  if (rival && found->successor_revision <= known && both.is_unconfirmed == rival->is_unconfirmed) return false;
   if (found->replaces()) {
     log.warning("a recovery has replaced this member's timeline", {{"shown_by", found->witness}});
   } else {
     log.error("another cluster claims to replace this one",
               {{"why", found->witness + " has another history; run `conclavectl doctor`"}});
   }
-  rival = found;
+  rival = both;
   return true;
 }
 

@@ -30,7 +30,14 @@ struct Context {
   std::optional<Rival> rival{};
   std::optional<Order> order{};
   std::string refusal{};
-  std::map<std::string, Caller> callers{};  ///< recent ones, by name
+  std::map<std::string, Caller> callers{};   ///< recent ones, by name
+  std::map<std::string, Caller> visitors{};  ///< likewise
+
+  /// Of its newest membership. They outlast its data.
+  std::vector<ListedMember> peers{};
+  std::string peers_note{};  ///< as on the disk
+  /// Visitors that have responded with an earlier or a competing timeline of this cluster.
+  std::vector<ListedMember> left_behind{};
 
   std::optional<OwnView> waiting{};
   std::string announced{};
@@ -47,10 +54,16 @@ struct Context {
   [[nodiscard]] OwnView unread_view() const;
 
   void complete(PeerReport& report) const;
+  void complete(OwnView& view) const;
+  /// Takes `peers` from the newest membership.
+  void follow(const raft::Membership& membership);
+  /// All other members that it knows of, and the voters that `answers` name.
+  [[nodiscard]] std::vector<ListedMember> contacts(std::span<const PeerAnswer> answers = {}) const;
+  [[nodiscard]] action::RecordPeers record_peers() const;
   [[nodiscard]] std::vector<ListedMember> caller_addresses() const;
   [[nodiscard]] action::TakeSurvey survey(OwnView view) const;
   /// Leaves this member out.
-  [[nodiscard]] action::Probe probe(std::vector<ListedMember> peers, bool roll_call = false) const;
+  [[nodiscard]] action::Probe probe(std::vector<ListedMember> targets, bool roll_call = false) const;
 
   [[nodiscard]] bool is_replaced() const { return rival && rival->replaces(); }
   /// Takes note of a rival among `others`. True: that is news, and remember() is due.
@@ -59,6 +72,9 @@ struct Context {
   /// A member that cannot write the note still acts on it while it runs.
   void remembered(const Result<void>& written) const;
 
+  /// The option that has a recovery id, for messages.
+  [[nodiscard]] std::string recovery_option() const { return is_forced() ? "--force-new-cluster" : "--recover-from"; }
+  [[nodiscard]] bool is_forced() const { return config.recovery_id == forced_recovery_id; }
   /// Drops an order to set aside data that the member no longer has.
   [[nodiscard]] bool has_order();
   [[nodiscard]] action::Exit cannot_start(const Error& why) const;

@@ -7,10 +7,44 @@ namespace conclave::lifecycle {
 
 MemberId Identity::id() const { return member.is_zero() ? engine::member_id(token, name) : member; }
 
+std::string encode_peers(const PeersNote& note) {
+  if (note.peers.empty()) return {};
+  std::string text = note.name + " " + note.token + "\n";
+  for (const ListedMember& peer : note.peers) text += peer.name + " " + peer.peer_address + "\n";
+  return text + std::to_string(NameHash().add(text).value()) + "\n";
+}
+
+std::optional<PeersNote> decode_peers(const std::string& text) {
+  std::vector<std::string> words(1);
+  for (const char letter : text) {
+    if (letter == ' ' || letter == '\n') {
+      words.emplace_back();
+    } else {
+      words.back() += letter;
+    }
+  }
+  if (words.size() < 2) return std::nullopt;
+  PeersNote note{words[0], words[1], {}};
+  // The checksum and an empty word come last.
+  for (std::size_t i = 2; i + 3 < words.size(); i += 2) note.peers.push_back({words[i], words[i + 1]});
+  if (encode_peers(note) != text) return std::nullopt;
+  return note;
+}
+
+std::vector<std::string> other_tokens(const std::string& token) {
+  std::vector<std::string> defaults{"conclave", "etcd-cluster"};
+  if (std::erase(defaults, token) == 0) return {};
+  return defaults;
+}
+
+bool is_same_token(const std::string& one, const std::string& other) {
+  return one == other || std::ranges::count(other_tokens(one), other) != 0;
+}
+
 Identity identity_of(const Config& config, const Owner* owner) {
   Identity self{config.name, config.token, config.members};
   if (owner == nullptr) return self;
-  if (!config.token_given) self.token = owner->token;
+  if (!config.token_given || is_same_token(config.token, owner->token)) self.token = owner->token;
   if (!config.name_given) self.name = owner->name;
   if (self.token == owner->token) self.cluster = owner->cluster;
   if (self.token == owner->token && self.name == owner->name) self.member = owner->member;
@@ -33,7 +67,7 @@ Result<raft::Membership> bootstrap_membership(const Config& config, const Identi
 }
 
 std::vector<ListedMember> known_members(const Config& config, const Identity& self) {
-  std::vector<ListedMember> members = self.members;
+  std::vector<ListedMember> members = config.mode == StartMode::members ? self.members : std::vector<ListedMember>();
   if (!config.recover_from.name.empty() && std::ranges::count(members, config.recover_from) == 0)
     members.push_back(config.recover_from);
   return members;

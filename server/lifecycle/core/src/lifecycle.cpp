@@ -49,6 +49,9 @@ Action Lifecycle::next(const Event& event, Instant now) {
   CONCLAVE_ASSERT(now >= member.now);
   member.now = now;
   std::erase_if(member.callers, [now](const auto& caller) { return now - caller.second.called >= callers_remembered; });
+  // A visitor calls again after a pause and a probe, each of which may take an election timeout.
+  const Duration visits_remembered = callers_remembered + 2 * member.config.election_timeout;
+  std::erase_if(member.visitors, [&](const auto& visitor) { return now - visitor.second.called >= visits_remembered; });
   Step step = parts_->handle(event);
   while (State* const entered = std::get_if<State>(&step)) {
     parts_->state = std::move(*entered);
@@ -62,6 +65,11 @@ void Lifecycle::note_caller(const ListedMember& caller, ClusterId cluster, Insta
   if (callers.size() < raft::members_max || callers.contains(caller.name)) callers[caller.name] = {caller, cluster, now};
 }
 
+void Lifecycle::note_visitor(const ListedMember& visitor, Instant now) {
+  auto& visitors = parts_->member.visitors;
+  if (visitors.size() < raft::members_max || visitors.contains(visitor.name)) visitors[visitor.name] = {visitor, {}, now};
+}
+
 void Lifecycle::take(Order order) {
   // A recovery that is under way ends by its own survey.
   if (std::holds_alternative<Recovering>(parts_->state) && order.kind != Order::Kind::recover) return;
@@ -71,14 +79,10 @@ void Lifecycle::take(Order order) {
 
 const Identity& Lifecycle::identity() const { return parts_->member.self; }
 
-std::optional<OwnView> Lifecycle::waiting() const {
-  std::optional<OwnView> view = parts_->member.waiting;
-  if (view) view->callers = parts_->member.caller_addresses();
-  return view;
-}
-
+std::optional<OwnView> Lifecycle::waiting() const { return parts_->member.waiting; }
 bool Lifecycle::has_announced() const { return !parts_->member.announced.empty(); }
 void Lifecycle::complete(PeerReport& report) const { parts_->member.complete(report); }
+void Lifecycle::complete(OwnView& view) const { parts_->member.complete(view); }
 const std::string& Lifecycle::refusal() const { return parts_->member.refusal; }
 
 }  // namespace conclave::lifecycle

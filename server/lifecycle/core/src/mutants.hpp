@@ -37,4 +37,13 @@ CONCLAVE_PLANTED_BUG(fixed_revision_margin);
 /// A recovery from the backup asks only the members of its own list.
 CONCLAVE_PLANTED_BUG(ask_only_listed);
 
+/// Only a member with --members looks for a successor.
+CONCLAVE_PLANTED_BUG(check_only_with_members);
+
+/// What a peer has only read in the backup counts as proof of a successor.
+CONCLAVE_PLANTED_BUG(trust_unconfirmed_successor);
+
+/// A restored cluster does not continue the backup.
+CONCLAVE_PLANTED_BUG(continue_only_recovered);
+
 }  // namespace conclave::lifecycle::mutants

@@ -45,6 +45,13 @@ OwnView view_of(const Identity& self, const engine::Engine& engine) {
   return view;
 }
 
+std::vector<ListedMember> addresses_in(const raft::Membership& membership) {
+  std::vector<ListedMember> members;
+  members.reserve(membership.members.size());
+  for (const raft::Member& member : membership.members) members.push_back({member.name, member.peer_address});
+  return members;
+}
+
 OwnDirectory directory_in(const OwnView& view) {
   CONCLAVE_ASSERT(!view.report.copies.empty() && view.report.copies.front().kind == StateCopy::Kind::member);
   OwnDirectory own{view.self.name, view.self.id(), view.self.incarnation, view.report.copies.front()};
@@ -52,10 +59,9 @@ OwnDirectory directory_in(const OwnView& view) {
   own.term = view.status ? view.status->term : own.copy.term;
   own.membership_index = std::max(view.membership_index, view.self.let_in_at);
   own.has_declaration = engine::has_declaration(view.membership.settings);
-  for (const raft::Member& member : view.membership.members) {
-    own.members.push_back({member.name, member.peer_address});
+  own.members = addresses_in(view.membership);
+  for (const raft::Member& member : view.membership.members)
     if (raft::is_voter(view.membership, member.id)) own.voters.push_back(member.name);
-  }
   return own;
 }
 

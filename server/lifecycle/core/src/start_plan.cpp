@@ -48,7 +48,22 @@ Result<raft::Membership> joining_membership(std::string_view token, const PeerRe
   return membership;
 }
 
+bool shows_recovery(const PeerAnswer& answer) {
+  const StateCopy* const data = data_in(answer);
+  return (answer.report && answer.report->recovering) ||
+         (data != nullptr && (data->recovered || !data->successor_revision.is_zero()));
+}
+
 }  // namespace
+
+std::string token_among(std::span<const PeerAnswer> answers, const std::string& own) {
+  const auto weight = [](const PeerAnswer& answer) {
+    if (!answer.report || lacks_data(answer.report->state)) return 0;
+    return answer.report->leads ? 3 : runs_engine(answer.report->state) ? 2 : 1;
+  };
+  const auto best = std::ranges::max_element(answers, {}, weight);
+  return best == answers.end() || weight(*best) == 0 || best->token.empty() ? own : best->token;
+}
 
 bool succeeds(const PeerAnswer& answer, ClusterId cluster, TimelineId timeline) {
   return answer.report && !cluster.is_zero() && answer.parent_cluster == cluster &&
@@ -212,6 +227,7 @@ Result<start::DirectStep> StartPlan::decide(std::span<const PeerAnswer> answers)
                     " with an empty directory");
   // etcd's list for a running cluster has today's members, so no cluster id follows from it.
   if (options_.mode == StartMode::etcd_existing) return start::Wait{std::move(reasons)};
+  if (std::ranges::any_of(answers, shows_recovery)) return start::FollowRecovery{};
   return start::AssumeList{};
 }
 
@@ -235,6 +251,10 @@ bool StartPlan::has_say(const PeerAnswer& answer) const {
 
 start::Step StartPlan::among_empty(std::span<const PeerAnswer> answers, const std::string& obstacle) {
   const std::vector<Incarnation> before = std::exchange(empty_before_, {});
+  if (options_.members.empty())
+    return start::Wait{
+        "none of its peers responds with a cluster that this member could join; run `conclavectl doctor`, or give it "
+        "an empty data directory if it is meant for another cluster"};
   if (std::ranges::count(options_.members, options_.name, &InitialMember::name) == 0)
     return start::Wait{"none of --members has a cluster that this member could join, or none that has one responds"};
   std::string silent;

@@ -17,9 +17,10 @@ struct Step;
 struct Inspecting {
   static Step on(Context& member, const Begin& event);
   static Step on(Context& member, const Done<action::Inspect>& event);
+  static Step on(Context& member, const Done<action::UseRecoveryId>& event);
 };
 
-/// Has no data and no --members: it decides within seconds, or exits.
+/// Has never had data, and has no --members: it decides within seconds, or exits.
 class Joining {
  public:
   Step on(Context& member, const Begin& event);
@@ -32,15 +33,14 @@ class Joining {
 
  private:
   std::optional<Instant> deadline_;
-  std::optional<start::DirectStep> with_own_token_;  // while it tries the token of an import
+  bool has_waited_ = false;
 };
 
-/// Has no data, and waits until it can found the cluster of --members or join it.
+/// Has no data, and waits until it can join a cluster, or found that of --members.
 class Empty {
  public:
   static Step on(Context& member, const Begin& event);
   Step on(Context& member, const Done<action::ReserveIncarnation>& event);
-  Step on(Context& member, const Done<action::UseRecoveryId>& event);
   Step on(Context& member, const Done<action::Probe>& event);
   Step on(Context& member, const Done<action::CheckBackup>& event);
   Step on(Context& member, const Done<action::Restore>& event);
@@ -57,6 +57,7 @@ class Empty {
   void announce(Context& member, const std::string& reason) const;
 
   std::optional<StartPlan> plan_;
+  bool is_founder_ = false;
   Instant began_{};
   std::vector<PeerAnswer> answers_;
   std::optional<action::CheckBackup::Outcome> backup_;
@@ -67,10 +68,11 @@ class Empty {
   RecoveryTimer timer_;
 };
 
-/// Has data, and asks its peers and the backup whether that was replaced, before it serves it.
+/// Loads its data, and asks its peers and the backup whether that was replaced, before it serves it.
 class Checking {
  public:
   static Step on(Context& member, const Begin& event);
+  Step on(Context& member, const Done<action::Load>& event);
   Step on(Context& member, const Done<action::Probe>& event);
   Step on(Context& member, const Done<action::FindSuccessors>& event);
   Step on(Context& member, const Done<action::ReadData>& event);
@@ -83,13 +85,14 @@ class Checking {
   OwnView view_;
 };
 
-/// Runs the engine. With --members it probes the peers that it does not hear from, and all while it has no leader.
+/// Runs the engine. It probes the peers that it does not hear from, and all while it has no leader.
 class Serving {
  public:
   explicit Serving(std::optional<raft::Membership> bootstrap = {}) : bootstrap_(std::move(bootstrap)) {}
   Step on(Context& member, const Begin& event);
   static Step on(Context& member, const Done<action::Serve>& event);
   Step on(Context& member, const Done<action::Observe>& event);
+  Step on(Context& member, const Done<action::RecordPeers>& event);
   Step on(Context& member, const Done<action::Remember>& event);
   Step on(Context& member, const Done<action::Pause>& event);
   Step on(Context& member, const Done<action::InspectDamage>& event);
@@ -105,6 +108,7 @@ class Serving {
   };
   [[nodiscard]] Step judge(Context& member);
   [[nodiscard]] Step probe(const Context& member);
+  [[nodiscard]] Step probe_with_visitors(const Context& member, std::vector<ListedMember> peers);
   [[nodiscard]] std::vector<ListedMember> unheard_peers(const Context& member) const;
   [[nodiscard]] bool is_split_over(const Context& member) const;
 
@@ -112,9 +116,11 @@ class Serving {
   OwnView view_;
   std::map<std::string, Traffic> traffic_;
   std::vector<PeerAnswer> answers_;
-  std::vector<StateCopy> successors_;
-  Instant backup_due_{};
-  std::optional<DamagedDirectory> damaged_;  // as of the last probe
+  std::vector<ListedMember> visitors_;                // the end of the probe that is under way
+  std::optional<std::vector<StateCopy>> successors_;  // if it has looked into the backup in this round
+  Instant note_due_{};                                // after a failure to record the peers
+  std::optional<Instant> backup_due_;                 // nothing while it has a leader
+  std::optional<DamagedDirectory> damaged_;           // as of the last probe
   DamagePlan damage_plan_;
   std::optional<rejoin::Step> verdict_;  // why it stops
   RecoveryTimer timer_;
@@ -168,6 +174,7 @@ struct GivingUp {
   std::string damage{};
 
   Step on(Context& member, const Begin& event) const;
+  Step on(Context& member, const Done<action::RecordPeers>& event) const;
   Step on(Context& member, const Done<action::GiveUp>& event) const;
 };
 

@@ -69,6 +69,10 @@ struct PeerReport {
   // From version 0.4 on.
   std::optional<Index> stored{};  ///< the last committed entry that it has flushed; nothing: it does not run, or does not say
 
+  // From version 0.5 on.
+  std::string name{};
+  bool starting = false;  ///< with MemberState::closed: it loads its data, and needs no operator
+
   [[nodiscard]] static std::uint64_t hash_of(const std::string& name) { return NameHash().add(name).value(); }
   [[nodiscard]] bool declares(const std::string& name) const { return std::ranges::count(declared, hash_of(name)) != 0; }
   bool operator==(const PeerReport&) const = default;

@@ -2,18 +2,41 @@
 #include "states.hpp"
 
 namespace conclave::lifecycle {
+namespace {
+
+void wait_as_starting(Context& member, const std::string& reason) {
+  OwnView view = member.unread_view();
+  view.report.starting = true;
+  member.wait_as(std::move(view), reason);
+}
+
+Step read_closed_data(Context& member) {
+  wait_as_starting(member, "reading its data, which a recovery may have replaced");
+  return action::ReadData{};
+}
+
+}  // namespace
 
 Step Checking::on(Context& member, const Begin&) {
   member.self.incarnation = unknown_incarnation;
-  return member.probe(member.is_replaced() ? std::vector<ListedMember>() : known_members(member.config, member.self));
+  if (member.is_replaced()) return read_closed_data(member);
+  wait_as_starting(member, "loading its data");
+  return action::Load{};
+}
+
+Step Checking::on(Context& member, const Done<action::Load>& event) {
+  if (!event.outcome) return after_failure(member, event.outcome.error());
+  view_.membership = *event.outcome;
+  member.follow(view_.membership);
+  return member.probe(member.contacts());
 }
 
 Step Checking::on(Context& member, const Done<action::Probe>& event) {
   if (event.outcome) others_ = copies_in(*event.outcome);  // else opening the ports reports the certificate error
   // An ordinary restart beside a leader does not wait for the backup.
   const auto serves = [&](const StateCopy& copy) { return copy.cluster == member.self.cluster && copy.serves; };
-  if (member.is_replaced() || std::ranges::any_of(others_, serves)) return decide(member);
-  return action::FindSuccessors{};
+  if (std::ranges::any_of(others_, serves)) return decide(member);
+  return action::FindSuccessors{view_.membership};
 }
 
 Step Checking::on(Context& member, const Done<action::FindSuccessors>& event) {
@@ -26,13 +49,13 @@ Step Checking::on(Context& member, const Done<action::FindSuccessors>& event) {
   return decide(member);
 }
 
-/// Only the data says which timeline this is and where it came from, but reading it doubles the time of a start.
+/// Only applying the log shows which timeline this is, but that doubles the time of a start.
 Step Checking::decide(Context& member) const {
-  const StateCopy unread{.cluster = member.self.cluster, .recovered = true, .branch = {.first_revision = Revision(1)}};
-  const auto may_replace = [&](const StateCopy& copy) { return shows_replaced(copy, unread); };
-  if (!member.is_replaced() && std::ranges::none_of(others_, may_replace)) return Serving();
-  member.wait_as(member.unread_view(), "reading its data, which a recovery may have replaced");
-  return action::ReadData{};
+  const raft::Timeline& timeline = view_.membership.timeline;
+  const StateCopy loaded{.cluster = member.self.cluster, .recovered = timeline.recovered, .branch = timeline.branch};
+  const std::optional<Rival> rival = find_rival(loaded, others_);
+  if (rival && rival->replaces()) return read_closed_data(member);
+  return Serving();
 }
 
 Step Checking::on(Context& member, const Done<action::ReadData>& event) {

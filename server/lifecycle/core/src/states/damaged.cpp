@@ -7,7 +7,7 @@ Step Damaged::exit(const Context& member) const { return has_served_ ? member.ca
 Step Damaged::on(Context& member, const Begin&) {
   member.order.reset();
   const bool is_own = !member.owner || member.owner->name == member.self.name;
-  if (member.config.mode != StartMode::members || !is_own || member.probe(member.self.members).peers.empty()) return exit(member);
+  if (!is_own || member.contacts().empty()) return exit(member);
   return action::InspectDamage{};
 }
 
@@ -20,8 +20,7 @@ Step Damaged::on(Context& member, const Done<action::InspectDamage>& event) {
                    "its data is damaged (" + why_.context + ")");
   }
   directory_ = {member.self.name, member.self.cluster, event.outcome->recent_rejoins, event.outcome->has_room};
-  return member.probe(peers_to_ask({member.self.name, {}, {}}, known_members(member.config, member.self), answers_),
-                      directory_->recent_rejoins < engine::damage_per_day_max);
+  return member.probe(member.contacts(answers_), directory_->recent_rejoins < engine::damage_per_day_max);
 }
 
 Step Damaged::on(Context& member, const Done<action::Probe>& event) {

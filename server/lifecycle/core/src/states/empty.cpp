@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <iterator>
 #include "states.hpp"
 
 namespace conclave::lifecycle {
@@ -21,23 +22,22 @@ Step Empty::on(Context& member, const Done<action::ReserveIncarnation>& event) {
   if (!event.outcome) return after_failure(member, event.outcome.error());
   const Config& config = member.config;
   member.self.incarnation = *event.outcome;
-  StartPlan::Options options{config.token, config.name, *event.outcome, config.members, !config.restore_from.empty()};
+  const bool has_list = config.mode == StartMode::members;
+  StartPlan::Options options{member.self.token, member.self.name, *event.outcome,
+                             has_list ? config.members : std::vector<ListedMember>(), !config.restore_from.empty()};
   if (!config.recover_from.name.empty()) options.contacts.push_back(config.recover_from);
   options.standbys = config.standbys;
+  // A listed member has a say in founding a cluster, and its former address must not stay silent in its name.
+  std::ranges::copy_if(member.peers, std::back_inserter(options.standbys),
+                       [&](const ListedMember& peer) { return !lists(options.members, peer.name); });
+  is_founder_ = lists(options.members, member.self.name);
   plan_.emplace(std::move(options));
   began_ = member.now;
   change_.standby = config.standby;
   change_.replica = config.replica;
-  if (!lists(config.members, config.name)) backup_.emplace();
+  if (!is_founder_) backup_.emplace();
   member.wait_as({.report = plan_->report(obstacle(member), {})}, "contacting the other members");
-  if (config.recovery_id.empty()) return probe(member);
-  // The data that this directory is about to get is not what the operator meant to recover from.
-  if (config.recover_from.name == config.name) member.log.warning("--recover-from is not used: this member has no data");
-  return action::UseRecoveryId{};
-}
-
-Step Empty::on(Context& member, const Done<action::UseRecoveryId>& event) {
-  return event.outcome ? probe(member) : member.cannot_start(event.outcome.error());
+  return probe(member);
 }
 
 /// A spare that has recovered the cluster leads it, and only its calls tell the listed members of it.
@@ -55,9 +55,12 @@ Step Empty::on(Context& member, const Done<action::Probe>& event) {
   std::erase_if(answers_, [&](const PeerAnswer& answer) {
     return !lists(plan_->peers(), answer.name) && !(answer.report && answer.report->leads);
   });
+  if (const std::string token = token_among(answers_, member.self.token); token != member.self.token) {
+    member.self.token = token;
+    return Empty();
+  }
   // Joining must not depend on the backup, which may be unreachable on the same bad day.
-  const bool may_found =
-      lists(member.config.members, member.self.name) && std::ranges::all_of(answers_, &ClusterId::is_zero, &PeerAnswer::cluster);
+  const bool may_found = is_founder_ && std::ranges::all_of(answers_, &ClusterId::is_zero, &PeerAnswer::cluster);
   if (may_found && (!backup_ || member.now - backup_checked_ >= costly_retry)) return action::CheckBackup{};
   return decide(member);
 }

@@ -1,3 +1,4 @@
+#include <algorithm>
 #include "states.hpp"
 
 namespace conclave::lifecycle {
@@ -5,12 +6,13 @@ namespace conclave::lifecycle {
 Step Excluded::on(Context& member, const Begin&) {
   member.wait_as(member.closed_view(view_), "contacting the other members");
   view_.report.copies = member.waiting->report.copies;
+  if (!view_.membership.members.empty()) member.follow(view_.membership);
   return probe(member);
 }
 
 Step Excluded::probe(Context& member) const {
   if (member.has_order()) return obey(member, view_.report.copies.front());
-  std::vector<ListedMember> known = known_members(member.config, member.self);
+  std::vector<ListedMember> known = member.contacts();
   for (ListedMember& caller : member.caller_addresses()) known.push_back(std::move(caller));
   return member.probe(peers_to_ask(directory_in(view_), known, answers_));
 }
@@ -18,11 +20,22 @@ Step Excluded::probe(Context& member) const {
 Step Excluded::on(Context& member, const Done<action::Probe>& event) {
   if (!event.outcome) return member.cannot_start(event.outcome.error());
   answers_ = *event.outcome;
-  return member.learn(view_.report.copies.front(), copies_in(answers_)) ? member.remember() : judge(member);
+  const StateCopy& own = view_.report.copies.front();
+  if (member.learn(own, copies_in(answers_))) return member.remember();
+  const auto leader = std::ranges::find_if(answers_, [&](const PeerAnswer& answer) {
+    return answer.report && answer.report->leads && is_same_history({.cluster = answer.cluster, .timeline = answer.timeline}, own);
+  });
+  if (!member.rival || !member.rival->is_unconfirmed || leader == answers_.end()) return judge(member);
+  member.log.warning("serving again, because the timeline still has a leader",
+                     {{"leader", leader->name}, {"despite", member.rival->witness}});
+  member.rival.reset();
+  resumes_ = true;
+  return member.remember();
 }
 
 Step Excluded::on(Context& member, const Done<action::Remember>& event) {
   member.remembered(event.outcome);
+  if (resumes_) return action::Pause{member.config.election_timeout};
   return judge(member);
 }
 
@@ -30,7 +43,10 @@ Step Excluded::judge(Context& member) {
   OwnDirectory own = directory_in(view_);
   if (member.rival) own.copy.successor_revision = member.rival->successor_revision;
   const rejoin::Step step = judge_directory(own, answers_);
-  if (gives_up(step)) return GivingUp{step, own.copy};
+  if (gives_up(step)) {
+    member.peers = member.contacts(answers_);
+    return GivingUp{step, own.copy};
+  }
   if (std::holds_alternative<rejoin::Exit>(step)) return member.cannot_go_on(why_);
   if (const auto* wait = std::get_if<rejoin::Wait>(&step)) member.announce(wait->reason);
   resumes_ = std::holds_alternative<rejoin::Resume>(step);

@@ -16,6 +16,18 @@ Step obey(Context& member, const StateCopy& own) {
 
 Step GivingUp::on(Context& member, const Begin&) const {
   CONCLAVE_ASSERT(gives_up(verdict) && (copy.has_value() || !damage.empty()));
+  action::RecordPeers request = member.record_peers();
+  if (request.peers_note != member.peers_note) return request;
+  return on(member, Done<action::RecordPeers>{});
+}
+
+Step GivingUp::on(Context& member, const Done<action::RecordPeers>& event) const {
+  // With no note at all, the emptied directory would look like that of a first start, which only --members makes safe.
+  const bool has_note = !(event.outcome ? member.record_peers().peers_note : member.peers_note).empty();
+  if (!has_note && member.config.mode != StartMode::members)
+    return member.cannot_start(event.outcome
+                                   ? Error{Errc::wrong_member, "this member keeps its data, because it knows no peer to join"}
+                                   : event.outcome.error());
   member.stop_waiting();
   const auto* aside = std::get_if<rejoin::SetAside>(&verdict);
   const std::string reason =
@@ -26,7 +38,8 @@ Step GivingUp::on(Context& member, const Begin&) const {
     member.log.warning("discarding the data to join again", {{"why", reason}, {"data", member.config.data_dir}});
   }
   action::GiveUp request{aside != nullptr, copy, damage};
-  if (request.copy && member.rival) request.copy->successor_revision = member.rival->successor_revision;
+  if (request.copy && member.rival && !member.rival->is_unconfirmed)
+    request.copy->successor_revision = member.rival->successor_revision;
   return request;
 }
 

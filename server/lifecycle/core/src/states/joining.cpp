@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <utility>
 #include "states.hpp"
 
@@ -12,6 +13,7 @@ Result<start::DirectStep> decide_directly(const Context& member, std::span<const
   const Config& config = member.config;
   const bool has_etcds_list =
       !config.import_token.empty() && config.mode != StartMode::etcd_existing && config.mode != StartMode::join_added;
+  const std::string& token = is_same_token(member.self.token, config.token) ? member.self.token : config.token;
   return StartPlan({.token = member.self.token,
                     .name = member.self.name,
                     .incarnation = {},
@@ -19,7 +21,7 @@ Result<start::DirectStep> decide_directly(const Context& member, std::span<const
                     .mode = config.mode,
                     .peer_address = config.peer_address,
                     .data_dir = config.data_dir,
-                    .only_cluster = has_etcds_list ? engine::cluster_id(config.token, member.self.members, false) : ClusterId()})
+                    .only_cluster = has_etcds_list ? engine::cluster_id(token, member.self.members, false) : ClusterId()})
       .decide(answers);
 }
 
@@ -82,18 +84,25 @@ Step Joining::on(Context& member, const Done<action::ChangeMembers>& event) {
 
 Step Joining::on(Context& member, const Done<action::Probe>& event) {
   const Config& config = member.config;
-  auto step = event.outcome ? decide_directly(member, *event.outcome) : fail(event.outcome.error());
+  if (!event.outcome) return member.cannot_start(event.outcome.error());
+  // Only its data shows whether the list still describes the cluster.
+  const auto starting =
+      std::ranges::find_if(*event.outcome, [](const PeerAnswer& peer) { return peer.report && peer.report->starting; });
+  if (starting != event.outcome->end() && copies_in(*event.outcome).empty()) {
+    if (!std::exchange(has_waited_, true))
+      member.log.warning("waiting to start", {{"why", starting->name + " is loading its data"}});
+    deadline_ = member.now + addition_timeout;
+    return action::Pause{addition_retry};
+  }
+  const std::string own_token = std::exchange(member.self.token, token_among(*event.outcome, member.self.token));
+  const auto step = decide_directly(member, *event.outcome);
   if (!step) return member.cannot_start(step.error());
   if (const auto* expected = std::get_if<start::Join>(&*step)) return join(member, *expected, config.standby);
-  if (with_own_token_) {
-    step = *std::exchange(with_own_token_, std::nullopt);
-    member.self.token = config.token;
-  } else if (!config.import_token.empty() && config.import_token != config.token) {
-    // An import has conclave's default token unless it was given one, while etcd's flags still have the old one.
-    with_own_token_ = *step;
-    member.self.token = config.import_token;
-    return member.probe(member.self.members);
+  if (std::holds_alternative<start::FollowRecovery>(*step)) {
+    member.peers = member.self.members;
+    return Empty();
   }
+  if (!is_same_token(member.self.token, own_token)) member.self.token = own_token;
   if (std::holds_alternative<start::AssumeList>(*step)) return Serving();
   if (member.now < deadline_.value()) return action::Pause{addition_retry};
   return member.cannot_start({Errc::wrong_member, "cannot join the existing cluster (" + std::get<start::Wait>(*step).reason +

@@ -11,7 +11,7 @@ namespace {
 bool is_by_flag(const Context& member) { return member.order.value().recovery.origin == RecoveryOrder::Origin::flag; }
 
 Step recovery_failed(const Context& member, const Error& why) {
-  return after_failure(member, {why.code, (is_by_flag(member) ? "--recover-from: " : "recovery: ") + why.context});
+  return after_failure(member, {why.code, (is_by_flag(member) ? member.recovery_option() : "recovery") + ": " + why.context});
 }
 
 Step refuse_recovery(Context& member, const std::string& why) {
@@ -21,7 +21,9 @@ Step refuse_recovery(Context& member, const std::string& why) {
   member.log.error(
       "recovery refused; starting as usual",
       {{"why", why},
-       {"advice", by_flag ? "a later recovery from this member needs another --recovery-id" : "run `conclavectl doctor`"}});
+       {"advice", !by_flag             ? "run `conclavectl doctor`"
+                  : member.is_forced() ? "run `conclavectl doctor`; --force-new-cluster acts again only after a start without it"
+                                       : "a later recovery from this member needs another --recovery-id"}});
   // Otherwise an option that was set by mistake would take effect at some later outage.
   if (by_flag) return action::UseRecoveryId{};
   return Inspecting();
@@ -50,6 +52,14 @@ std::vector<raft::Member> waiting_members(const Context& member, const Findings&
   return members;
 }
 
+/// A declaration of members survives unless --members contradicts it.
+std::vector<ListedMember> expected_members(const Context& member) {
+  if (member.config.mode == StartMode::members) return member.self.members;
+  std::vector<ListedMember> declared;
+  for (const std::string& name : member.waiting->membership.settings.members) declared.push_back({name, {}});
+  return declared;
+}
+
 }  // namespace
 
 Step Recovering::on(Context& member, const Begin&) {
@@ -65,7 +75,8 @@ Step Recovering::on(Context& member, const Done<action::ReserveIncarnation>& eve
     member.wait_as(member.unread_view(), "reading its data to recover the cluster");
     return action::ReadData{true};
   }
-  member.wait_as({.report = {.state = MemberState::empty}, .administrators = Administrators{true}}, "contacting the other members");
+  member.wait_as({.report = {.state = MemberState::empty}, .administrators = member.unread_view().administrators},
+                 "contacting the other members");
   return member.survey(*member.waiting);
 }
 
@@ -88,7 +99,7 @@ Step Recovering::on(Context& member, const Done<action::TakeSurvey>& event) {
   source_ = verdict.source;
   const Duration needed = member.config.election_timeout * findings_.diagnosis.election_timeouts;
   if (verdict.kind == Kind::wait) {
-    certain_since_ = member.now;
+    if (!verdict.keeps_time) certain_since_ = member.now;
     member.announce("cannot recover the cluster yet: " + verdict.reason);
   } else if (member.now - certain_since_ < needed) {
     member.announce(verdict.reason + "; recovering it from " + describe(source_) + " unless one forms within " +
@@ -112,10 +123,11 @@ Step Recovering::recover(Context& member) const {
                           {self.token,
                            engine::drawn_cluster_id(self.token, self.incarnation),
                            {self.name, member.config.peer_address},
-                           self.members,
+                           expected_members(member),
                            waiting_members(member, findings_),
                            membership.settings,
                            self.incarnation}};
+  request.succession.former_voters = findings_.diagnosis.voters;
   for (const StateCopy& copy : findings_.diagnosis.copies)
     if (!mutants::fixed_revision_margin)
       request.succession.highest_seen = std::max(request.succession.highest_seen, highest_revision(copy));

@@ -1,6 +1,8 @@
 #include <algorithm>
 #include "conclave/base/assert.hpp"
+#include "conclave/base/lineage.hpp"
 #include "conclave/engine/member_id.hpp"
+#include "mutants.hpp"
 #include "states.hpp"
 
 namespace conclave::lifecycle {
@@ -29,6 +31,13 @@ std::string advice_after(const Context& member, peering::Disowned how) {
          config.peer_address + "` (with --standby for a spare) and start it";
 }
 
+/// Anybody with the token can call, also a test that was made from the backup. So a visitor counts only with a timeline that this
+/// one has followed or that competes for its cluster id, and it never stops this member.
+bool is_left_behind(const StateCopy* data, const StateCopy& own) {
+  if (data == nullptr || is_same_history(*data, own) || shows_replaced(*data, own)) return false;
+  return is_child_of(own, *data) || data->cluster == own.cluster || is_same_family(own.timeline, data->timeline);
+}
+
 }  // namespace
 
 Step Serving::on(Context& member, const Begin&) {
@@ -36,7 +45,6 @@ Step Serving::on(Context& member, const Begin&) {
   member.stop_waiting();
   if (member.owner) member.self.incarnation = {};
   member.self.cluster = cluster_id(member.config, member.self);
-  backup_due_ = member.now + successor_search_interval;
   auto bootstrap = bootstrap_ ? *bootstrap_ : bootstrap_membership(member.config, member.self);
   if (!bootstrap) return member.cannot_start(bootstrap.error());
   return action::Serve{std::move(*bootstrap)};
@@ -45,12 +53,11 @@ Step Serving::on(Context& member, const Begin&) {
 Step Serving::on(Context& member, const Done<action::Serve>& event) {
   if (!event.outcome) return after_failure(member, event.outcome.error());
   member.self.incarnation = *event.outcome;
-  if (member.config.mode != StartMode::members) return action::Stop{};
   return action::Observe{member.rival.has_value()};
 }
 
 std::vector<ListedMember> Serving::unheard_peers(const Context& member) const {
-  std::vector<ListedMember> peers = peers_to_ask(directory_in(view_), known_members(member.config, member.self), {});
+  std::vector<ListedMember> peers = member.contacts();
   std::erase_if(peers, [&](const ListedMember& peer) {
     const auto traffic = traffic_.find(peer.name);
     return traffic != traffic_.end() && traffic->second.count != 0 && member.now - traffic->second.changed < peer_silence_max;
@@ -76,8 +83,13 @@ Step Serving::on(Context& member, const Done<action::Observe>& event) {
     if (count != event.outcome.traffic.end() && traffic_[peer.name].count != count->second)
       traffic_[peer.name] = {count->second, member.now};
   }
+  member.follow(view_.membership);
   std::vector<StateCopy> others = copies_in(answers_);
-  for (StateCopy& successor : std::exchange(successors_, {})) others.push_back(std::move(successor));
+  // What a peer has read in the backup counts only when the backup itself does, and so not during an ordinary election.
+  for (StateCopy& copy : others)
+    if (!successors_ && copy.successor_is_unconfirmed && !mutants::trust_unconfirmed_successor) copy.successor_revision = {};
+  if (const auto successors = std::exchange(successors_, std::nullopt))
+    others.insert(others.end(), successors->begin(), successors->end());
   if (member.learn(view_.report.copies.front(), others)) return member.remember();
   if (!is_split_over(member)) return judge(member);
   member.rival.reset();
@@ -102,7 +114,20 @@ Step Serving::judge(Context& member) {
     return action::Stop{Error{Errc::corruption, view_.scrub.problem.substr(0, view_.scrub.problem.rfind(';'))}};
   if (own.copy.serves) {
     timer_ = {};
-    backup_due_ = member.now + member.config.election_timeout + successor_search_interval;
+    backup_due_.reset();
+  } else if (!backup_due_) {
+    backup_due_ = member.now + successor_search_interval;
+  }
+  if (auto request = member.record_peers(); request.peers_note != member.peers_note && member.now >= note_due_) return request;
+  return action::Pause{member.config.election_timeout};
+}
+
+Step Serving::on(Context& member, const Done<action::RecordPeers>& event) {
+  if (event.outcome) {
+    member.peers_note = member.record_peers().peers_note;
+  } else {
+    member.log.warning("cannot record the peers", {{"why", event.outcome.error().message()}});
+    note_due_ = member.now + seconds(60);
   }
   return action::Pause{member.config.election_timeout};
 }
@@ -121,15 +146,27 @@ Step Serving::on(Context& member, const Done<action::InspectDamage>& event) {
 
 Step Serving::probe(const Context& member) {
   const OwnDirectory own = directory_in(view_);
-  if (own.copy.serves && !damaged_) return member.probe(unheard_peers(member));
-  if (!own.copy.serves && member.now >= backup_due_) return action::FindSuccessors{view_.membership};
+  if (own.copy.serves && !damaged_) return probe_with_visitors(member, unheard_peers(member));
+  if (backup_due_ && member.now >= *backup_due_) return action::FindSuccessors{view_.membership};
   if (!own.copy.serves && timer_.wants_survey(member)) return member.survey(view_);
-  return member.probe(peers_to_ask(own, known_members(member.config, member.self), answers_), damaged_.has_value());
+  return probe_with_visitors(member, member.contacts(answers_));
+}
+
+/// A recovered cluster has forgotten its old members, and only their calls show that they are back.
+Step Serving::probe_with_visitors(const Context& member, std::vector<ListedMember> peers) {
+  visitors_.clear();
+  const std::vector<ListedMember> known = member.contacts();
+  for (const auto& [name, visitor] : member.visitors) {
+    if (name != member.self.name && std::ranges::count(known, visitor.member) + std::ranges::count(peers, visitor.member) == 0)
+      visitors_.push_back(visitor.member);
+  }
+  peers.insert(peers.end(), visitors_.begin(), visitors_.end());
+  return member.probe(std::move(peers), damaged_.has_value());
 }
 
 Step Serving::on(Context& member, const Done<action::TakeSurvey>& event) {
   timer_.judge(member, event.outcome);
-  return member.probe(peers_to_ask(directory_in(view_), known_members(member.config, member.self), answers_), damaged_.has_value());
+  return probe_with_visitors(member, member.contacts(answers_));
 }
 
 Step Serving::on(Context& member, const Done<action::FindSuccessors>& event) {
@@ -140,6 +177,13 @@ Step Serving::on(Context& member, const Done<action::FindSuccessors>& event) {
 
 Step Serving::on(Context& member, const Done<action::Probe>& event) {
   answers_ = event.outcome.value_or(std::vector<PeerAnswer>());  // the transport reports certificate files that cannot be read
+  member.left_behind.clear();
+  auto answer = answers_.end() - (event.outcome ? std::ssize(visitors_) : 0);
+  for (auto visitor = visitors_.begin(); answer != answers_.end(); ++visitor) {
+    const bool counts = is_left_behind(data_in(*answer), view_.report.copies.front());
+    if (counts) member.left_behind.push_back(*visitor);
+    answer = counts ? answer + 1 : answers_.erase(answer);
+  }
   return action::Observe{member.rival.has_value()};
 }
 
@@ -153,8 +197,7 @@ Step Serving::on(Context& member, const Done<action::Stop>& event) {
   if (end.signalled) return member.cannot_go_on(why);
   if (why.code == Errc::corruption) return Damaged(why, true);
   const bool is_rejected = end.disowned && end.disowned != peering::Disowned::older_history;
-  if (member.config.mode != StartMode::members || why.code != Errc::wrong_member || !(verdict_ || is_rejected))
-    return member.cannot_go_on(why);
+  if (why.code != Errc::wrong_member || !(verdict_ || is_rejected)) return member.cannot_go_on(why);
   const StateCopy& own = end.view.report.copies.at(0);
   if (member.has_order()) return obey(member, own);
   if (member.is_replaced()) return Inspecting();

@@ -12,11 +12,15 @@
 /// Runs a Lifecycle on the real disk, network and clock.
 namespace conclave::lifecycle {
 
-/// An open data directory with its engine and its ports. Destroying it closes them.
+/// An open data directory, and after start() its engine and its ports. Destroying it closes them.
 class RunningMember {
  public:
   virtual ~RunningMember() = default;
   [[nodiscard]] virtual const Identity& identity() const = 0;
+  /// The newest in the data. Only before start().
+  [[nodiscard]] virtual raft::Membership stored_membership() const = 0;
+  /// Opens the ports and makes the engine. The functions below require it.
+  [[nodiscard]] virtual Result<void> start() = 0;
   /// Only on the loop thread, or while the loop does not run.
   [[nodiscard]] virtual const engine::Engine& engine() const = 0;
   [[nodiscard]] virtual transport::Transport& transport() = 0;

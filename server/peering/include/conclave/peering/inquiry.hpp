@@ -25,6 +25,8 @@ struct PeerAnswer {
   raft::EntryId last{};         ///< of the peer's log; zero while it has a leader
   bool may_run = false;         ///< with `failure`: a process took the connection, or the name servers did not respond
   std::string known_address{};  ///< the prober's peer address in a member list; a probe does not return it
+  bool refuses_token = false;   ///< with `failure`: a member responded, but it has another cluster token
+  std::string token{};          ///< the token that it has accepted, if that is not the prober's own
 };
 
 [[nodiscard]] PeerAnswer answer_in(const std::string& name, const protocol::PeerWelcome& welcome);

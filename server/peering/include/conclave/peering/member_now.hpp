@@ -1,5 +1,6 @@
 #pragma once
 
+#include "conclave/base/lineage.hpp"
 #include "conclave/engine/request_limits.hpp"
 #include "conclave/raft/types.hpp"
 
@@ -22,6 +23,7 @@ struct MemberNow {
   Revision restored_from{};              ///< zero: the cluster began empty
   engine::RequestLimits requests{0, 0};  ///< as RequestLimits::set_in() gives them
   raft::EntryId last{};                  ///< of its log; zero while it has a leader
+  Ancestry ancestry{};
 };
 
 [[nodiscard]] MemberNow member_now(const engine::Engine& engine);

@@ -56,6 +56,7 @@ struct Greeting {
   Error refusal{};
   std::optional<Rejection> rejection{};
   bool shows_cluster = false;  ///< with `wait`: the caller has data, and takes this member for its peer
+  bool shows_visitor = false;  ///< the caller gets no link, but has the token and a certificate for the address that it names
 };
 
 /// The dialling member's response to a welcome.

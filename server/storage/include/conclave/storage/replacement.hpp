@@ -31,11 +31,15 @@ inline constexpr const char* set_aside_name = "set-aside";
 /// break.
 [[nodiscard]] Result<bool> is_recovery_used(const std::filesystem::path& directory, const std::string& recovery_id);
 [[nodiscard]] Result<void> mark_recovery_used(const std::filesystem::path& directory, const std::string& recovery_id);
+[[nodiscard]] Result<void> forget_recovery(const std::filesystem::path& directory, const std::string& recovery_id);
 
 /// What the member has learned of another history of its cluster; empty: nothing. It is flushed, and goes wherever the data goes.
 /// These two may be called while the member runs.
 [[nodiscard]] Result<std::string> read_rival_note(const std::filesystem::path& directory);
 [[nodiscard]] Result<void> write_rival_note(const std::filesystem::path& directory, const std::string& note);
+/// Likewise the member's peers, but this note stays when the data is discarded or set aside.
+[[nodiscard]] Result<std::string> read_peers_note(const std::filesystem::path& directory);
+[[nodiscard]] Result<void> write_peers_note(const std::filesystem::path& directory, const std::string& note);
 
 /// Creates a place for temporary files inside the directory, which finish_replacement() removes.
 [[nodiscard]] Result<std::filesystem::path> make_scratch_directory(const std::filesystem::path& directory);

@@ -33,6 +33,8 @@ struct Inspect {
     std::optional<StateCopy> set_aside{};
     std::string rival_note{};
     bool is_recovery_id_used = false;
+    std::string peers_note{};       ///< an empty directory has one if its member has given up its data
+    std::optional<Error> damage{};  ///< corruption: only `peers_note` could be read
   };
   using Outcome = Result<Contents>;
 };
@@ -41,7 +43,7 @@ struct ReserveIncarnation {
   bool is_empty = true;
   using Outcome = Result<Incarnation>;
 };
-/// Record that the --recovery-id must not be acted on.
+/// Record that Config::recovery_id must not be acted on.
 struct UseRecoveryId {
   using Outcome = Result<void>;
 };
@@ -49,6 +51,15 @@ struct UseRecoveryId {
 struct Remember {
   std::string rival_note;
   using Outcome = Result<void>;
+};
+/// Flush a new Inspect::Contents::peers_note.
+struct RecordPeers {
+  std::string peers_note;
+  using Outcome = Result<void>;
+};
+/// Open the data for Serve, without the engine, and give the newest membership in it. ReadData closes it again.
+struct Load {
+  using Outcome = Result<raft::Membership>;
 };
 /// Read the closed directory, with every entry of its log. Nothing: it never received any state.
 struct ReadData {
@@ -134,7 +145,7 @@ struct Recover {
 
 // The engine.
 
-/// Open the directory or create it, and start the engine. Gives the directory's incarnation.
+/// Open the directory or create it, unless it is loaded, and start the engine. Gives the directory's incarnation.
 struct Serve {
   raft::Membership bootstrap;  ///< of a new directory
   using Outcome = Result<Incarnation>;
@@ -146,7 +157,7 @@ struct Observe {
     std::map<MemberId, std::uint64_t> traffic{};  ///< a count for each peer, which grows while a link from it works
   };
 };
-/// Wait for the engine's end. If it ends by itself, this outcome takes the place of any other that is due.
+/// Stop the engine, and wait for its end. If it ends by itself, this outcome takes the place of any other that is due.
 struct Stop {
   std::optional<Error> why{};  ///< nothing: only wait
   struct Outcome {
@@ -184,9 +195,9 @@ struct ActionList {
 };
 using Actions =
     ActionList<action::Pause, action::Inspect, action::ReserveIncarnation, action::UseRecoveryId, action::Remember,
-               action::ReadData, action::InspectDamage, action::GiveUp, action::Probe, action::Discover, action::ListMembers,
-               action::ChangeMembers, action::CheckBackup, action::FindSuccessors, action::TakeSurvey, action::Restore,
-               action::Recover, action::Serve, action::Observe, action::Stop, action::Exit>;
+               action::RecordPeers, action::Load, action::ReadData, action::InspectDamage, action::GiveUp, action::Probe,
+               action::Discover, action::ListMembers, action::ChangeMembers, action::CheckBackup, action::FindSuccessors,
+               action::TakeSurvey, action::Restore, action::Recover, action::Serve, action::Observe, action::Stop, action::Exit>;
 using Action = Actions::Action;
 using Event = Actions::Event;
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 #include "conclave/base/time.hpp"
@@ -8,6 +9,9 @@
 #include "conclave/lifecycle_core/start_mode.hpp"
 
 namespace conclave::lifecycle {
+
+/// The Config::recovery_id that stands for this option of etcd. A start without the option forgets that the id was used.
+inline constexpr const char* forced_recovery_id = "the option --force-new-cluster";
 
 /// The options that a member's life depends on.
 struct Config {
@@ -55,6 +59,22 @@ struct Owner {
   MemberId member;
 };
 
+/// What a member keeps beside its data, so that it finds its cluster again when the data is damaged or given up.
+struct PeersNote {
+  std::string name;
+  std::string token;
+  std::vector<ListedMember> peers;
+  bool operator==(const PeersNote&) const = default;
+};
+/// Empty without peers.
+[[nodiscard]] std::string encode_peers(const PeersNote& note);
+/// Nothing if the text is empty or damaged.
+[[nodiscard]] std::optional<PeersNote> decode_peers(const std::string& text);
+
+/// The other tokens that count as `token`: conclave's default and etcd's default count as one.
+[[nodiscard]] std::vector<std::string> other_tokens(const std::string& token);
+[[nodiscard]] bool is_same_token(const std::string& one, const std::string& other);
+
 /// `owner` is null for an empty directory. Its ids are left out where the options contradict it, which opening it then reports.
 [[nodiscard]] Identity identity_of(const Config& config, const Owner* owner = nullptr);
 /// What a member that is not sure of its cluster can still compare. The same in every version.
@@ -63,7 +83,8 @@ struct Owner {
 [[nodiscard]] ClusterId cluster_id(const Config& config, const Identity& self);
 /// The membership in which all of the list vote. Two names with the same id are invalid_argument.
 [[nodiscard]] Result<raft::Membership> bootstrap_membership(const Config& config, const Identity& self);
-/// The list, and the survivor of --recover-from.
+/// The addresses that the options add to a member's stored peers: --members, which the operator keeps current, and the survivor of
+/// --recover-from. The lists of the other modes describe the day of the first start, and may name strangers by now.
 [[nodiscard]] std::vector<ListedMember> known_members(const Config& config, const Identity& self);
 
 }  // namespace conclave::lifecycle

@@ -8,7 +8,7 @@
 
 namespace conclave::lifecycle {
 
-/// What an operator, --recover-from or --recover-after wants of a member.
+/// What an operator, an option or --recover-after wants of a member.
 struct Order {
   enum class Kind : std::uint8_t { recover, set_aside };
   Kind kind = Kind::recover;
@@ -36,6 +36,8 @@ class Lifecycle {
 
   /// A member with data has dialled this one while it waits.
   void note_caller(const ListedMember& caller, ClusterId cluster, Instant now);
+  /// A member that has no link to this one has called it while it serves.
+  void note_visitor(const ListedMember& visitor, Instant now);
   /// It is carried out after one of the next actions.
   void take(Order order);
 
@@ -47,6 +49,8 @@ class Lifecycle {
   [[nodiscard]] bool has_announced() const;
   /// Adds what neither the engine nor waiting() says, before a report is used.
   void complete(PeerReport& report) const;
+  /// The same for a survey, which also gets OwnView::callers.
+  void complete(OwnView& view) const;
   /// Why the last recovery did not take place, or empty.
   [[nodiscard]] const std::string& refusal() const;
 

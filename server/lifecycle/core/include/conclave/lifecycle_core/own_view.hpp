@@ -14,6 +14,7 @@ namespace conclave::lifecycle {
 struct Administrators {
   bool access_control = false;
   std::map<std::string, std::string> verifiers{};  ///< of the users with the role root, by name
+  bool is_known = true;                            ///< false: the member cannot tell yet, and assumes access control
 };
 
 /// What a member knows of itself at one moment.
@@ -22,7 +23,7 @@ struct OwnView {
   PeerReport report{};                             ///< the copy in its data directory comes first, if it has one
   raft::Membership membership{};                   ///< empty without data
   std::optional<Administrators> administrators{};  ///< nothing: no state says, or it was not asked
-  std::vector<ListedMember> callers{};             ///< members with data that try to reach it while it waits
+  std::vector<ListedMember> callers{};             ///< members that it knows of, which may be in no membership or list
 
   // Of a member that runs.
   std::optional<engine::StatusReply> status{};
@@ -35,6 +36,8 @@ struct OwnView {
 /// Adds the state, the copy and what is stored. The copy has no time.
 void describe_engine(const engine::Engine& engine, PeerReport& report);
 [[nodiscard]] OwnView view_of(const Identity& self, const engine::Engine& engine);
+/// The names and peer addresses.
+[[nodiscard]] std::vector<ListedMember> addresses_in(const raft::Membership& membership);
 /// Requires a view with data.
 [[nodiscard]] OwnDirectory directory_in(const OwnView& view);
 

@@ -5,7 +5,7 @@
 namespace conclave::lifecycle {
 
 /// How a member with an empty data directory finds its cluster. Only `members` waits for every listed member before it bootstraps
-/// a cluster, and rejoins by itself.
+/// a cluster, and replaces a lost disk by itself. A member with data lives the same life in every mode.
 enum class StartMode : std::uint8_t {
   alone,            ///< no list: a cluster of this member
   members,          ///< --members

@@ -21,6 +21,8 @@ using peering::PeerAnswer;
 /// Whether the peer belongs to a cluster that was restored from this cluster and timeline, to replace it. A zero `timeline` is that
 /// of a member that has applied none.
 [[nodiscard]] bool succeeds(const PeerAnswer& answer, ClusterId cluster, TimelineId timeline);
+/// The token to join with: that of the peer which knows most of a cluster, and else `own`.
+[[nodiscard]] std::string token_among(std::span<const PeerAnswer> answers, const std::string& own);
 /// Why the declaration in `report` keeps `name` out of the cluster; empty: it has the name, or there is none.
 [[nodiscard]] std::string exclusion_of(const std::string& name, const PeerReport& report);
 
@@ -56,7 +58,9 @@ using Step = std::variant<Wait, Found, Join, RequestAdmission>;
 
 /// Take the list for the first members of the cluster, whose id and first membership follow from it.
 struct AssumeList {};
-using DirectStep = std::variant<Wait, Join, RequestAdmission, AssumeList>;
+/// A recovery has ended the cluster that the list describes: join its successor, and found nothing.
+struct FollowRecovery {};
+using DirectStep = std::variant<Wait, Join, RequestAdmission, AssumeList, FollowRecovery>;
 
 }  // namespace start
 
@@ -72,7 +76,7 @@ class StartPlan {
     bool restores = false;               ///< a new cluster begins with a backup
     /// Unlisted members that may have a cluster to join. They found none, but must be running and empty before one is founded.
     std::vector<InitialMember> contacts{};
-    /// Spares and replicas. Their silence is no obstacle to founding a cluster, but their data is.
+    /// Spares, replicas and former peers. Their silence is no obstacle to founding a cluster, but their data is.
     std::vector<InitialMember> standbys{};
     StartMode mode = StartMode::members;
     std::string peer_address{};  ///< only for decide(), like the rest

@@ -13,8 +13,10 @@ namespace conclave::lifecycle {
 /// Another history of a member's cluster. The member keeps this on its disk.
 struct Rival {
   std::string witness;  ///< the member or the backup that has shown it
-  /// Not zero: a recovery has replaced the member's own timeline for good, and has reached this revision.
+  /// Not zero: a recovery has replaced the member's own timeline, and has reached this revision.
   Revision successor_revision{};
+  /// Only a backup has shown the successor, which may be a test elsewhere. Otherwise the timeline is replaced for good.
+  bool is_unconfirmed = false;
 
   [[nodiscard]] bool replaces() const { return !successor_revision.is_zero(); }
   bool operator==(const Rival&) const = default;
@@ -24,7 +26,10 @@ struct Rival {
 /// Errors: corruption.
 [[nodiscard]] Result<std::optional<Rival>> decode_rival(const std::string& note);
 
-/// A history among `others` that replaces `own`, or else one that has writes which `own` lacks.
+/// The stronger evidence of the two, with the higher revision.
+[[nodiscard]] Rival combine(const std::optional<Rival>& known, const Rival& found);
+/// A history among `others` that replaces `own`, or else one that has writes which `own` lacks. What only a backup has
+/// shown does not count while `own`, or a copy of its history, has a leader.
 [[nodiscard]] std::optional<Rival> find_rival(const StateCopy& own, std::span<const StateCopy> others);
 
 /// How far revisions jump ahead in a restore or a recovery, at least.
@@ -46,6 +51,7 @@ struct Succession {
   Revision highest_seen{};                  ///< in any copy
   std::string loss{};                       ///< what it loses, unless an operator has accepted that
   std::string backup_place{};               ///< as in raft::Timeline
+  std::uint32_t former_voters = 0;          ///< likewise
 };
 
 }  // namespace conclave::lifecycle

@@ -1,0 +1,114 @@
+/// The first actions of a member, in every way to start.
+#include "conclave/lifecycle_core/lifecycle.hpp"
+
+#include "conclave/test/catch.hpp"
+
+namespace conclave::lifecycle {
+namespace {
+
+/// The member n1, whose options know of nobody else, while its cluster has grown by n2.
+class GrownMember {
+ public:
+  explicit GrownMember(StartMode mode, const std::string& recovery_id = {})
+      : lifecycle_({.mode = mode, .name = "n1", .token = "etcd-cluster", .members = {{"n1", "a:1"}}, .recovery_id = recovery_id},
+                   log_),
+        action_(lifecycle_.next(Begin{}, {})) {}
+
+  template <class Request>
+  [[nodiscard]] const Request& wants() const {
+    REQUIRE(std::holds_alternative<Request>(action_));
+    return std::get<Request>(action_);
+  }
+  template <class Request>
+  void finish(typename Request::Outcome outcome) {
+    static_cast<void>(wants<Request>());
+    action_ = lifecycle_.next(Done<Request>{std::move(outcome)}, {});
+  }
+  [[nodiscard]] const Lifecycle& lifecycle() const { return lifecycle_; }
+
+ private:
+  NullLogSink log_;
+  Lifecycle lifecycle_;
+  Action action_;
+};
+
+std::vector<ListedMember> only_n2() { return {{"n2", "b:1"}}; }
+std::string note_of_n1() { return encode_peers({"n1", "conclave", only_n2()}); }
+action::Inspect::Contents data_of_n1() { return {.owner = Owner{"n1", "conclave", ClusterId(1), MemberId(1)}}; }
+std::vector<PeerAnswer> silence_of_n2() { return {{"n2", "timed out"}}; }
+
+}  // namespace
+
+TEST_CASE("a member with data asks its stored peers, however it was started") {
+  GrownMember member(static_cast<StartMode>(GENERATE(range(0, static_cast<int>(StartMode::discovery_srv) + 1))));
+  action::Inspect::Contents contents = data_of_n1();
+
+  SECTION("it serves without waiting for silent peers or for the backup") {
+    member.finish<action::Inspect>(contents);
+    CHECK(member.lifecycle().waiting().value().report.starting);
+    member.finish<action::Load>(engine::founding_membership("conclave", only_n2()));
+    CHECK(member.wants<action::Probe>().peers == only_n2());
+    member.finish<action::Probe>(silence_of_n2());
+    member.finish<action::FindSuccessors>(fail(Errc::timeout));
+    member.finish<action::Serve>(Incarnation(2));
+    CHECK_FALSE(member.wants<action::Observe>().has_rival);
+  }
+  SECTION("it does not serve beside a successor") {
+    member.finish<action::Inspect>(contents);
+    member.finish<action::Load>(engine::founding_membership("conclave", only_n2()));
+    const StateCopy successor{.cluster = ClusterId(2), .recovered = true, .index = Index(1), .parent_cluster = ClusterId(1)};
+    member.finish<action::Probe>(std::vector<PeerAnswer>{{.name = "n2", .report = PeerReport{.copies = {successor}}}});
+    member.finish<action::FindSuccessors>({});
+    member.finish<action::ReadData>({});
+    CHECK(decode_rival(member.wants<action::Remember>().rival_note).value().value().replaces());
+  }
+  SECTION("it finds them although its data is damaged") {
+    contents.peers_note = note_of_n1();
+    member.finish<action::Inspect>(contents);
+    member.finish<action::Load>(fail(Errc::corruption));
+    member.finish<action::InspectDamage>(DamagedDirectory{});
+    CHECK(member.wants<action::Probe>().peers == only_n2());
+  }
+}
+
+TEST_CASE("a member that began alone founds no cluster after it has given up its data, even if its note is damaged") {
+  GrownMember member(StartMode::alone);
+  const bool is_sound = GENERATE(true, false);
+  member.finish<action::Inspect>(action::Inspect::Contents{.peers_note = is_sound ? note_of_n1() : "garbage"});
+  member.finish<action::ReserveIncarnation>(Incarnation(2));
+  for (int round = 0; round < 3; ++round) {
+    member.finish<action::Probe>(is_sound ? silence_of_n2() : std::vector<PeerAnswer>());
+    member.finish<action::Pause>({});
+  }
+  CHECK(member.lifecycle().has_announced());
+}
+
+TEST_CASE("--force-new-cluster acts once, and only on data that was there before it") {
+  GrownMember member(StartMode::initial_cluster, forced_recovery_id);
+  action::Inspect::Contents contents = data_of_n1();
+  SECTION("at first") {
+    member.finish<action::Inspect>(contents);
+    member.finish<action::ReserveIncarnation>(Incarnation(2));
+    CHECK(member.wants<action::ReadData>().for_recovery);
+  }
+  SECTION("later") {
+    contents.is_recovery_id_used = true;
+    member.finish<action::Inspect>(contents);
+    member.finish<action::Load>({});
+  }
+  SECTION("without data") {
+    member.finish<action::Inspect>({});
+    member.finish<action::UseRecoveryId>({});
+  }
+}
+
+TEST_CASE("the note of the peers survives its encoding, and no changed or shortened note is believed") {
+  const std::string note = note_of_n1();
+  CHECK(decode_peers(note) == PeersNote{"n1", "conclave", only_n2()});
+  for (std::size_t at = 0; at < note.size(); ++at) {
+    CHECK_FALSE(decode_peers(std::string(note).replace(at, 1, "#")).has_value());
+    CHECK_FALSE(decode_peers(note.substr(0, at)).has_value());
+  }
+}
+
+}  // namespace conclave::lifecycle
