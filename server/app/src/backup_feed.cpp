@@ -200,7 +200,7 @@ Result<std::optional<uploader::Member::Piece>> BackupFeed::read_snapshot(std::ui
   if (!*chunk_) return std::optional<Piece>();
   copying_ = (*chunk_)->meta;
   return std::optional<Piece>(Piece{copying_->last, copying_->total_bytes, (*chunk_)->bytes, copying_->membership.settings,
-                                    backup::members_of(copying_->membership)});
+                                    backup::members_of(copying_->membership), backup::awaited_in(copying_->membership)});
 }
 
 void BackupFeed::end_snapshot() {

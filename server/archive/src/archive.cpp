@@ -25,12 +25,21 @@ Unexpected directory_error(const char* action, const std::filesystem::path& path
   return fail(Errc::io_error, std::string("cannot ") + action + " " + path.string() + ": " + std::generic_category().message(code));
 }
 
+std::vector<std::string> names_of(std::vector<FileInfo> files) {
+  std::vector<std::string> names;
+  names.reserve(files.size());
+  for (FileInfo& file : files) names.push_back(std::move(file.name));
+  return names;
+}
+
 /// The calls of an Archive, which block for as long as the file system does.
 class Directory {
  public:
   explicit Directory(std::string path) : path_(std::move(path)) {}
 
-  Result<std::vector<FileInfo>> list_files(std::string_view prefix, std::string_view after, ShareProgress& progress) const {
+  /// `type` is S_IFREG or S_IFDIR.
+  Result<std::vector<FileInfo>> list(::mode_t type, std::string_view prefix, std::string_view after,
+                                     ShareProgress& progress) const {
     std::vector<FileInfo> files;
     const std::unique_ptr<DIR, CloseDirectory> directory(::opendir(path_.c_str()));
     if (!directory && errno == ENOENT) return files;
@@ -50,7 +59,7 @@ class Directory {
         if (code == ENOENT) continue;  // retention removed it meanwhile
         return directory_error("read", path_of(name), code);
       }
-      if (!S_ISREG(status.st_mode)) continue;
+      if ((status.st_mode & S_IFMT) != type) continue;
       const std::string changed = std::to_string(status.st_ctim.tv_sec) + "." + std::to_string(status.st_ctim.tv_nsec);
       files.push_back({std::string(name), static_cast<std::uint64_t>(status.st_size), changed});
     }
@@ -111,7 +120,12 @@ class DirectoryArchive final : public Archive {
 
   Result<std::vector<FileInfo>> list_files(std::string_view prefix, std::string_view after) override {
     return call_share(listing_, [directory = Directory(location()), prefix = std::string(prefix), after = std::string(after)](
-                                    ShareProgress& progress) { return directory.list_files(prefix, after, progress); });
+                                    ShareProgress& progress) { return directory.list(S_IFREG, prefix, after, progress); });
+  }
+  Result<std::vector<std::string>> list_folders(std::string_view prefix) override {
+    return call_share(listing_, [directory = Directory(location()), prefix = std::string(prefix)](ShareProgress& progress) {
+      return directory.list(S_IFDIR, prefix, {}, progress).map(names_of);
+    });
   }
   Result<void> put(const std::string& name, ByteView bytes) override {
     return call_share(transfer_, [directory = Directory(location()), name, bytes = std::string(bytes)](ShareProgress&) {
@@ -139,14 +153,7 @@ class DirectoryArchive final : public Archive {
 
 std::unique_ptr<Archive> in_directory(const std::string& path) { return std::make_unique<DirectoryArchive>(path, nullptr); }
 
-Result<std::vector<std::string>> Archive::list() {
-  auto files = list_files();
-  if (!files) return fail(files.error());
-  std::vector<std::string> names;
-  names.reserve(files->size());
-  for (FileInfo& file : *files) names.push_back(std::move(file.name));
-  return names;
-}
+Result<std::vector<std::string>> Archive::list() { return list_files().map(names_of); }
 
 Result<std::unique_ptr<Archive>> open_archive(const std::string& location, const std::string& endpoint,
                                               const std::atomic<bool>* over) {

@@ -5,6 +5,7 @@
 #include <charconv>
 #include <vector>
 
+#include "cluster_folders.hpp"
 #include "conclave/backup/archive_names.hpp"
 
 namespace conclave::archive {
@@ -45,10 +46,74 @@ std::vector<Successor> successors_among(std::span<const FileInfo> files) {
   return successors;
 }
 
-Result<std::vector<Successor>> successors_in(Archive& root) {
-  const auto files = root.list_files(successor_prefix);
+/// One location without its cluster folders: a first timeline, and those that the successor files announce.
+struct TimelineChain {
+  std::string location;
+  std::unique_ptr<Archive> root;
+  std::vector<Successor> successors;
+  std::vector<lifecycle::BackupTimeline> timelines{};  // the first, and then one for each successor
+  WriteTimes times{};
+
+  [[nodiscard]] const StateCopy* find(TimelineId id) const {
+    for (const lifecycle::BackupTimeline& timeline : timelines)
+      if (!id.is_zero() && timeline.copy.timeline == id) return &timeline.copy;
+    return nullptr;
+  }
+};
+
+Result<TimelineChain> read_chain(const std::string& location, const std::string& endpoint, const std::atomic<bool>* over) {
+  auto root = open_archive(location, endpoint, over);
+  const auto files = root ? (*root)->list_files(successor_prefix) : fail(root.error());
   if (!files) return fail(files.error());
-  return successors_among(*files);
+  TimelineChain chain{location, std::move(*root), successors_among(*files)};
+  chain.timelines.push_back({{.kind = StateCopy::Kind::backup, .place = location}});
+  for (const Successor& successor : chain.successors) {
+    const auto text = chain.root->get(successor.file());
+    if (!text && text.error().code != Errc::key_not_found) return fail(text.error());
+    const auto lineage = text ? decode_copy(text->substr(text->find('\n') + 1)) : std::nullopt;
+    StateCopy copy = lineage && lineage->timeline == successor.timeline ? *lineage : StateCopy{.timeline = successor.timeline};
+    copy.kind = StateCopy::Kind::backup;
+    copy.place = successor.place_in(location);
+    chain.timelines.push_back({std::move(copy)});
+  }
+  return chain;
+}
+
+Result<std::vector<TimelineChain>> read_chains(const std::string& location, const std::string& endpoint,
+                                               const std::atomic<bool>* over) {
+  const auto locations = with_cluster_folders(location, endpoint, over);
+  if (!locations) return fail(locations.error());
+  std::vector<TimelineChain> chains;
+  for (const std::string& one : *locations) {
+    auto chain = read_chain(one, endpoint, over);
+    if (!chain) return fail(chain.error());
+    chains.push_back(std::move(*chain));
+  }
+  return chains;
+}
+
+/// Sets the id of the first timeline from its claim. Of several claims, that of `wanted` counts.
+Result<TimelineChain> with_first_id(Result<TimelineChain> chain, TimelineId wanted) {
+  const auto files = chain ? chain->root->list_files(backup::claim_prefix) : fail(chain.error());
+  if (!files) return fail(files.error());
+  TimelineId& first = chain->timelines.front().copy.timeline;
+  for (const FileInfo& file : *files)
+    if (const auto claim = backup::parse_claim_name(file.name); claim && (first.is_zero() || claim->timeline == wanted))
+      first = claim->timeline;
+  return chain;
+}
+
+/// The chain that has the timeline `id`, or else that of `location` itself. A folder that cannot be read does not hinder the
+/// latter.
+Result<TimelineChain> chain_of(TimelineId id, const std::string& location, const std::string& endpoint,
+                               const std::atomic<bool>* over) {
+  auto top = with_first_id(read_chain(location, endpoint, over), id);
+  if (!top || top->find(id) != nullptr) return top;
+  const auto locations = with_cluster_folders(location, endpoint, over);
+  if (!locations) return fail(locations.error());
+  for (const std::string& folder : std::span(*locations).subspan(1))
+    if (auto chain = with_first_id(read_chain(folder, endpoint, over), id); !chain || chain->find(id) != nullptr) return chain;
+  return top;
 }
 
 Result<Index> end_of_backup(const std::string& location, const std::string& endpoint, const std::atomic<bool>* over) {
@@ -67,10 +132,52 @@ Result<void> mark_as_outdated(const std::string& location, const std::string& en
   return marks->empty() ? (*archive)->put(name, "A restored cluster could not continue this backup.\n") : Result<void>();
 }
 
-Error parallel_timelines(const std::string& location, const std::string& earlier, const Successor& successor) {
-  return {Errc::wrong_cluster, "two clusters have written backups side by side, to " + earlier + " and to " +
-                                   successor.place_in(location) + "; to restore the second, name its location; to restore the " +
-                                   "first, delete the file " + successor.file() + " and those with higher numbers in " + location};
+std::string side_by_side(const std::string& first, const std::string& second, const std::string& to_keep_first) {
+  return "two clusters have written backups side by side, to " + first + " and to " + second +
+         "; to keep the second, stop the earlier cluster and move its log- and copy- files away; to keep the first, stop the " +
+         "later cluster and " + to_keep_first;
+}
+
+/// Marks the successors whose predecessor kept writing. Returns the first such conflict, if any.
+Result<std::string> find_overlaps(TimelineChain& chain, const std::string& endpoint, const std::atomic<bool>* over) {
+  std::string conflict;
+  for (std::size_t i = 0; i < chain.successors.size(); ++i) {
+    const Successor& successor = chain.successors[i];
+    const std::string& earlier = chain.timelines[i].copy.place;
+    const auto end = end_of_backup(earlier, endpoint, over);
+    if (!end) return fail(end.error());
+    lifecycle::BackupTimeline& later = chain.timelines[i + 1];
+    later.overlaps = *end > successor.predecessor_end || (i > 0 && successor.number == chain.successors[i - 1].number);
+    if (later.overlaps && conflict.empty())
+      conflict = side_by_side(earlier, later.copy.place,
+                              "delete the file " + successor.file() + " and those with higher numbers in " + chain.location);
+  }
+  return conflict;
+}
+
+/// Sorts by the last write, and marks the folders that began while an earlier cluster still wrote. Returns that conflict for the
+/// last chain, if it has one.
+Result<std::string> order_by_time(std::vector<TimelineChain>& chains, const std::string& endpoint, const std::atomic<bool>* over) {
+  for (TimelineChain& chain : chains) {
+    for (const lifecycle::BackupTimeline& timeline : chain.timelines) {
+      const auto archive = open_archive(timeline.copy.place, endpoint, over);
+      if (auto added = archive ? add_write_times(**archive, chain.times) : fail(archive.error()); !added)
+        return fail(added.error());
+    }
+  }
+  std::ranges::sort(chains, {}, [](const TimelineChain& chain) { return chain.times.last; });
+  std::string conflict;
+  for (TimelineChain& chain : chains) {
+    // Snapshots expire, so the nesting is better evidence than their times.
+    const auto earlier = std::ranges::find_if(chains, [&](const TimelineChain& other) {
+      return !other.location.starts_with(chain.location) && other.times.last > chain.times.first &&
+             (chain.location.starts_with(other.location) || other.times.first < chain.times.first);
+    });
+    chain.timelines.front().overlaps = earlier != chains.end();
+    if (earlier != chains.end() && &chain == &chains.back())
+      conflict = side_by_side(earlier->timelines.back().copy.place, chain.location, "move its directory out of the backup");
+  }
+  return conflict;
 }
 
 }  // namespace
@@ -87,13 +194,18 @@ Result<std::optional<Index>> newest_index_in(Archive& archive) {
   return newest;
 }
 
-Result<std::vector<std::string>> places_of_timelines(const std::string& location, const std::string& endpoint) {
-  const auto root = open_archive(location, endpoint);
-  const auto successors = root ? successors_in(**root) : fail(root.error());
-  if (!successors) return fail(successors.error());
-  std::vector<std::string> places{location};
-  for (const Successor& successor : *successors) places.push_back(successor.place_in(location));
-  return places;
+Result<Timelines> timelines_at(const std::string& location, const std::string& endpoint, const std::atomic<bool>* over) {
+  auto chains = read_chains(location, endpoint, over);
+  if (!chains) return fail(chains.error());
+  const auto of_folders = chains->size() == 1 ? Result<std::string>() : order_by_time(*chains, endpoint, over);
+  const auto of_files = of_folders ? find_overlaps(chains->back(), endpoint, over) : of_folders;
+  if (!of_files) return fail(of_files.error());
+  Timelines found{location, {}, of_files->empty() ? *of_folders : *of_files, !of_files->empty()};
+  for (const TimelineChain& chain : *chains) {
+    const bool is_ended_drill = chain.timelines.front().overlaps && &chain != &chains->back();
+    if (!is_ended_drill) found.all.insert(found.all.end(), chain.timelines.begin(), chain.timelines.end());
+  }
+  return found;
 }
 
 std::string location_of_place(const std::string& place) {
@@ -106,19 +218,12 @@ std::string location_of_place(const std::string& place) {
 
 Result<std::vector<StateCopy>> announced_successors(const std::string& location, const std::string& endpoint,
                                                     const std::atomic<bool>* over) {
-  const auto root = open_archive(location, endpoint, over);
-  const auto successors = root ? successors_in(**root) : fail(root.error());
-  if (!successors) return fail(successors.error());
+  const auto chains = read_chains(location, endpoint, over);
+  if (!chains) return fail(chains.error());
   std::vector<StateCopy> lineages;
-  for (const Successor& successor : *successors) {
-    const auto text = (*root)->get(successor.file());
-    if (!text && text.error().code != Errc::key_not_found) return fail(text.error());
-    auto lineage = text ? decode_copy(text->substr(text->find('\n') + 1)) : std::nullopt;
-    if (!lineage || lineage->timeline != successor.timeline) continue;
-    lineage->kind = StateCopy::Kind::backup;
-    lineage->place = successor.place_in(location);
-    lineages.push_back(std::move(*lineage));
-  }
+  for (const TimelineChain& chain : *chains)
+    for (const lifecycle::BackupTimeline& timeline : chain.timelines)
+      if (!timeline.copy.cluster.is_zero()) lineages.push_back(timeline.copy);
   return lineages;
 }
 
@@ -133,36 +238,20 @@ SuccessorFiles successor_files_of(TimelineId timeline, std::span<const FileInfo>
 }
 
 Result<std::string> newest_location(const std::string& location, const std::string& endpoint) {
-  return newest_location(location, endpoint, nullptr);
-}
-
-Result<std::string> newest_location(const std::string& location, const std::string& endpoint, const std::atomic<bool>* over) {
-  const auto root = open_archive(location, endpoint, over);
-  if (!root) return fail(root.error());
-  const auto successors = successors_in(**root);
-  if (!successors) return fail(successors.error());
-  std::string place = location;
-  std::uint64_t number = 0;
-  for (const Successor& successor : *successors) {
-    const auto end = end_of_backup(place, endpoint, over);
-    if (!end) return fail(end.error());
-    if (*end > successor.predecessor_end || successor.number == number) return fail(parallel_timelines(location, place, successor));
-    place = successor.place_in(location);
-    number = successor.number;
-  }
-  return place;
+  const auto timelines = timelines_at(location, endpoint);
+  if (!timelines) return fail(timelines.error());
+  if (!timelines->conflict.empty()) return fail(Errc::wrong_cluster, timelines->conflict);
+  return timelines->newest_place();
 }
 
 Result<void> revoke_succession(const std::string& location, const std::string& endpoint, const backup::History& self) {
-  const auto root = open_archive(location, endpoint);
-  const auto successors = root ? successors_in(**root) : fail(root.error());
-  if (!successors) return fail(successors.error());
-  std::vector<Successor> left = *successors;
-  if (!left.empty() && left.back().timeline == self.timeline) {
-    if (auto removed = (*root)->remove(left.back().file()); !removed) return removed;
-    left.pop_back();
+  auto chain = chain_of(self.timeline, location, endpoint, nullptr);
+  if (!chain) return fail(chain.error());
+  if (!chain->successors.empty() && chain->successors.back().timeline == self.timeline) {
+    if (auto removed = chain->root->remove(chain->successors.back().file()); !removed) return removed;
+    chain->timelines.pop_back();
   }
-  const auto newest = open_archive(left.empty() ? location : left.back().place_in(location), endpoint);
+  const auto newest = open_archive(chain->timelines.back().copy.place, endpoint);
   if (!newest) return fail(newest.error());
   const std::string mark = std::string(restored_prefix) + to_string(self.cluster);
   const auto marks = (*newest)->list_files(mark);
@@ -171,24 +260,23 @@ Result<void> revoke_succession(const std::string& location, const std::string& e
 }
 
 Result<void> confirm_succession(const std::string& location, const std::string& endpoint, TimelineId successor) {
-  const auto root = open_archive(location, endpoint);
-  const auto successors = root ? successors_in(**root) : fail(root.error());
-  if (!successors) return fail(successors.error());
-  for (const Successor& old : *successors) {
+  const auto chain = chain_of(successor, location, endpoint, nullptr);
+  if (!chain) return fail(chain.error());
+  for (const Successor& old : chain->successors) {
     // The parent's leader may still be uploading, so its end is not known.
     const Successor confirmed{old.number, successor, Index(UINT64_MAX)};
     if (old.timeline != successor || old.predecessor_end == confirmed.predecessor_end) continue;
-    const auto text = (*root)->get(old.file());
+    const auto text = chain->root->get(old.file());
     if (!text && text.error().code == Errc::key_not_found) continue;  // another member has just confirmed it
-    if (auto put = text ? (*root)->put(confirmed.file(), *text) : fail(text.error()); !put) return put;
-    if (auto removed = (*root)->remove(old.file()); !removed) return removed;
+    if (auto put = text ? chain->root->put(confirmed.file(), *text) : fail(text.error()); !put) return put;
+    if (auto removed = chain->root->remove(old.file()); !removed) return removed;
   }
   return {};
 }
 
 Result<void> reclaim(const std::string& location, const std::string& endpoint, const backup::History& self) {
-  const auto root = open_archive(location, endpoint);
-  const auto listed = root ? (*root)->list_files(successor_prefix) : fail(root.error());
+  const auto chain = chain_of(self.timeline, location, endpoint, nullptr);
+  const auto listed = chain ? chain->root->list_files(successor_prefix) : fail(chain.error());
   if (!listed) return fail(listed.error());
   const SuccessorFiles files = successor_files_of(self.timeline, *listed);
   if (files.rivals.empty()) {
@@ -196,7 +284,8 @@ Result<void> reclaim(const std::string& location, const std::string& endpoint, c
       if (auto confirmed = confirm_succession(location, endpoint, successor.timeline); !confirmed) return confirmed;
     return {};
   }
-  const auto own = open_archive(files.own.empty() ? location : Successor{0, self.timeline, {}}.place_in(location), endpoint);
+  const auto own =
+      open_archive(files.own.empty() ? chain->location : Successor{0, self.timeline, {}}.place_in(chain->location), endpoint);
   const auto claims = own ? (*own)->list_files(backup::claim_name(self)) : fail(own.error());
   if (!claims) return fail(claims.error());
   if (claims->empty()) return fail(Errc::wrong_cluster, location + " holds no backup of this cluster");
@@ -206,34 +295,30 @@ Result<void> reclaim(const std::string& location, const std::string& endpoint, c
   for (const FileInfo& mark : *marks)
     if (auto removed = (*own)->remove(mark.name); !removed) return removed;
   for (auto rival = files.rivals.rbegin(); rival != files.rivals.rend(); ++rival)
-    if (auto removed = (*root)->remove(*rival); !removed) return removed;
+    if (auto removed = chain->root->remove(*rival); !removed) return removed;
   return {};
 }
 
 Result<std::string> continue_at(const std::string& location, const std::string& endpoint, const StateCopy& lineage,
                                 const std::atomic<bool>* over) {
-  const backup::History self{lineage.cluster, lineage.timeline};
-  const backup::History parent{lineage.parent_cluster, lineage.parent};
-  const auto root = open_archive(location, endpoint, over);
-  if (!root) return fail(root.error());
-  const auto successors = successors_in(**root);
-  if (!successors) return fail(successors.error());
-  if (const auto own = std::ranges::find(*successors, self.timeline, &Successor::timeline); own != successors->end())
-    return own->place_in(location);
-  const auto claims = (*root)->list_files(backup::claim_prefix);
-  if (!claims) return fail(claims.error());
-  const auto has_claim = [&](const backup::History& history) {
-    return std::ranges::count(*claims, backup::claim_name(history), &FileInfo::name) != 0;
-  };
-  if (has_claim(self) || (claims->empty() && successors->empty())) return location;
-  const std::string newest = successors->empty() ? location : successors->back().place_in(location);
-  if (successors->empty() ? !has_claim(parent) : successors->back().timeline != parent.timeline)
-    return mark_as_outdated(newest, endpoint, self.cluster, over).map([&] { return location; });
-  const auto end = end_of_backup(newest, endpoint, over);
+  auto chain = chain_of(lineage.timeline, location, endpoint, over);
+  if (!chain) return fail(chain.error());
+  if (const StateCopy* const own = chain->find(lineage.timeline)) return own->place;
+  // Beside its parent, the successor is also found by the members whose --backup-to names the parent's folder.
+  chain = chain_of(lineage.parent, location, endpoint, over);
+  if (!chain) return fail(chain.error());
+  const StateCopy& newest = chain->timelines.back().copy;
+  if (newest.timeline.is_zero()) return location;
+  if (!lifecycle::may_continue(chain->timelines, lineage)) {
+    const auto all = timelines_at(location, endpoint, over);
+    if (!all) return fail(all.error());
+    return mark_as_outdated(all->newest_place(), endpoint, lineage.cluster, over).map([&] { return location; });
+  }
+  const auto end = end_of_backup(newest.place, endpoint, over);
   if (!end) return fail(end.error());
-  const Successor own{successors->empty() ? 1 : successors->back().number + 1, self.timeline, *end};
-  const std::string place = own.place_in(location);
-  if (auto put = (*root)->put(own.file(), "The backup continues in " + place + "\n" + encode_copy(lineage)); !put)
+  const Successor own{chain->successors.empty() ? 1 : chain->successors.back().number + 1, lineage.timeline, *end};
+  const std::string place = own.place_in(chain->location);
+  if (auto put = chain->root->put(own.file(), "The backup continues in " + place + "\n" + encode_copy(lineage)); !put)
     return fail(put.error());
   return place;
 }

@@ -1,5 +1,6 @@
 #include "conclave/backup/origin.hpp"
 
+#include <absl/strings/str_join.h>
 #include <absl/strings/str_split.h>
 
 #include "conclave/backup/checksummed.hpp"
@@ -14,6 +15,13 @@ std::vector<ListedMember> members_of(const raft::Membership& membership) {
   return members;
 }
 
+std::vector<std::string> awaited_in(const raft::Membership& membership) {
+  std::vector<std::string> names;
+  for (const raft::Member& member : membership.members)
+    if (member.incarnation.is_zero()) names.push_back(member.name);
+  return names;
+}
+
 Labels labels_of(const Origin& origin) {
   Labels labels =
       origin_labels(origin.timeline, origin.settings ? codec::encode_restorable_settings(*origin.settings) : std::string());
@@ -21,6 +29,7 @@ Labels labels_of(const Origin& origin) {
     std::string& list = labels["members"];
     list.append(list.empty() ? "" : ",").append(member.name).append("=").append(member.peer_address);
   }
+  if (!origin.awaited.empty()) labels["awaited"] = absl::StrJoin(origin.awaited, ",");
   return labels;
 }
 
@@ -42,6 +51,7 @@ Origin origin_in(const Labels& labels) {
       origin.members.push_back({member.first, member.second});
     }
   }
+  if (const auto found = labels.find("awaited"); found != labels.end()) origin.awaited = absl::StrSplit(found->second, ',');
   return origin;
 }
 

@@ -1,7 +1,5 @@
 #include "backup_record.hpp"
 
-#include "conclave/base/backup_rival.hpp"
-
 namespace conclave::engine {
 namespace {
 
@@ -50,7 +48,7 @@ void BackupRecord::tick() {
 
 bool BackupRecord::take_heartbeat() {
   const auto& status = context_.backup_status;
-  if (!status || !status->failing || !status->error.starts_with(backup_has_rival)) return false;
+  if (!status || !status->has_rival) return false;
   if (!context_.core.is_leader() || context_.now < next_heartbeat_) return false;
   next_heartbeat_ = context_.now + backup_heartbeat_interval;
   return true;

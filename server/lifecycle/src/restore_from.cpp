@@ -143,9 +143,8 @@ Result<void> bootstrap_from_backup(const Options& options, const start::Found& s
   }
   auto state = read_backup(options, key.get());
   if (!state) {
-    const bool names_option =
-        state.error().context.find(" --") != std::string::npos && !restore::is_etcd_source(options.restore_from);
-    return fail(state.error().code, state.error().context + (names_option ? " (options of conclave-restore)" : ""));
+    if (restore::is_etcd_source(options.restore_from)) return fail(state.error());
+    return fail(state.error().code, state.error().context + " (conclave-restore reads the same source, and has more options)");
   }
   if (state->meta.applied < step.backup_index) {
     return fail(Errc::invalid_argument,

@@ -18,8 +18,11 @@ namespace conclave::lifecycle {
 namespace {
 
 /// Why the newest timeline at the location may not be the cluster's last; empty: nothing there says so.
-Result<std::string> later_writes_beside(const StateCopy& newest, const uploader::Plan& plan) {
-  if (const auto place = archive::newest_location(plan.to, plan.endpoint); !place) return fail(place.error());
+Result<std::string> later_writes_beside(const StateCopy& newest, const archive::Timelines& timelines, const uploader::Plan& plan) {
+  if (!timelines.conflict.empty()) return timelines.conflict;
+  // To go on with the timeline before it would undo the restore.
+  if (const StateCopy& last = timelines.all.back().copy; last.place != newest.place && !last.recovered)
+    return "a restored cluster has continued the backup in " + last.place + ", but has no snapshot there";
   const auto archive = archive::open_archive(newest.place, plan.endpoint);
   const auto marks = archive ? (*archive)->list_files(archive::restored_prefix) : fail(archive.error());
   if (!marks) return fail(marks.error());
@@ -32,22 +35,19 @@ void list_stored_copies(const Options& options, const OwnView& view, Survey& sur
   const std::string& restore_from = options.restore_from;
   const auto key = key_of(plan);
   std::string damage;
-  const auto list = [&](const std::string& location) {
-    return key ? restore::copies_in_backup(location, plan.endpoint, key->get(), location == plan.to ? &damage : nullptr)
-               : fail(key.error());
-  };
   if (!plan.to.empty()) {
-    auto copies = list(plan.to);
+    const auto timelines = key ? archive::timelines_at(plan.to, plan.endpoint) : fail(key.error());
+    auto copies = timelines ? restore::copies_of(*timelines, plan.endpoint, key->get(), &damage) : fail(timelines.error());
     if (copies) survey.stored = std::move(*copies);
     const auto problem = !copies                 ? fail(copies.error())
                          : survey.stored.empty() ? Result<std::string>(plan.to + " holds no backup; check that it is mounted")
-                                                 : later_writes_beside(survey.stored.back(), plan);
+                                                 : later_writes_beside(survey.stored.back(), *timelines, plan);
     survey.backup_problem = problem ? *problem : problem.error().context;
     if (!copies)
       survey.backup_problem = view.self.name + " cannot read the backup" +
                               (plan.key_file.empty() ? "" : " with its key file " + plan.key_file) + ": " + survey.backup_problem;
     if (survey.backup_problem.empty()) survey.backup_problem = damage;
-    survey.backup_is_forked = copies && !problem && problem.error().code == Errc::wrong_cluster;
+    survey.backup_is_forked = copies && timelines->can_reclaim;
   }
   // --restore-from may stay set long after its source is gone.
   std::error_code ignored;
@@ -55,7 +55,8 @@ void list_stored_copies(const Options& options, const OwnView& view, Survey& sur
     const auto copies =
         std::filesystem::is_regular_file(restore_from, ignored)
             ? restore::copy_in_snapshot(restore_from).map([](StateCopy copy) { return std::vector{std::move(copy)}; })
-            : list(restore_from);
+        : key ? restore::copies_in_backup(restore_from, plan.endpoint, key->get())
+              : fail(key.error());
     for (const StateCopy& copy : copies.value_or(std::vector<StateCopy>()))
       if (std::ranges::count(survey.stored, copy) == 0) survey.stored.insert(survey.stored.begin(), copy);
   }

@@ -9,8 +9,6 @@
 #include <vector>
 
 #include "actions.hpp"
-#include "conclave/archive/archive.hpp"
-#include "conclave/backup/archive_names.hpp"
 #include "conclave/base/member_list.hpp"
 #include "conclave/command_line/output.hpp"
 #include "conclave/restore/new_cluster.hpp"
@@ -140,23 +138,8 @@ Result<void> check_destination(const Flags& flags, const Source& source, const s
                   (flags.data_dir.empty() ? ". To finish an interrupted restore, name the other members with --only" : ""));
 }
 
-/// Whether the backup-to of --config is known to hold the backup of another cluster than `cluster`.
-bool is_backup_location_taken(const Flags& flags, ClusterId cluster) {
-  if (flags.configured_backup == flags.from) return true;
-  const auto archive = archive::open_archive(flags.configured_backup, flags.endpoint);
-  const auto names = archive ? (*archive)->list() : fail(archive.error());
-  if (!names) return false;
-  const backup::ArchiveFiles files(*names);
-  return files.has_data() && std::ranges::count(files.claims, cluster, &backup::History::cluster) == 0;
-}
-
-/// The proposed location is the same on every machine, and lies where the members may write already.
-std::string backup_location_advice(const Flags& flags, ClusterId cluster) {
-  if (!flags.starts_with_config || !is_backup_location_taken(flags, cluster)) return {};
-  const std::string& old = flags.configured_backup;
-  return old + " holds the old cluster's backup, which the new one cannot continue.\nBefore you start a member, set backup-to in " +
-         flags.config + " to an empty location, such as " + old.substr(0, old.find_last_not_of('/') + 1) + "/cluster-" +
-         to_string(cluster) + "\n";
+Result<std::vector<ListedMember>> founders_of(const Flags& flags, const Source& source) {
+  return parse_member_list(flags.members.empty() ? own_name(flags, source) + "=127.0.0.1:7401" : flags.members);
 }
 
 std::string start_command(const Flags& flags, const NewCluster& cluster, const Destination& destination) {
@@ -168,8 +151,16 @@ std::string start_command(const Flags& flags, const NewCluster& cluster, const D
 
 }  // namespace
 
+Result<NewCluster> cluster_for(const Flags& flags, const Source& source) {
+  const auto founders = founders_of(flags, source);
+  if (!founders) return fail(founders.error());
+  const std::string token = !flags.token.empty() ? flags.token : source.survivor ? source.survivor->token : "conclave";
+  const std::uint64_t margin = source.margin.value_or(flags.margin.value_or(default_margin_of(source.state)));
+  return plan_cluster(token, *founders, source.state, margin);
+}
+
 int write_directories(const Flags& flags, const Source& source, LogSink& log) {
-  const auto founders = parse_member_list(flags.members.empty() ? own_name(flags, source) + "=127.0.0.1:7401" : flags.members);
+  const auto founders = founders_of(flags, source);
   if (!founders) return report_error(founders.error());
   const auto destinations = destinations_of(flags, source, *founders);
   if (!destinations) return report_error(destinations.error());
@@ -178,9 +169,7 @@ int write_directories(const Flags& flags, const Source& source, LogSink& log) {
     if (const auto good = check_destination(flags, source, destination.directory); !good) return report_error(good.error());
     owners.emplace_back(destination.directory, source.survivor ? std::optional<std::filesystem::path>(flags.from) : std::nullopt);
   }
-  const std::string token = !flags.token.empty() ? flags.token : source.survivor ? source.survivor->token : "conclave";
-  const std::uint64_t margin = source.margin.value_or(flags.margin.value_or(default_margin_of(source.state)));
-  const auto cluster = plan_cluster(token, *founders, source.state, margin);
+  const auto cluster = cluster_for(flags, source);
   if (!cluster) return report_error(cluster.error());
   if (source.state.settings && source.state.settings->members != cluster->membership.settings.members)
     print_note(
@@ -190,8 +179,8 @@ int write_directories(const Flags& flags, const Source& source, LogSink& log) {
     if (auto written = write_member(*cluster, destination.name, destination.directory, log); !written)
       return report_error(written.error());
     if (i == 0)
-      command_line::write_output(backup_location_advice(flags, cluster->id) + "The new cluster " + to_string(cluster->id) +
-                                 " begins at revision " + to_string(cluster->state.meta.revision) + ". Start its members with:\n");
+      command_line::write_output("The new cluster " + to_string(cluster->id) + " begins at revision " +
+                                 to_string(cluster->state.meta.revision) + ". Start its members with:\n");
     command_line::write_output(start_command(flags, *cluster, destination) + "\n");
     if (const auto advice = owners[i].hand_over()) print_note(*advice);
   }

@@ -3,6 +3,7 @@
 #include <optional>
 #include <string>
 
+#include "conclave/archive/succession.hpp"
 #include "conclave/backup/key.hpp"
 #include "conclave/base/log_sink.hpp"
 #include "conclave/restore/state_rows.hpp"
@@ -27,13 +28,24 @@ struct Source {
   };
   RestoredState state;
   std::optional<Member> survivor{};       ///< set if it is a member's data directory
-  std::optional<std::uint64_t> margin{};  ///< set for a continuous backup, whose later timelines decide it
+  std::optional<std::uint64_t> margin{};  ///< set if the timelines of a continuous backup decide it
 };
 
 /// Reads the data directory --from, and prints the other copies that can be seen. permission_denied, with what to do instead, if
 /// its cluster has or may have a quorum, or if another copy is newer. `key` may be null.
 [[nodiscard]] Result<Source> read_survivor(const Flags& flags, const backup::Key* key, LogSink& log);
 
+/// Reads the continuous backup --from, in the newest timeline that has the wanted moment. `listed` are those of its location.
+[[nodiscard]] Result<Source> read_archive(const Flags& flags, const backup::Key* key, const Result<archive::Timelines>& listed);
+/// The margin that leads above all `timelines`, so that fencing tokens do not fall when an earlier one is restored.
+[[nodiscard]] Result<std::uint64_t> margin_above(const Result<archive::Timelines>& timelines, const Flags& flags,
+                                                 Revision restored);
+/// The cluster of the newest timeline, if it was restored and has never seen the members whose directories are to be written.
+[[nodiscard]] std::optional<ClusterId> cluster_that_awaits(const Flags& flags, const backup::Key* key,
+                                                           const archive::Timelines& timelines);
+
+/// The cluster that write_directories() would write.
+[[nodiscard]] Result<NewCluster> cluster_for(const Flags& flags, const Source& source);
 /// --to and --data-dir.
 [[nodiscard]] int write_directories(const Flags& flags, const Source& source, LogSink& log);
 /// --prefix.

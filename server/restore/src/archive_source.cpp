@@ -20,8 +20,7 @@ Result<backup::SnapshotPartName> choose_snapshot(const ArchiveReader& reader, co
   if (snapshots.empty())
     return fail(Errc::invalid_argument, location + ": the backup has no complete snapshot, and the log alone cannot be restored");
   for (auto snapshot = snapshots.rbegin(); snapshot != snapshots.rend(); ++snapshot) {
-    if ((!until.revision || snapshot->end->revision <= *until.revision) && (!until.millis || snapshot->end->made <= *until.millis))
-      return *snapshot;
+    if (until.includes(*snapshot->end)) return *snapshot;
   }
   return fail(Errc::invalid_argument, location + ": no snapshot is old enough; the oldest has revision " +
                                           to_string(snapshots.front().end->revision) + ", from " +

@@ -27,7 +27,11 @@ Result<NewCluster> plan_cluster(const std::string& token, const std::vector<engi
   auto membership = engine::founding_membership(token, founders);
   if (!membership) return fail(membership.error());
   membership->settings = settings_for(founders, source.settings.value_or(raft::ClusterSettings{}));
-  membership->timeline.restored_from = std::max(source.meta.revision, Revision(1));
+  raft::Timeline& timeline = membership->timeline;
+  timeline.restored_from = std::max(source.meta.revision, Revision(1));
+  timeline.parent = source.timeline;
+  if (!source.timeline.is_zero()) timeline.parent_cluster = source.cluster;  // alone, it may belong to several histories
+  timeline.branch = {source.meta.applied_term, source.meta.applied, source.meta.revision.plus(margin)};
   const auto totals = totals_of(source);
   if (!totals) return fail(totals.error());
   NameHash id;

@@ -9,18 +9,13 @@
 #include <filesystem>
 
 #include "actions.hpp"
-#include "conclave/archive/archive.hpp"
-#include "conclave/archive/succession.hpp"
 #include "conclave/backup/key.hpp"
-#include "conclave/backup/times.hpp"
 #include "conclave/command_line/output.hpp"
 #include "conclave/command_line/parse.hpp"
 #include "conclave/command_line/quantity.hpp"
 #include "conclave/engine/config.hpp"
-#include "conclave/restore/archive_source.hpp"
 #include "conclave/restore/etcd_source.hpp"
 #include "conclave/restore/sources.hpp"
-#include "conclave/restore/stored_copies.hpp"
 #include "conclave/storage/first_state.hpp"
 #include "flags.hpp"
 #include "member_config.hpp"
@@ -43,42 +38,6 @@ class WarningPrinter final : public LogSink {
   }
 };
 
-Result<RestoredState> read_archive(const Flags& flags, const backup::Key* key) {
-  Until until;
-  if (flags.to_revision) until.revision = Revision(*flags.to_revision);
-  if (!flags.to_time.empty()) {
-    const auto time = backup::parse_time(flags.to_time);
-    if (!time) return fail(Errc::invalid_argument, "--to-time: " + time.error().context);
-    until.millis = time->time_since_epoch().count();
-  }
-  const bool follows = std::ranges::count(flags.skip, archive::successor_prefix) == 0;
-  const auto location = follows ? archive::newest_location(flags.from, flags.endpoint) : Result<std::string>(flags.from);
-  if (!location) return fail(location.error());
-  if (*location != flags.from)
-    print_note("reading the newest timeline, in " + *location +
-               "; for an earlier one name its location, or for the first one add --skip " + std::string(archive::successor_prefix));
-  const auto archive = archive::open_archive(*location, flags.endpoint);
-  if (!archive) return fail(archive.error());
-  return state_of_archive(**archive, until, {key, flags.skip, flags.allow_unencrypted});
-}
-
-/// The margin that leads above every timeline of the backup, so that fencing tokens do not fall when an earlier one is restored.
-Result<std::uint64_t> margin_for_archive(const Flags& flags, Revision restored) {
-  const auto highest = highest_revision_of_successors(archive::location_of_place(flags.from), flags.endpoint);
-  if (flags.margin) {
-    if (highest && *highest > restored && highest->minus(restored) >= *flags.margin)
-      print_note("warning: with this --revision-margin fencing tokens will fall, because the backup has reached revision " +
-                 to_string(*highest) + "; leave the flag out to begin above that");
-    return *flags.margin;
-  }
-  if (!highest)
-    return fail(highest.error().code, "cannot tell which revisions the later timelines of this backup have used: " +
-                                          highest.error().context + "; set --revision-margin above the cluster's last revision");
-  // Whole steps, so that machines which restore one after another agree although the backup grows meanwhile.
-  const std::uint64_t ahead = *highest > restored ? highest->minus(restored) : 0;
-  return default_revision_margin * (1 + (ahead + default_revision_margin / 2) / default_revision_margin);
-}
-
 Result<Source> read_etcd(const Flags& flags, const backup::Key* key) {
   auto state = state_of_etcd(flags.from, key, flags.allow_unencrypted);
   if (!state) return fail(state.error());
@@ -96,6 +55,35 @@ Result<Source> read_etcd(const Flags& flags, const backup::Key* key) {
   return Source{std::move(*state)};
 }
 
+/// Reads the source with a margin above the timelines of the backup that the new cluster is likely to continue. `given` is the
+/// source, unless that is a continuous backup.
+Result<Source> fit_to_backup(const Flags& flags, const backup::Key* key, const std::optional<Source>& given) {
+  const auto read = [&](const Result<archive::Timelines>& timelines) -> Result<Source> {
+    auto source = given ? Result<Source>(*given) : read_archive(flags, key, timelines);
+    if (!source || !flags.writes_directories()) return source;
+    const auto margin = margin_above(timelines, flags, source->state.meta.revision);
+    if (margin) {
+      source->margin = *margin;
+    } else if (given) {  // the loss of the backup may be the very reason for this source
+      source->state.warnings.push_back(margin.error().context);
+    } else {
+      return fail(margin.error());
+    }
+    return source;
+  };
+  const auto timelines =
+      archive::timelines_at(given ? flags.configured_backup : archive::location_of_place(flags.from), flags.endpoint);
+  // A member that is restored after the others have started must see the backup as they saw it.
+  if (const auto running = timelines ? cluster_that_awaits(flags, key, *timelines) : std::nullopt) {
+    archive::Timelines before = *timelines;
+    before.all.pop_back();
+    auto source = read(before);
+    if (const auto cluster = source ? cluster_for(flags, *source) : fail(source.error()); cluster && cluster->id == *running)
+      return source;
+  }
+  return read(timelines);
+}
+
 /// `key` outlives the state; null: none was given.
 Result<Source> read_source(const Flags& flags, const backup::Key* key, LogSink& log) {
   const bool is_bucket = flags.from.find("://") != std::string::npos;
@@ -110,13 +98,12 @@ Result<Source> read_source(const Flags& flags, const backup::Key* key, LogSink& 
   if (is_etcd) return read_etcd(flags, key);
   if (!flags.quota.empty())
     return fail(Errc::invalid_argument, "--quota-bytes is for etcd's data; other backups bring their cluster settings along");
-  if (is_member) return read_survivor(flags, key, log);
-  auto state = is_archive ? read_archive(flags, key) : state_of_snapshot(flags.from, key, flags.allow_unencrypted);
-  if (!state) return fail(state.error());
-  if (!is_archive || !flags.writes_directories()) return Source{std::move(*state)};
-  const auto margin = margin_for_archive(flags, state->meta.revision);
-  if (!margin) return fail(margin.error());
-  return Source{.state = std::move(*state), .margin = *margin};
+  if (is_archive) return fit_to_backup(flags, key, std::nullopt);
+  const auto as_source = [](RestoredState state) { return Source{std::move(state)}; };
+  auto source =
+      is_member ? read_survivor(flags, key, log) : state_of_snapshot(flags.from, key, flags.allow_unencrypted).map(as_source);
+  if (!source || flags.configured_backup.empty() || !flags.writes_directories()) return source;
+  return fit_to_backup(flags, key, *source);
 }
 
 int run_restore(const Flags& flags) {

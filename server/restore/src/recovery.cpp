@@ -9,47 +9,32 @@
 #include "conclave/raft/membership_change.hpp"
 
 namespace conclave::restore {
-namespace {
 
 static_assert(default_revision_margin == lifecycle::revision_margin);
-
-Result<NewCluster> plan_successor(const std::string& token, const std::vector<ListedMember>& founders, RestoredState state,
-                                  Revision first_revision) {
-  const ClusterId parent_cluster = state.cluster;
-  const TimelineId parent = state.timeline;
-  const mvcc::MetaRow last = state.meta;
-  auto cluster = plan_cluster(token, founders, std::move(state), first_revision.minus(last.revision));
-  if (!cluster) return cluster;
-  raft::Timeline& timeline = cluster->membership.timeline;
-  timeline.parent_cluster = parent_cluster;
-  timeline.parent = parent;
-  timeline.branch = {last.applied_term, last.applied, first_revision};
-  return cluster;
-}
-
-}  // namespace
 
 Result<NewCluster> plan_restore(RestoredState state, const std::string& token, const std::vector<ListedMember>& members,
                                 const lifecycle::start::Found& found, std::int64_t millis) {
   const Revision first = state.is_imported() ? state.meta.revision : lifecycle::first_revision_after(state.meta.revision, millis);
-  auto cluster = plan_successor(token, members, std::move(state), first);
+  const std::uint64_t margin = first.minus(state.meta.revision);
+  auto cluster = plan_cluster(token, members, std::move(state), margin);
   if (!cluster) return cluster;
   cluster->id = found.cluster;
   cluster->membership.members = found.membership.members;
-  raft::Timeline& timeline = cluster->membership.timeline;
-  if (timeline.parent.is_zero()) timeline.parent_cluster = {};  // such a cluster id may belong to several histories
   return cluster;
 }
 
 Result<NewCluster> plan_recovery(RestoredState state, const lifecycle::Succession& succession, std::int64_t millis) {
   const raft::ClusterSettings old = state.settings.value_or(raft::ClusterSettings{});
   const Revision first = lifecycle::first_revision_after(std::max(state.meta.revision, succession.highest_seen), millis);
-  auto cluster = plan_successor(succession.token, {succession.self}, std::move(state), first);
+  const std::uint64_t margin = first.minus(state.meta.revision);
+  auto cluster = plan_cluster(succession.token, {succession.self}, std::move(state), margin);
   if (!cluster) return cluster;
   cluster->id = succession.id;
   raft::Membership& membership = cluster->membership;
   membership.members.at(0).incarnation = succession.incarnation;
   membership.timeline.recovered = true;
+  membership.timeline.former_voters = succession.former_voters;
+  membership.timeline.parent_cluster = cluster->state.cluster;  // also if it is too old to have a timeline
   membership.timeline.backup_place = succession.backup_place;
   if (!succession.loss.empty())
     membership.timeline.loss =

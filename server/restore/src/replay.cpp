@@ -38,8 +38,10 @@ Result<void> Replay::load_snapshot(const backup::SnapshotPartName& last) {
   if (auto whole = checksummed.finish(); !whole) return reader_.bad_file(text_of(last), whole.error());
   if (auto finished = machine_->finish_restore(); !finished) return reader_.bad_file(text_of(last), finished.error());
   witness_ = {text_of(last), backup::history_in(*checksummed.head())};
-  settings_ = backup::origin_in(*checksummed.end()).settings;
-  members_ = backup::origin_in(*checksummed.end()).members;
+  const backup::Origin origin = backup::origin_in(*checksummed.end());
+  settings_ = origin.settings;
+  members_ = origin.members;
+  awaited_ = origin.awaited;
   millis_ = last.end->made;
   return check_snapshot_name(last, *checksummed.end());
 }
@@ -150,6 +152,7 @@ Result<void> Replay::apply(const raft::Entry& entry, const backup::Segment& segm
   if (auto one = check_origins(entry, *batch); !one) return one;
   if (const auto* membership = std::get_if<raft::Membership>(&entry.body)) {
     members_ = backup::members_of(*membership);
+    awaited_ = backup::awaited_in(*membership);
     undated_settings_ = backup::origin_in(backup::labels_of(backup::Origin{{}, membership->settings})).settings;
   }
   if (in_time && undated_settings_) settings_ = std::exchange(undated_settings_, std::nullopt);
@@ -173,6 +176,7 @@ RestoredState Replay::take_state() {
   state.timeline = witness_.history.timeline;
   state.settings = settings_ ? settings_ : undated_settings_;
   state.members = members_;
+  state.awaited = awaited_;
   state.millis = millis_;
   if (settings_ && undated_settings_ && settings_ != undated_settings_)
     state.warnings.emplace_back(

@@ -54,6 +54,7 @@ class Replay {
   std::unique_ptr<mvcc::Machine> machine_;
   ArchiveReader::Witness witness_;  // the newest file that went into the state
   std::vector<ListedMember> members_;
+  std::vector<std::string> awaited_;
   std::optional<raft::ClusterSettings> settings_;
   std::optional<raft::ClusterSettings> undated_settings_;  // changed at a time that only a later batch will print_note
   std::int64_t millis_ = 0;

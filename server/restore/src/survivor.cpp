@@ -2,10 +2,13 @@
 
 #include <algorithm>
 #include <memory>
+#include <sstream>
 #include <utility>
 
+#include "conclave/base/address.hpp"
 #include "conclave/client.hpp"
 #include "conclave/codec/batch_codec.hpp"
+#include "conclave/net/lookups.hpp"
 #include "conclave/operator_call.hpp"
 #include "conclave/restore/sources.hpp"
 #include "conclave/restore/stored_copies.hpp"
@@ -28,9 +31,22 @@ Result<void> rows_of(const mvcc::Machine& machine, const codec::SnapshotReader::
   return taken;
 }
 
-/// Whether a failed request shows that nothing is there. A refusal, a TLS failure or a closed connection all come from something.
-bool shows_absence(const Error& why) {
-  return why.code == Errc::not_sent && why.context.find("no answer from the name servers") == std::string::npos;
+/// Whether a failed request shows that nothing is there. A refusal, a TLS failure or a closed connection all come from
+/// something.
+bool shows_absence(const Error& why) { return why.code == Errc::not_sent; }
+
+/// Errors: not_sent if the name has no address, and timeout if the name servers are silent. A client reports both as not_sent.
+Result<net::Lookups::Endpoints> look_up(const Address& address, std::chrono::milliseconds timeout) {
+  Result<net::Lookups::Endpoints> found =
+      fail(Errc::timeout, "cannot resolve " + address.host + ": no answer from the name servers");
+  asio::io_context io;
+  net::Lookups lookups(io);
+  lookups.find(address.host, address.port, [&](Result<net::Lookups::Endpoints> result) {
+    found = std::move(result);
+    io.stop();
+  });
+  io.run_for(timeout);
+  return found;
 }
 
 /// A client whose requests fail with the connection's own error. It has no user: a login that waits for a leader would end as
@@ -46,14 +62,24 @@ Result<Client> open_probe(const std::string& address, const std::optional<TlsOpt
                        .fail_fast = true});
 }
 
-Result<Response<Status>> state_at(Client& link, std::chrono::milliseconds timeout) {
-  // A link waits only briefly for a name server, but the lookup goes on and the next request shares it.
-  const auto deadline = std::chrono::steady_clock::now() + timeout;
-  for (;;) {
-    auto state = link.status();
-    const bool is_resolving = !state && state.error().code == Errc::not_sent && !shows_absence(state.error());
-    if (!is_resolving || std::chrono::steady_clock::now() >= deadline) return state;
+struct StatusProbe {
+  Result<Response<Status>> state;
+};
+
+/// Fails only if the address or the TLS files are unusable, which says nothing about the member.
+Result<StatusProbe> probe_status(const std::string& text, std::optional<TlsOptions> tls, std::chrono::milliseconds timeout) {
+  const auto address = parse_address(text);
+  if (!address) return fail(address.error());
+  const auto endpoints = look_up(*address, timeout);
+  Result<Response<Status>> state = endpoints ? fail(Errc::not_sent, text + " has no address") : fail(endpoints.error());
+  if (tls && tls->server_name.empty()) tls->server_name = address->host;
+  for (const auto& endpoint : endpoints.value_or(net::Lookups::Endpoints())) {
+    auto link = open_probe((std::ostringstream() << endpoint).str(), tls, timeout);
+    if (!link) return fail(link.error());
+    state = link->status();
+    if (state || !shows_absence(state.error())) break;
   }
+  return StatusProbe{std::move(state)};
 }
 
 /// A member of an older version reports no term for its last entry.
@@ -68,10 +94,10 @@ Result<peering::PeerAnswer> ask_member(const raft::Member& member, const std::op
                                        std::chrono::milliseconds timeout) {
   peering::PeerAnswer answer{member.name};
   // A member that let the system choose its port has recorded port 0.
-  if (!member.client_address.empty() && !member.client_address.ends_with(":0")) {
-    auto link = open_probe(member.client_address, tls, timeout);
-    if (!link) return fail(link.error());
-    const auto state = state_at(*link, timeout);
+  if (parse_address(member.client_address)) {
+    const auto probe = probe_status(member.client_address, tls, timeout);
+    if (!probe) return fail(probe.error());
+    const auto& state = probe->state;
     // Only a member that waits to start refuses a client that expects no timeline with no_leader.
     if (state || state.error().code == Errc::no_leader) {
       const auto described = call_member(member.client_address, tls, {}, timeout);
@@ -86,14 +112,14 @@ Result<peering::PeerAnswer> ask_member(const raft::Member& member, const std::op
   }
   // The client address may be unknown, outdated or filtered. The peer port answers no client, but a running member turns one away,
   // with or without TLS.
-  auto link = open_probe(member.peer_address, std::nullopt, timeout);
-  if (!link) return fail(link.error());
-  const auto state = state_at(*link, timeout);
+  const auto probe = probe_status(member.peer_address, std::nullopt, timeout);
+  if (!probe) return fail(probe.error());
+  const auto& state = probe->state;
   const std::string client = member.client_address.empty() ? "" : member.client_address + " or ";
   answer.may_run = state || !shows_absence(state.error());
   if (!answer.may_run) {
     answer.failure = "does not respond at " + client + member.peer_address;
-  } else if (!state && state.error().code == Errc::not_sent) {
+  } else if (!state && state.error().code == Errc::timeout) {
     answer.failure = "could not be queried: " + state.error().context;
   } else {
     answer.failure = "could not be queried: a process responds at its peer address " + member.peer_address + ", but " +

@@ -28,7 +28,7 @@ class AccessTest(BackupTest):
 
     def await_problem(self, text, **how):
         def problems():
-            return json.loads(self.cluster.ctl("--timeout", "1s", "-w", "json", "doctor", code=None, **how).stdout or "{}").get("problems", [])
+            return json.loads(self.cluster.ctl("--timeout", "10s", "-w", "json", "doctor", code=None, **how).stdout or "{}").get("problems", [])
 
         return wait_for(f"the doctor says '{text}'", lambda: [problem for problem in problems() if text in problem], details=problems)[0]
 

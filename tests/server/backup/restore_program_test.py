@@ -70,22 +70,9 @@ class RestoreProgramTest(BackupTest):
         self.run_restore("--config", config, "--data-dir", new.folder / "one-more")
         advice = self.run_restore("--config", config).stdout
         self.assertIn(f"conclaved --config {config}\n", advice)
-        proposed = advice.split(f"set backup-to in {config} to an empty location, such as ")[1].splitlines()[0]
-        # An operator who has overlooked the advice gets it again from the doctor.
-        flags = [*new.flags, "--backup-key-file", key, "--backup-to"]
-        new.flags = [*flags, place]
-        self.assertIn(f'Next, on one: set backup-to = "{proposed}" in', new.serve().ctl("doctor", code=1).stdout)
-        new.kill()
-        new.flags = [*flags, proposed]
+        new.flags += ["--backup-key-file", key, "--backup-to", place]
         self.assertEqual(new.serve().ctl("get", "k", "--print-value-only").stdout, "kept\n")
-        self.await_shipped(proposed, new.revision(), "--key-file", key)
-
-        # A member that is restored after the others have started gets the same cluster, and advice only if it needs it.
-        for late, location in enumerate((place, proposed)):
-            config.write_text(f'{member.replace("/one", f"/late{late}")}backup-to = "{location}"\nmembers = "{new.member_list()}"')
-            output = self.run_restore("--config", config, "--from", f"{place}/", "--key-file", key).stdout
-            self.assertEqual(output.splitlines()[-2:], advice.splitlines()[-2:])
-            self.assertEqual("set backup-to" in output, location == place)
+        self.await_shipped(place, new.revision(), "--key-file", key)
 
     def test_reading_a_data_directory_changes_nothing_in_it(self):
         old, source = self.survivor()

@@ -67,6 +67,12 @@ class S3ProtocolTest(BackupTest):
                 self.assertEqual([name for name, _ in archive.list()], ["copy", *names])
                 self.assertEqual([name for name, _ in archive.list("log-", "log-04")], names[5:])
 
+    def test_folders_are_listed_whether_or_not_the_server_groups_their_keys(self):
+        server = self.server()
+        grouped = listing({"p/c-file": 1}, True, "next")[1].replace("<Contents>", "<CommonPrefixes><Prefix>p/c-1/</Prefix></CommonPrefixes><Contents>")
+        server.script += [(200, grouped, {}), listing({"p/c-2/a": 1, "p/c-2/b/c": 1})]
+        self.assertEqual(self.archive(server).call("folders", "c-").split(), ["c-1", "c-2"])
+
     def test_an_empty_page_does_not_end_a_listing(self):
         server = self.server()
         server.script += [listing({}, True, "a&b+="), listing({"p/a": 1})]

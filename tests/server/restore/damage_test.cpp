@@ -30,6 +30,7 @@ class MemoryArchive final : public archive::Archive {
       if (name.starts_with(prefix) && name > after) found.push_back({name, bytes.size()});
     return found;
   }
+  Result<std::vector<std::string>> list_folders(std::string_view) override { return {}; }
   Result<void> put(const std::string& name, ByteView bytes) override {
     files[name] = bytes;
     return {};

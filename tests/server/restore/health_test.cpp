@@ -187,6 +187,7 @@ TEST_CASE("a marker that misleads a restore fails the backup until it is removed
     place /= "timeline-" + to_string(timeline);
   }
   leader.start().await_healthy();
+  leader.await([](const auto& report) { return report.status.verified; });
   std::filesystem::path marker;
   SECTION("a successor") { marker = root.path() / "successor-2-99-3"; }
   SECTION("a second first successor") { marker = root.path() / "successor-1-99-0"; }
@@ -196,7 +197,9 @@ TEST_CASE("a marker that misleads a restore fails the backup until it is removed
   check_mentions(leader.await_failing(), {"delete " + marker.string()});
   check_mentions(leader.warnings(), {marker.string()});
   leader.write_segments(2);
-  CHECK(leader.await([](const auto& report) { return report.status.failing; }).status.first_millis == 0);
+  const BackupStatus status = leader.await([](const auto& report) { return report.status.failing; }).status;
+  CHECK(status.first_millis == 0);
+  CHECK(status.has_rival == marker.filename().string().starts_with("successor-"));
   std::filesystem::remove(marker);
   leader.await_healthy();
   CHECK(archive::newest_location(root.path().string(), {}) == place.string());

@@ -124,7 +124,7 @@ Result<ListPage> parse_list_page(std::string_view body) {
     page.objects.push_back(std::move(file));
   }
   for (const pugi::xml_node folder : result.children("CommonPrefixes"))
-    page.last_key = std::max<std::string>(page.last_key, folder.child_value("Prefix"));
+    page.last_key = std::max(page.last_key, page.folders.emplace_back(folder.child_value("Prefix")));
   return page;
 }
 

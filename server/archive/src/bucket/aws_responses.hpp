@@ -24,8 +24,9 @@ namespace conclave::archive {
 struct ListPage {
   std::vector<FileInfo> objects;  ///< with their full keys
   bool truncated = false;
-  std::string next_token;  ///< empty: the server sent none
-  std::string last_key;    ///< where a listing without a token continues
+  std::string next_token;              ///< empty: the server sent none
+  std::string last_key;                ///< where a listing without a token continues
+  std::vector<std::string> folders{};  ///< full prefixes that end in a slash
 };
 /// io_error: the body is no complete ListBucketResult.
 [[nodiscard]] Result<ListPage> parse_list_page(std::string_view body);

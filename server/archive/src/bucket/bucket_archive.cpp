@@ -17,12 +17,21 @@ class BucketArchive final : public Archive {
   Result<std::vector<FileInfo>> list_files(std::string_view prefix, std::string_view after) override {
     const auto base = key_prefix();
     if (!base) return failed("list", {}, base.error());
-    auto files = client_.list(*base + std::string(prefix), after.empty() ? "" : *base + std::string(after));
-    if (!files) return failed("list", {}, files.error());
-    for (FileInfo& file : *files) file.name.erase(0, base->size());
+    auto listed = client_.list(*base + std::string(prefix), after.empty() ? "" : *base + std::string(after));
+    if (!listed) return failed("list", {}, listed.error());
+    std::vector<FileInfo> files = std::move(listed->objects);
+    for (FileInfo& file : files) file.name.erase(0, base->size());
     // A web console marks a folder with an object that is named like the prefix.
-    std::erase_if(*files, [](const FileInfo& file) { return file.name.empty(); });
+    std::erase_if(files, [](const FileInfo& file) { return file.name.empty(); });
     return files;
+  }
+  Result<std::vector<std::string>> list_folders(std::string_view prefix) override {
+    const auto base = key_prefix();
+    const auto listed = base ? client_.list(*base + std::string(prefix), {}) : fail(base.error());
+    if (!listed) return failed("list", {}, listed.error());
+    std::vector<std::string> names;
+    for (const std::string& folder : listed->folders) names.push_back(folder.substr(base->size()));
+    return names;
   }
   Result<void> put(const std::string& name, ByteView bytes) override {
     const auto base = key_prefix();
@@ -49,7 +58,7 @@ class BucketArchive final : public Archive {
     if (prefix_) return *prefix_;
     const auto existing = client_.list(location_.literal_prefix, {});
     if (!existing && existing.error().code != Errc::unsupported) return fail(existing.error());
-    prefix_ = existing && !existing->empty() ? location_.literal_prefix : location_.prefix;
+    prefix_ = existing && !existing->objects.empty() ? location_.literal_prefix : location_.prefix;
     return *prefix_;
   }
 

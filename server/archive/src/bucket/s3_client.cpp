@@ -59,6 +59,8 @@ class Listing {
         return fail(Errc::unsupported, "the server listed '" + printable(object.name) + "', which is outside the prefix");
       if (!objects_.emplace(object.name, object).second) return does_not_advance();
     }
+    for (const std::string& folder : page.folders)
+      if (folder.starts_with(prefix_) && folder.ends_with('/')) objects_.emplace(folder, FileInfo{folder});
     if (!page.truncated) return false;
     empty_pages_ = page.objects.empty() ? empty_pages_ + 1 : 0;
     const std::string& position = page.next_token.empty() ? page.last_key : page.next_token;
@@ -77,11 +79,17 @@ class Listing {
   }
 
   /// Filters again, for servers that ignore start-after or the delimiter.
-  [[nodiscard]] std::vector<FileInfo> objects() const {
-    std::vector<FileInfo> objects;
-    for (auto object = objects_.upper_bound(after_); object != objects_.end(); ++object)
-      if (object->first.find('/', prefix_.size()) == std::string::npos) objects.push_back(object->second);
-    return objects;
+  [[nodiscard]] S3Client::Listed result() const {
+    S3Client::Listed listed;
+    for (auto object = objects_.upper_bound(after_); object != objects_.end(); ++object) {
+      const std::size_t slash = object->first.find('/', prefix_.size());
+      if (slash == std::string::npos) {
+        listed.objects.push_back(object->second);
+      } else {
+        listed.folders.insert(object->first.substr(0, slash));
+      }
+    }
+    return listed;
   }
 
  private:
@@ -132,7 +140,7 @@ Unexpected S3Client::rejected(const HttpResponse& response) const {
   return fail(Errc::io_error, describe_failure(response, region_));
 }
 
-Result<std::vector<FileInfo>> S3Client::list(const std::string& prefix, const std::string& after) {
+Result<S3Client::Listed> S3Client::list(const std::string& prefix, const std::string& after) {
   Listing listing(prefix, after);
   for (;;) {
     HttpRequest request;
@@ -146,7 +154,7 @@ Result<std::vector<FileInfo>> S3Client::list(const std::string& prefix, const st
     if (!page) return fail(page.error());
     const auto more = listing.take(*page);
     if (!more) return fail(more.error());
-    if (!*more) return listing.objects();
+    if (!*more) return listing.result();
   }
 }
 

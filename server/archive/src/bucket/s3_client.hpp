@@ -3,6 +3,7 @@
 #include <atomic>
 #include <chrono>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -21,9 +22,13 @@ class S3Client {
   S3Client(std::string bucket, std::string endpoint, const std::atomic<bool>* over)
       : bucket_(std::move(bucket)), endpoint_(std::move(endpoint)), over_(over), http_(over) {}
 
+  struct Listed {
+    std::vector<FileInfo> objects;
+    std::set<std::string> folders;  ///< the keys that have a further slash, up to that slash
+  };
   /// The objects whose keys start with `prefix`, have no further slash and sort after `after`, ascending. unsupported: the
   /// server does not take the prefix as it is.
-  [[nodiscard]] Result<std::vector<FileInfo>> list(const std::string& prefix, const std::string& after);
+  [[nodiscard]] Result<Listed> list(const std::string& prefix, const std::string& after);
   /// Waits first if the key was written less than same_name_interval ago.
   [[nodiscard]] Result<void> put(const std::string& key, ByteView bytes);
   /// key_not_found: the bucket exists and the key does not.

@@ -149,6 +149,7 @@ Result<void> Auditor::check() {
   auto markers = marker_check_.run(std::exchange(listed_, {}));
   if (!markers) return fail(markers.error());
   current_.markers = std::move(*markers);
+  current_.has_rival = marker_check_.has_rival();
   listed_uploaded_ = uploaded;
   current_.round = round;
   current_.listed_at = SteadyClock::now();

@@ -41,6 +41,7 @@ class Auditor {
     std::optional<Error> housekeeping_error{};  ///< files pile up, but the backup is not harmed
     std::string fault{};                        ///< why the newest state cannot be restored
     std::string markers{};                      ///< why a restore would not take this backup, and the remedy
+    bool has_rival = false;                     ///< as in BackupStatus
     bool verified = false;                      ///< all files of the newest state were read back
     std::string loss{};                         ///< the last older file whose loss shortened the span
     std::optional<backup::SnapshotPartName> span_start{};

@@ -96,7 +96,7 @@ Result<void> LeaderTask::begin(const Member::Now& now) {
   // mount.
   if (const std::string why = first_.recovered ? archive::why_unmounted(plan_.to) : ""; !why.empty())
     return fail(Errc::io_error, plan_.to + ": " + why);
-  // A cluster from conclave-restore has no parent, but it must not leave an older backup looking current either.
+  // An imported cluster has no parent, but it must not leave an older backup looking current either.
   if (!first_.parent.is_zero() || (!first_.restored_from.is_zero() && !self_.timeline.is_zero())) {
     const StateCopy lineage{.cluster = self_.cluster,
                             .timeline = self_.timeline,
@@ -258,7 +258,10 @@ void LeaderTask::note_problems(const std::optional<Error>& failure) {
 
 void LeaderTask::report() {
   if (SteadyClock::now() - warned_at_ > warning_lasts) status_.warning.clear();
+  // Under steady writes there is always a file that is yet to be read, so one complete reading counts until a fault shows.
+  status_.verified = is_restorable() && findings_.round >= valid_round_ && (status_.verified || findings_.verified);
   BackupStatus status = status_;
+  status.has_rival = findings_.has_rival;
   status.bytes = findings_.bytes;
   status.files = findings_.files;
   status.checked_millis = findings_.checked_millis;

@@ -25,24 +25,28 @@ class MarkerCheck {
     TimelineId timeline;
   };
   /// `over` as in archive::open_archive().
-  MarkerCheck(Backup backup, const std::atomic<bool>& over) : backup_(std::move(backup)), over_(over) {}
+  MarkerCheck(Backup backup, const std::atomic<bool>& over);
 
   /// The prefixes that a listing of the place must cover for run().
   [[nodiscard]] std::vector<std::string_view> prefixes() const;
   /// Returns what is wrong and the remedy; empty: nothing is. `listed` are files of the place.
   [[nodiscard]] Result<std::string> run(std::span<const archive::FileInfo> listed);
+  /// Whether the last run found another cluster in this one's place.
+  [[nodiscard]] bool has_rival() const { return has_rival_; }
 
  private:
-  [[nodiscard]] bool is_first_timeline() const { return backup_.place == backup_.location; }
+  [[nodiscard]] bool is_first_timeline() const { return backup_.place == home_; }
   [[nodiscard]] Result<std::string> check_as_successor();
   [[nodiscard]] Result<std::string> check_unannounced(archive::Archive& root, bool has_successors);
-  [[nodiscard]] Result<std::string> check_earlier_timelines();
+  [[nodiscard]] Result<std::string> check_rivals(const std::vector<std::string>& announced);
 
   const Backup backup_;
+  const std::string home_;  // has the successor files: the location, or a cluster folder in it
   const std::atomic<bool>& over_;
   std::unique_ptr<archive::Archive> root_;  // opened at the first use
   std::string own_file_;                    // the successor file of this timeline, as last seen
-  std::uint64_t checks_until_earlier_ = 0;
+  std::uint64_t checks_until_others_ = 0;
+  bool has_rival_ = false;
 };
 
 }  // namespace conclave::uploader

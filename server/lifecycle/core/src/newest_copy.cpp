@@ -24,6 +24,7 @@ struct History {
   bool is_given_up = true;  // it exists only in set-aside directories
   bool has_member = false;
   bool is_replaced = false;
+  bool is_passed_over = false;  // no member has it, and the backup does not lead to it
 };
 
 std::vector<History> histories_of(std::span<const StateCopy> copies) {
@@ -41,6 +42,7 @@ std::vector<History> histories_of(std::span<const StateCopy> copies) {
     if (!copy->parent.is_zero() && history->origin->parent.is_zero()) history->origin = copy;
     history->has_member = history->has_member || copy->kind == StateCopy::Kind::member;
     history->is_replaced = history->is_replaced || !copy->successor_revision.is_zero();
+    history->is_passed_over = !history->has_member && (history->is_passed_over || copy->standing != StateCopy::Standing::current);
     history->millis = std::max(history->millis, copy->millis);
     history->serving += copy->serves ? 1U : 0U;
     history->is_given_up = history->is_given_up && copy->kind == StateCopy::Kind::set_aside;
@@ -65,6 +67,7 @@ bool is_preferred(const History& one, const History& other) {
   if (one.serving != other.serving) return one.serving > other.serving;
   if (one.is_given_up != other.is_given_up) return other.is_given_up;
   if (one.is_replaced != other.is_replaced) return other.is_replaced;
+  if (one.is_passed_over != other.is_passed_over) return other.is_passed_over;
   if (one.millis != 0 && other.millis != 0) return one.millis > other.millis;
   return one.newest->revision > other.newest->revision;  // each restore raises the revision by a margin
 }

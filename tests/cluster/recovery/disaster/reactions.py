@@ -192,13 +192,11 @@ def keep_the_old_location(r):
     before, place = fingerprint(r.backup), r.backup
     if r.option == MEMBERS and r.rng.random() < 0.5:
         r.start(r.all, "--restore-from", place)
-        r.expect_restored(r.backed_up(), has_backup=False)
-        wait_for("the backup goes on below its location", lambda: f"{place}/timeline-" in (ran := r.site.run("backup", "status")).stdout and ran.returncode == 0)
-        assert fingerprint(place) == before, f"the cluster has changed the older backup in {place}"
     else:
         r.restore_all(place)
-        r.expect_restored(r.backed_up(), has_backup=False)
-        r.expect_backup_alarm(place, before)
+    r.expect_restored(r.backed_up(), has_backup=False)
+    wait_for("the backup goes on below its location", lambda: f"{place}/timeline-" in (ran := r.site.run("backup", "status")).stdout and ran.returncode == 0)
+    assert fingerprint(place) == before, f"the cluster has changed the older backup in {place}"
     r.use_new_location()
     r.model.apply_settings({"backup-to": str(r.location)})
     r.model.put()

@@ -28,6 +28,12 @@ Result<std::string> call(conclave::archive::Archive& archive, const std::string&
   if (verb == "put") return without_value(archive.put(first, second));
   if (verb == "get") return archive.get(first);
   if (verb == "remove") return without_value(archive.remove(first));
+  if (verb == "folders")
+    return archive.list_folders(first).map([](const auto& names) {
+      std::string joined;
+      for (const std::string& name : names) joined += name + "\t";
+      return joined;
+    });
   const auto files = archive.list_files(first, second);
   if (!files) return conclave::fail(files.error());
   std::string text;

@@ -22,6 +22,9 @@ struct BackupStatus {
   std::string error{};              ///< the last one; empty: there was none
   std::int64_t error_millis = 0;
   std::string warning{};  ///< something an operator should look at although the backup works
+  // Only the leader's own process knows these two.
+  bool verified = false;   ///< it has read back every file that a restore needs, and has found no fault since
+  bool has_rival = false;  ///< the location shows another cluster as this one's successor
   bool operator==(const BackupStatus&) const = default;
 };
 

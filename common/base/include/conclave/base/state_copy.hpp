@@ -36,6 +36,11 @@ struct StateCopy {
   BranchPoint branch{};
   /// Not zero: the holder knows that a recovery has replaced this timeline, and that the successor has reached this revision.
   Revision successor_revision{};
+  bool successor_is_unconfirmed = false;  ///< only a backup has shown that successor, so it may be a test elsewhere
+
+  /// Of a backup: whether its location leads to this timeline (lifecycle_core/backup_choice.hpp). It is neither sent nor stored.
+  enum class Standing : std::uint8_t { current, superseded, disputed };
+  Standing standing = Standing::current;
   bool operator==(const StateCopy&) const = default;
 };
 

@@ -29,6 +29,8 @@ class Archive {
   /// The files whose names start with `prefix` and sort after `after`, in ascending byte order. A bucket takes one request for each
   /// 1,000 files returned. A directory that does not exist yet has no files.
   [[nodiscard]] virtual Result<std::vector<FileInfo>> list_files(std::string_view prefix = {}, std::string_view after = {}) = 0;
+  /// The names of the subdirectories that start with `prefix`, ascending.
+  [[nodiscard]] virtual Result<std::vector<std::string>> list_folders(std::string_view prefix) = 0;
   /// The names of all files, ascending.
   [[nodiscard]] Result<std::vector<std::string>> list();
   /// Creates or replaces the file atomically. After an error either version may be stored. A

@@ -8,7 +8,7 @@
 
 #include "conclave/archive/archive.hpp"
 #include "conclave/backup/history.hpp"
-#include "conclave/base/state_copy.hpp"
+#include "conclave/lifecycle_core/backup_choice.hpp"
 
 /// One backup location through several timelines. A cluster that replaces the one whose backup a location holds writes to
 /// LOCATION/timeline-ID, and announces that with a file in LOCATION:
@@ -16,6 +16,8 @@
 ///     successor-NUMBER-TIMELINE-INDEX   NUMBER counts from 1; the backup before it then ended at log entry INDEX
 ///
 /// From version 0.4 on, the second line of that file is the successor's lineage (encode_copy()).
+/// A folder LOCATION/cluster-ID, which version 0.4 proposed for a restored cluster, is a location with successor files of its own.
+/// All functions here look into such folders too.
 namespace conclave::archive {
 
 inline constexpr std::string_view successor_prefix = "successor-";
@@ -26,8 +28,18 @@ inline constexpr std::string_view restored_prefix = "restored-as-cluster-";
 /// The highest log index in the names of a backup's files; nothing: it has no files.
 [[nodiscard]] Result<std::optional<Index>> newest_index_in(Archive& archive);
 
-/// The places of all timelines' backups at `location`, oldest first. The first is `location` itself.
-[[nodiscard]] Result<std::vector<std::string>> places_of_timelines(const std::string& location, const std::string& endpoint);
+struct Timelines {
+  std::string location;
+  /// Oldest first, and never empty. A copy has its place, and as much of its lineage as the successor file has.
+  std::vector<lifecycle::BackupTimeline> all{};
+  std::string conflict{};    ///< with the remedy, if two timelines overlap, so that only an operator can tell which one counts
+  bool can_reclaim = false;  ///< the conflict lies in successor files
+
+  [[nodiscard]] const std::string& newest_place() const { return all.back().copy.place; }
+};
+/// Needs no key. `over` as in open_archive().
+[[nodiscard]] Result<Timelines> timelines_at(const std::string& location, const std::string& endpoint,
+                                             const std::atomic<bool>* over = nullptr);
 
 /// The location that `place` belongs to, judged by its name: `place` itself unless it ends in /timeline-ID.
 [[nodiscard]] std::string location_of_place(const std::string& place);
@@ -39,9 +51,6 @@ inline constexpr std::string_view restored_prefix = "restored-as-cluster-";
 /// The place of the newest timeline's backup: `location` itself, or a place below it. Errors beside the archive's: wrong_cluster if
 /// an earlier timeline went on writing beside its successor, so that only an operator can tell which one counts.
 [[nodiscard]] Result<std::string> newest_location(const std::string& location, const std::string& endpoint);
-/// The same; `over` as in open_archive().
-[[nodiscard]] Result<std::string> newest_location(const std::string& location, const std::string& endpoint,
-                                                  const std::atomic<bool>* over);
 
 /// The successor files of a location, as one timeline sees them.
 struct SuccessorFiles {
@@ -62,9 +71,9 @@ struct SuccessorFiles {
 /// confirms its own and all before it. The other timelines' backups stay.
 [[nodiscard]] Result<void> reclaim(const std::string& location, const std::string& endpoint, const backup::History& self);
 
-/// Where the cluster with this lineage keeps its backup. It becomes the successor if the newest
-/// backup at `location` is the parent's. Otherwise the result is `location`, and another's backup there is marked as restored: it
-/// may be that of an earlier ancestor. `over` as in open_archive().
+/// Where the cluster with this lineage keeps its backup. It becomes the successor if lifecycle::may_continue() allows
+/// it. Otherwise the result is `location`, and another's backup there is marked as restored: it may be that of an earlier ancestor.
+/// `over` as in open_archive().
 [[nodiscard]] Result<std::string> continue_at(const std::string& location, const std::string& endpoint, const StateCopy& lineage,
                                               const std::atomic<bool>* over);
 

@@ -89,6 +89,7 @@ class Member {
     Bytes bytes;
     raft::ClusterSettings settings{};     ///< as of `last`
     std::vector<ListedMember> members{};  ///< likewise
+    std::vector<std::string> awaited{};   ///< as in backup::Origin
   };
   /// Returns a chunk of a snapshot that includes all entries applied so far. Offset zero starts a new snapshot. Returns nothing if
   /// the snapshot cannot be created or is gone.

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "conclave/archive/archive.hpp"
+#include "conclave/backup/archive_names.hpp"
 #include "conclave/backup/key.hpp"
 #include "conclave/restore/state_rows.hpp"
 
@@ -16,6 +17,10 @@ namespace conclave::restore {
 struct Until {
   std::optional<Revision> revision;    ///< the last one that is in it
   std::optional<std::int64_t> millis;  ///< since 1970: what was committed by then
+
+  [[nodiscard]] bool includes(const backup::SnapshotPartName::End& snapshot) const {
+    return (!revision || snapshot.revision <= *revision) && (!millis || snapshot.made <= *millis);
+  }
 };
 
 /// Options for reading a backup.

@@ -46,6 +46,7 @@ struct RestoredState {
   std::optional<std::uint64_t> imported_bytes{};    ///< only if it comes from etcd's format: what it counts for in the quota
   std::string damage{};                 ///< with Reading::salvage: the damaged file, beyond which the backup may have later writes
   std::vector<ListedMember> members{};  ///< the last that a continuous backup has recorded; empty: not known
+  std::vector<std::string> awaited{};   ///< the names of those that had never connected
 
   [[nodiscard]] bool is_imported() const { return imported_bytes.has_value(); }
 };

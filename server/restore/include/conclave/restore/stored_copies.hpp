@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "conclave/archive/archive.hpp"
+#include "conclave/archive/succession.hpp"
 #include "conclave/backup/key.hpp"
 #include "conclave/base/state_copy.hpp"
 #include "conclave/restore/state_rows.hpp"
@@ -14,16 +14,13 @@ namespace conclave::restore {
 
 /// One copy for each timeline at `location` that has a snapshot, oldest first. It reads the newest file of each, and so proves the
 /// key. The revision is known only where no log follows the snapshot. Errors name the location or the file.
-/// With `damage`, the newest timeline ends before damaged last files, and that gets the reason instead of an error.
 [[nodiscard]] Result<std::vector<StateCopy>> copies_in_backup(const std::string& location, const std::string& endpoint,
-                                                              const backup::Key* key, std::string* damage = nullptr);
-/// The highest revision at which a successor at `location` began or made a snapshot; zero if there is no successor. Needs no key.
-[[nodiscard]] Result<Revision> highest_revision_of_successors(const std::string& location, const std::string& endpoint);
+                                                              const backup::Key* key);
+/// The same. With `damage`, the newest timeline ends before damaged last files, and that gets the reason instead of an error.
+[[nodiscard]] Result<std::vector<StateCopy>> copies_of(archive::Timelines timelines, const std::string& endpoint,
+                                                       const backup::Key* key, std::string* damage);
 [[nodiscard]] Result<StateCopy> copy_in_snapshot(const std::filesystem::path& file);
 /// `copy` with the position and the time of `state`, which was read from it.
 [[nodiscard]] StateCopy with_position_of(const RestoredState& state, StateCopy copy);
-
-/// Reads every file that a restore of the newest state needs, in constant memory. Errors: as those of such a restore.
-[[nodiscard]] Result<void> verify_backup(archive::Archive& archive, const backup::Key* key);
 
 }  // namespace conclave::restore

@@ -22,8 +22,8 @@ namespace conclave::lifecycle {
 [[nodiscard]] Revision highest_revision(const StateCopy& copy);
 
 /// The copy to go on with; null: there is none. Within a history that is the newest log. Among histories it is the one that a
-/// recovery has put in the place of the others, else the one that serves, else the one written to last. The order of `copies` does
-/// not matter.
+/// recovery has put in the place of the others, else the one that serves, else one that a member has or the backup leads to, else
+/// the one written to last. The order of `copies` does not matter.
 [[nodiscard]] const StateCopy* newest_copy(std::span<const StateCopy> copies);
 
 /// Whether `other` may hold an acknowledged write that `chosen` lacks.

@@ -1,0 +1,104 @@
+// Which timeline of a continuous backup conclave-restore reads, and where the new revisions begin.
+#include <algorithm>
+
+#include "actions.hpp"
+#include "conclave/backup/times.hpp"
+#include "conclave/restore/archive_source.hpp"
+#include "time_check.hpp"
+
+namespace conclave::restore {
+namespace {
+
+Result<std::vector<backup::SnapshotPartName>> snapshots_at(const std::string& place, const std::string& endpoint) {
+  const auto archive = archive::open_archive(place, endpoint);
+  const auto names = archive ? (*archive)->list() : fail(archive.error());
+  if (!names) return fail(names.error());
+  return backup::ArchiveFiles(*names).snapshots();
+}
+
+/// The newest timeline that reaches back to `until`.
+Result<std::string> place_for(const Until& until, const archive::Timelines& timelines, const std::string& endpoint) {
+  if (!timelines.conflict.empty()) return fail(Errc::wrong_cluster, timelines.conflict);
+  for (auto timeline = timelines.all.rbegin(); timeline != timelines.all.rend() && (until.revision || until.millis); ++timeline) {
+    const auto snapshots = snapshots_at(timeline->copy.place, endpoint);
+    if (!snapshots) return fail(snapshots.error());
+    if (std::ranges::any_of(*snapshots, [&](const auto& snapshot) { return until.includes(*snapshot.end); }))
+      return timeline->copy.place;
+  }
+  return timelines.newest_place();
+}
+
+/// The highest revision at which a timeline other than the location's first began or made a snapshot.
+Result<Revision> highest_later_revision(const archive::Timelines& timelines, const std::string& endpoint) {
+  Revision highest;
+  for (const lifecycle::BackupTimeline& timeline : timelines.all) {
+    if (timeline.copy.place == timelines.location) continue;
+    const auto snapshots = snapshots_at(timeline.copy.place, endpoint);
+    if (!snapshots) return fail(snapshots.error());
+    highest = std::max(highest, timeline.copy.branch.first_revision);
+    for (const backup::SnapshotPartName& snapshot : *snapshots) highest = std::max(highest, snapshot.end->revision);
+  }
+  return highest;
+}
+
+Result<RestoredState> state_at_place(const std::string& place, const Until& until, const Flags& flags, const backup::Key* key) {
+  const auto archive = archive::open_archive(place, flags.endpoint);
+  if (!archive) return fail(archive.error());
+  return state_of_archive(**archive, until, {key, flags.skip, flags.allow_unencrypted});
+}
+
+}  // namespace
+
+Result<Source> read_archive(const Flags& flags, const backup::Key* key, const Result<archive::Timelines>& listed) {
+  Until until;
+  if (flags.to_revision) until.revision = Revision(*flags.to_revision);
+  if (!flags.to_time.empty()) {
+    const auto time = backup::parse_time(flags.to_time);
+    if (!time) return fail(Errc::invalid_argument, "--to-time: " + time.error().context);
+    until.millis = time->time_since_epoch().count();
+  }
+  if (std::ranges::count(flags.skip, archive::successor_prefix) != 0)
+    return state_at_place(flags.from, until, flags, key).map([](RestoredState state) { return Source{std::move(state)}; });
+  const auto timelines =
+      archive::location_of_place(flags.from) == flags.from ? listed : archive::timelines_at(flags.from, flags.endpoint);
+  const auto place = timelines ? place_for(until, *timelines, flags.endpoint) : fail(timelines.error());
+  auto state = place ? state_at_place(*place, until, flags, key) : fail(place.error());
+  if (!state) return fail(state.error());
+  const bool is_newest = *place == timelines->newest_place();
+  // The next timeline may have had that moment in files that have expired.
+  if (!is_newest && until.millis && *until.millis > state->span->last_millis)
+    return fail(Errc::invalid_argument, "no timeline covers " + moment_text(*until.millis) + ": " + *place + " ends at " +
+                                            moment_text(state->span->last_millis) + ", and the next one has no snapshot that " +
+                                            "is old enough; for that end, use --to-revision " + to_string(state->meta.revision));
+  if (!is_newest || *place != flags.from)
+    print_note(std::string("reading ") + (is_newest ? "the newest" : "an earlier") + " timeline, in " + *place);
+  return Source{std::move(*state)};
+}
+
+Result<std::uint64_t> margin_above(const Result<archive::Timelines>& timelines, const Flags& flags, Revision restored) {
+  const auto highest = timelines ? highest_later_revision(*timelines, flags.endpoint) : fail(timelines.error());
+  if (flags.margin) {
+    if (highest && *highest > restored && highest->minus(restored) >= *flags.margin)
+      print_note("warning: with this --revision-margin fencing tokens will fall, because the backup has reached revision " +
+                 to_string(*highest) + "; leave the flag out to begin above that");
+    return *flags.margin;
+  }
+  if (!highest)
+    return fail(highest.error().code, "cannot tell which revisions the later timelines of the backup have used: " +
+                                          highest.error().context + "; set --revision-margin above the cluster's last revision");
+  // Whole steps, so that machines which restore one after another agree although the backup grows meanwhile.
+  const std::uint64_t ahead = *highest > restored ? highest->minus(restored) : 0;
+  return default_revision_margin * (1 + (ahead + default_revision_margin / 2) / default_revision_margin);
+}
+
+std::optional<ClusterId> cluster_that_awaits(const Flags& flags, const backup::Key* key, const archive::Timelines& timelines) {
+  const std::vector<std::string> names = flags.data_dir.empty() ? flags.only : std::vector{flags.name};
+  if (names.empty() || timelines.all.size() < 2 || timelines.all.back().copy.recovered) return std::nullopt;
+  const auto state = state_at_place(timelines.newest_place(), {}, flags, key);
+  // A majority could serve that cluster's first state again by itself.
+  if (!state || 2 * state->awaited.size() >= state->members.size()) return std::nullopt;
+  const auto is_awaited = [&](const std::string& name) { return std::ranges::count(state->awaited, name) != 0; };
+  return std::ranges::all_of(names, is_awaited) ? std::optional(state->cluster) : std::nullopt;
+}
+
+}  // namespace conclave::restore
