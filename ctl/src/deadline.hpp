@@ -13,6 +13,9 @@ class Deadline {
  public:
   explicit Deadline(milliseconds timeout) : timeout_(timeout) {}
 
+  [[nodiscard]] milliseconds left() const { return timeout_ - std::chrono::duration_cast<milliseconds>(Clock::now() - began_); }
+  [[nodiscard]] bool has_passed() const { return left() <= milliseconds(0); }
+
   /// The timeout of the next request: short enough that one member cannot use up the whole time.
   [[nodiscard]] milliseconds for_request() const { return std::clamp(left(), milliseconds(1), request_max); }
 
@@ -28,8 +31,6 @@ class Deadline {
   static constexpr milliseconds pause{200};
   static constexpr milliseconds round_min{500};
   static constexpr milliseconds request_max{5000};
-
-  [[nodiscard]] milliseconds left() const { return timeout_ - std::chrono::duration_cast<milliseconds>(Clock::now() - began_); }
 
   milliseconds timeout_;
   Clock::time_point began_ = Clock::now();

@@ -1,43 +1,40 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
+#include "conclave/advice/last_word.hpp"
 #include "conclave/protocol/operator.hpp"
-#include "print.hpp"
+#include "deadline.hpp"
 #include "session.hpp"
 
-/// What `doctor` and `recover` share. A diagnosis is the JSON that a member makes (docs/internals/protocol.md).
+/// Carries the requests of advice::last_word() to the members. They need no quorum.
 namespace conclave::ctl {
 
-/// Sends `action` to `member`, an element of a diagnosis's "members": at its advertised address, or else at the one of the
-/// session's endpoints that leads to it.
-[[nodiscard]] Result<protocol::OperatorReply> call_diagnosed(const Session& session, const Json& member,
-                                                             protocol::OperatorRequest::Action action,
-                                                             const std::string& plan = {});
-/// The element of "members" with that name, which the diagnosis has named itself.
-[[nodiscard]] const Json& member_in(const Json& diagnosis, const std::string& name);
+using DiagnosedMember = advice::Report::Member;
 
-/// malformed unless `text` has the fields of a diagnosis.
-[[nodiscard]] Result<Json> parse_diagnosis(const std::string& text);
-/// The diagnosis of the member that knows most: the leader, or the one that would recover the cluster. `choice` is the
-/// plan by which an operator chooses a history, or empty.
-[[nodiscard]] Result<Json> get_diagnosis(const Session& session, const std::string& choice = {});
-/// The same, repeated for up to `timeout` while the members are still finding each other.
-[[nodiscard]] Result<Json> get_settled_diagnosis(const Session& session, milliseconds timeout, const std::string& choice = {});
+/// A member may have to read a whole backup. A dead one is noticed much sooner, by its silence.
+inline constexpr milliseconds member_work_max = std::chrono::hours(1);
 
-/// For a read that no leader has confirmed: adds the members that run but cannot store log entries, and why. Asking them takes up
-/// to two seconds. Any other error is returned at once.
+/// Calls all addresses at once, because each dead machine costs a timeout.
+[[nodiscard]] advice::Descriptions describe_members(const Session& session, const std::vector<std::string>& addresses,
+                                                    milliseconds timeout);
+/// Sends `request` with the session's login to `member`: at its advertised address, or else at the endpoint that leads to it.
+[[nodiscard]] Result<protocol::OperatorReply> call_diagnosed(const Session& session, const DiagnosedMember& member,
+                                                             const protocol::OperatorRequest& request,
+                                                             const Deadline& limit = Deadline(member_work_max));
+
+struct Inquiry {
+  milliseconds wait{};                   ///< how long to repeat it while the members are starting or finding each other
+  milliseconds limit = member_work_max;  ///< for everything; a look that it cuts short does not count
+  std::string choice{};                  ///< the plan by which an operator chooses a history
+  bool needs_advice = true;              ///< false: the caller ignores the step, so silence needs no second look
+  bool (*may_pass)(const advice::Report&) = nullptr;  ///< what else is worth waiting for, beside the step `wait`
+};
+[[nodiscard]] Result<advice::Report> get_diagnosis(const Session& session, const Inquiry& inquiry);
+
+/// For a read that has timed out: adds the members that run but cannot store log entries, and why. Asking them takes up to a
+/// second. Any other error is returned at once.
 [[nodiscard]] Error with_impaired_members(const Session& session, Error error);
-
-/// "conclavectl" with the session's connection flags, and then `words`.
-[[nodiscard]] std::string command_like(const Session& session, const std::string& words);
-/// The command for the diagnosis's step; empty: there is none.
-[[nodiscard]] std::string next_command(const Session& session, const Json& diagnosis);
-/// The other histories that the operator may keep, each with "keep", "command" and "loses".
-[[nodiscard]] Json choices_in(const Session& session, const Json& diagnosis);
-[[nodiscard]] std::string choice_text(const Json& choice);
-void print_copies(const Json& diagnosis);
-/// Whether `conclavectl recover` carries out the next step.
-[[nodiscard]] bool is_for_recover(const Json& diagnosis);
 
 }  // namespace conclave::ctl

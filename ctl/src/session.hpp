@@ -39,6 +39,7 @@ class Session {
   /// all of `wait` has passed. At least a second, which a connection may take.
   [[nodiscard]] std::chrono::milliseconds timeout_of_first(std::optional<std::chrono::milliseconds> wait) const;
   [[nodiscard]] const std::vector<std::string>& endpoints() const { return options_.endpoints; }
+  [[nodiscard]] const std::optional<TlsOptions>& tls() const { return options_.tls; }
 
   /// The client for all endpoints. On wrong options prints the error and ends the program.
   [[nodiscard]] Client& client();
@@ -53,6 +54,8 @@ class Session {
   void go_on_trying() { goes_on_ = true; }
   /// The same, for a verb whose user has set an option that a recipe may warn about.
   void show_warnings() { shows_warnings_ = true; }
+  /// The same, for a verb that runs as a service: it goes on with a cluster that has replaced the known one.
+  void follow_replacement() { options_.follow_restore = true; }
   [[nodiscard]] CallOptions call(std::vector<Guard> guards = {}) const { return {timeout(), std::move(guards)}; }
   /// Prompts for the user's password, once, unless a file or certificate is given. Ends the program if the prompt fails.
   [[nodiscard]] ClientOptions options() const;

@@ -92,9 +92,8 @@ Result<void> apply_and_wait(Session& session, const WantedSettings& wanted, cons
 }
 
 Error with_upgrade_hint(Error error) {
-  if (error.code == Errc::unsupported && error.context.find("upgrade all members") == std::string::npos)
-    error.context =
-        "a member is too old for these settings, and nothing was applied; upgrade all members first (" + error.context + ")";
+  if (error.code == Errc::unsupported)
+    error.context = "nothing was applied, because these settings need a newer version on every member: " + error.context;
   return error;
 }
 

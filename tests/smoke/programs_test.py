@@ -61,9 +61,7 @@ class Backup(TestCase):
         for member in self.cluster.members:
             shutil.rmtree(member.directory)
         self.cluster.launch()
-        for member in self.cluster.members:
-            member.await_output("waiting to start")
-        wait_for("the doctor advises a recovery", lambda: " recover\n" in self.cluster.ctl("doctor", code=None).stdout)
+        self.assertIn(" recover\n", self.cluster.ctl("doctor", code=1).stdout)
         self.cluster.recover()
         self.cluster.await_ready()
         self.assertEqual(self.config(), ["config/colour", "blue"])

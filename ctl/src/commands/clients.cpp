@@ -6,6 +6,7 @@
 
 #include "commands.hpp"
 #include "diagnosis.hpp"
+#include "print.hpp"
 
 namespace conclave::ctl {
 namespace {
@@ -15,8 +16,8 @@ constexpr std::array client_numbers{"requests", "bytes_in", "bytes_out", "watche
 
 std::uint64_t number_of_client(const Json& client, const char* field) { return client.value(field, std::uint64_t{0}); }
 
-Result<Json> clients_of(const Session& session, const Json& member) {
-  const auto reply = call_diagnosed(session, member, protocol::OperatorRequest::Action::clients);
+Result<Json> clients_of(const Session& session, const DiagnosedMember& member) {
+  const auto reply = call_diagnosed(session, member, {protocol::OperatorRequest::Action::clients});
   if (!reply) return fail(reply.error());
   Json list = Json::parse(reply->json, nullptr, false);
   if (!list.contains("clients") || !list["clients"].is_array())
@@ -39,20 +40,20 @@ void print_clients(const std::vector<Json>& clients) {
 }
 
 int run_clients(const Session& session) {
-  const auto diagnosis = get_diagnosis(session);
+  const auto diagnosis = get_diagnosis(session, {.needs_advice = false});
   if (!diagnosis) return report(diagnosis.error());
   std::vector<Json> clients;
   Json unreachable = Json::array();
   std::uint64_t total = 0;
-  for (const Json& member : (*diagnosis)["members"]) {
+  for (const DiagnosedMember& member : diagnosis->members) {
     const auto list = clients_of(session, member);
     if (!list) {
-      unreachable.push_back(member["name"]);
-      program::print_error("conclavectl", "the clients of " + member.value("name", "") + " are unknown: " + list.error().context);
+      unreachable.push_back(member.name);
+      program::print_error("conclavectl", "the clients of " + member.name + " are unknown: " + list.error().context);
       continue;
     }
     total += number_of_client(*list, "total");
-    for (const Json& client : (*list)["clients"]) clients.emplace_back(Json{{"member", member["name"]}}).update(client);
+    for (const Json& client : (*list)["clients"]) clients.emplace_back(Json{{"member", member.name}}).update(client);
   }
   std::ranges::stable_sort(clients, std::greater(), [](const Json& client) {
     return std::pair(number_of_client(client, "bytes_in") + number_of_client(client, "bytes_out"),

@@ -2,9 +2,12 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <future>
 #include <map>
 #include <memory>
+#include <set>
 
+#include "advice_text.hpp"
 #include "commands.hpp"
 #include "conclave/program/process.hpp"
 #include "deadline.hpp"
@@ -13,28 +16,24 @@
 namespace conclave::ctl {
 namespace {
 
-constexpr milliseconds rejoin_time_max = seconds(5);
+/// Without --timeout. Two looks at a cluster with dead machines take longer than the default timeout of one request.
+constexpr milliseconds doctor_time_default = seconds(30);
+
+struct DoctorFlags {
+  std::string config;
+  std::set<std::string> accepted;
+  bool has_timeout = false;
+};
 
 /// What conclaved prints about the member of that file.
-Result<Json> examine_on_disk(const std::string& config) {
-  const auto ran =
-      program::run({.command = {path_of_conclaved(), "--config", config, "--doctor"}, .group = program::ProcessGroup::same},
-                   {.capture_bytes_max = std::size_t{1} << 20U});
+Result<std::string> examine_on_disk(const Session& session, const DoctorFlags& flags) {
+  // Unlike a running member, this process cannot keep what it has read for the next attempt, so it has no short default.
+  const auto ran = program::run(
+      {.command = {path_of_conclaved(), "--config", flags.config, "--doctor"}, .group = program::ProcessGroup::same},
+      {.timeout = flags.has_timeout ? session.timeout() : member_work_max, .capture_bytes_max = std::size_t{1} << 20U});
   if (!ran) return fail(ran.error());
   if (ran->status != 0) return fail(Errc::io_error, ran->errors.substr(0, ran->errors.find_last_not_of('\n') + 1));
-  const Json running = Json::parse(ran->output, nullptr, false);
-  if (running.contains("running_at")) return running;
-  auto diagnosis = parse_diagnosis(ran->output);
-  if (!diagnosis || (*diagnosis)["step"] == "start") return diagnosis;
-  // Every other step needs this member's process.
-  const std::string name = (*diagnosis)["seen_by"];
-  const bool recovers = (*diagnosis)["step"] == "recover";
-  if (recovers && (*diagnosis)["targets"][0] != name) return diagnosis;
-  if (recovers)
-    (*diagnosis)["problem"] = (*diagnosis)["problem"].get<std::string>() + "; start " + name + ", then run `conclavectl recover`";
-  (*diagnosis)["step"] = "start";
-  (*diagnosis)["targets"] = {name};
-  return diagnosis;
+  return ran->output;
 }
 
 /// The summaries of one option's revocation files, by member. Members of version 0.3 send none.
@@ -59,38 +58,65 @@ void compare_revocations(const std::map<std::string, RevocationFiles>& by_option
                        absl::StrJoin(texts, ", ") + "); install the current bundle or list on every member");
 }
 
-/// `new_backup_to` gets the locations that members propose for themselves, by name.
-std::vector<std::string> rehearse_at_members(const Session& session, const Json& diagnosis, Json& scrubs, Json& new_backup_to) {
+struct DoctorResult {
   std::vector<std::string> problems;
+  std::set<std::string> accepted;  // the accepted risks that are present
+  std::vector<std::string> need_replace;
+  Json scrubs = Json::object();
+};
+
+/// Members before version 0.5 have no field "risks", and show a risk only by the end of a sentence.
+Result<Json> decode_rehearsal(const std::string& text) {
+  Json found = Json::parse(text, nullptr, false);
+  if (!found.contains("problems")) return fail(Errc::malformed, "invalid response");
+  if (found.contains("risks")) return found;
+  Json risks = Json::object();
+  for (const std::string& problem : found["problems"].get<std::vector<std::string>>()) {
+    if (problem.ends_with("it has no backup; set --backup-to")) risks["no-backup"] = problem;
+    if (problem.ends_with("has the alarm zone-at-risk")) risks["zone-at-risk"] = problem;
+  }
+  found["risks"] = risks;
+  return found;
+}
+
+Result<Json> rehearse_at(const Session& session, const DiagnosedMember& member, const Deadline& limit) {
+  for (;;) {
+    const auto reply = call_diagnosed(session, member, {protocol::OperatorRequest::Action::rehearse}, limit);
+    if (!reply && limit.has_passed()) return fail(Errc::timeout, "the check did not finish in time; pass a longer --timeout");
+    auto found = reply ? decode_rehearsal(reply->json) : fail(reply.error());
+    const bool may_pass = found ? found->value("unfinished", false) : found.error().code == Errc::no_leader;
+    if (!may_pass || !limit.pause_for_next_round()) return found;
+  }
+}
+
+DoctorResult rehearse_at_members(const Session& session, const advice::Report& diagnosis, const DoctorFlags& flags,
+                                 const Deadline& limit) {
+  DoctorResult result;
+  std::map<std::string, std::future<Result<Json>>> calls;
+  for (const DiagnosedMember& member : diagnosis.members) {
+    if (member.state == DiagnosedMember::State::running)
+      calls[member.name] =
+          std::async(std::launch::async, [&session, &member, &limit] { return rehearse_at(session, member, limit); });
+  }
   std::map<std::string, RevocationFiles> revocations;
-  for (const Json& member : diagnosis["members"]) {
-    if (member["state"] != "running") continue;
-    const auto reply = call_diagnosed(session, member, protocol::OperatorRequest::Action::rehearse);
-    const Json found = reply ? Json::parse(reply->json, nullptr, false) : Json();
-    const std::string name = member["name"];
-    if (found.contains("scrub")) scrubs[name] = found["scrub"];
-    if (found.contains("new_backup_to") && found["new_backup_to"] != "") new_backup_to[name] = found["new_backup_to"];
+  for (auto& [name, call] : calls) {
+    const Result<Json> reply = call.get();
+    if (!reply) {
+      result.problems.push_back(name + " could not be checked: " + reply.error().context);
+      continue;
+    }
+    const Json& found = *reply;
+    if (found.contains("scrub")) result.scrubs[name] = found["scrub"];
+    if (found.value("needs_replace", false)) result.need_replace.push_back(name);
     if (found.contains("revocations")) {
       for (const auto& [option, file] : found["revocations"].items()) revocations[option][name] = file;
     }
-    if (found.contains("problems")) {
-      problems.insert(problems.end(), found["problems"].begin(), found["problems"].end());
-    } else {
-      problems.push_back(name + " could not be checked: " + (reply ? "invalid response" : reply.error().context));
-    }
+    result.problems.insert(result.problems.end(), found["problems"].begin(), found["problems"].end());
+    for (const std::string& risk : flags.accepted)
+      if (std::erase(result.problems, found["risks"].value(risk, "")) != 0) result.accepted.insert(risk);
   }
-  compare_revocations(revocations, problems);
-  return problems;
-}
-
-/// This step is no command, because only the operator knows where a member's settings come from.
-void print_backup_step(const Json& new_backup_to) {
-  std::map<std::string, std::vector<std::string>> members;  // by location: a share may be mounted at different paths
-  for (const auto& [name, location] : new_backup_to.items()) members[location.dump()].push_back(name);
-  for (const auto& [location, names] : members)
-    std::printf("Next, on %s%s: set backup-to = %s in the member's settings, and run `systemctl restart conclaved`\n",
-                absl::StrJoin(names, ", ").c_str(), new_backup_to.size() > 1 ? ", one at a time" : "", location.c_str());
-  if (!members.empty()) std::puts("That loses nothing. The old backup stays where it is.");
+  compare_revocations(revocations, result.problems);
+  return result;
 }
 
 std::string last_scrub_text(const Json& scrub) {
@@ -100,119 +126,112 @@ std::string last_scrub_text(const Json& scrub) {
          (problem.empty() ? "" : (scrub["damaged"] == 0 ? ", mended: " : ", damaged: ") + problem);
 }
 
-/// The risks that an operator may have chosen, with the end of the text in which members report them.
-std::map<std::string, std::string> acceptable_risks() {
-  return {{"no-backup", "it has no backup; set --backup-to"}, {"zone-at-risk", "has the alarm zone-at-risk"}};
+void print_findings(const DoctorResult& result) {
+  for (const auto& [name, scrub] : result.scrubs.items())
+    std::printf("Last scrub of %s: %s\n", name.c_str(), last_scrub_text(scrub).c_str());
+  if (!result.need_replace.empty())
+    std::printf(
+        "Note: if %s loses its whole data directory, it needs `conclavectl member replace` before it starts again, as in etcd.\n",
+        absl::StrJoin(result.need_replace, " or ").c_str());
+  for (const std::string& problem : result.problems) std::printf("Problem: %s\n", problem.c_str());
+  if (!result.problems.empty()) return;
+  if (result.accepted.empty())
+    std::puts("Healthy. Each member could rejoin and read the backup, and a restore would give the current revision.");
+  else
+    std::printf("Healthy, apart from the accepted risks: %s.\n", absl::StrJoin(result.accepted, ", ").c_str());
 }
 
-/// Takes the accepted risks out of `problems`, and returns those that were there.
-std::vector<std::string> remove_accepted(std::vector<std::string>& problems, std::vector<std::string> accepted) {
-  std::erase_if(accepted, [&](const std::string& risk) {
-    return std::erase_if(problems, [&](const std::string& problem) { return problem.ends_with(acceptable_risks().at(risk)); }) == 0;
-  });
-  return accepted;
-}
-
-int report_diagnosis(const Session& session, const Json& diagnosis, const std::vector<std::string>& accepted) {
-  const bool serves = diagnosis["step"] == "none";
-  Json scrubs = Json::object();
-  Json new_backup_to = Json::object();
-  std::vector<std::string> problems =
-      serves ? rehearse_at_members(session, diagnosis, scrubs, new_backup_to) : std::vector<std::string>{diagnosis["problem"]};
-  const std::vector<std::string> risks = remove_accepted(problems, accepted);
+int report_diagnosis(const Session& session, advice::Report diagnosis, const DoctorFlags& flags, const Deadline& limit) {
+  const bool stays_small = flags.accepted.contains("fewer-voters") && std::exchange(diagnosis.missing_voters, 0U) != 0;
+  if (stays_small) diagnosis.step = advice::Step::none;
+  const bool serves = diagnosis.step == advice::Step::none;
+  DoctorResult result = serves ? rehearse_at_members(session, diagnosis, flags, limit) : DoctorResult();
+  if (stays_small) result.accepted.insert("fewer-voters");
+  if (!serves || diagnosis.missing_voters != 0) result.problems.push_back(diagnosis.problem);
   std::string next = next_command(session, diagnosis);
-  if (diagnosis["lost"] != "") {
-    problems.push_back("alarm data-lost: " + diagnosis["lost"].get<std::string>());
+  if (!diagnosis.lost.empty()) {
+    result.problems.push_back("alarm data-lost: " + diagnosis.lost);
     if (serves) next = command_like(session, "recover --clear-alarm");
   }
-  const auto machines =
-      diagnosis["step"] == "start" ? diagnosis["targets"].get<std::vector<std::string>>() : std::vector<std::string>();
-  const std::string loses = diagnosis["loses"];
+  const auto machines = diagnosis.step == advice::Step::start ? diagnosis.targets : std::vector<std::string>();
   if (session.json()) {
-    print_json({{"healthy", problems.empty()},
-                {"leader", diagnosis["leader"]},
-                {"copies", diagnosis["copies"]},
-                {"members", diagnosis["members"]},
-                {"scrubs", scrubs},
-                {"problems", problems},
-                {"accepted", risks},
-                {"next", next.empty() ? Json() : Json(next)},
-                {"next_on", machines},
-                {"new_backup_to", new_backup_to},
-                {"loses", loses},
-                {"choices", choices_in(session, diagnosis)}});
+    const Json encoded = Json::parse(advice::encode_report(diagnosis));
+    Json all{{"healthy", result.problems.empty()},
+             {"leader", diagnosis.leader},
+             {"copies", encoded["copies"]},
+             {"members", encoded["members"]},
+             {"scrubs", result.scrubs},
+             {"problems", result.problems},
+             {"accepted", result.accepted},
+             {"next", next.empty() ? Json() : Json(next)},
+             {"next_on", machines},
+             {"new_backup_to", Json::object()},
+             {"loses", diagnosis.loses},
+             {"missing_voters", diagnosis.missing_voters}};
+    all.update(alternatives_json(session, diagnosis));
+    print_json(all);
   } else {
     print_copies(diagnosis);
-    for (const auto& [name, scrub] : scrubs.items())
-      std::printf("Last scrub of %s: %s\n", name.c_str(), last_scrub_text(scrub).c_str());
-    for (const std::string& problem : problems) std::printf("Problem: %s\n", problem.c_str());
-    if (!next.empty())
+    print_findings(result);
+    if (!next.empty()) {
       std::printf("Next%s: %s\n", machines.empty() ? "" : (", on " + absl::StrJoin(machines, ", ")).c_str(), next.c_str());
-    if (!next.empty()) std::printf("That loses %s.\n", loses.empty() || !machines.empty() ? "nothing" : loses.c_str());
-    if (next.empty()) print_backup_step(new_backup_to);
-    for (const Json& choice : choices_in(session, diagnosis)) std::puts(choice_text(choice).c_str());
-    if (problems.empty() && !risks.empty())
-      std::printf("Healthy, apart from the accepted risks: %s.\n", absl::StrJoin(risks, ", ").c_str());
-    if (problems.empty() && risks.empty())
-      std::puts("Healthy. Each member could rejoin and read the backup, and a restore would give the current revision.");
+      std::printf("That loses %s.\n", diagnosis.loses.empty() || !machines.empty() ? "nothing" : diagnosis.loses.c_str());
+    }
+    for (const std::string& line : alternatives_text(session, diagnosis)) std::puts(line.c_str());
   }
-  return problems.empty() ? exit_ok : exit_error;
+  return result.problems.empty() ? exit_ok : exit_error;
 }
 
-/// Members that found a cluster start one after the other, and each reopens its ports when it has data. Until the first write no
-/// advice is urgent.
-bool may_settle(const Result<Json>& diagnosis) {
-  if (!diagnosis) {
-    const Error& error = diagnosis.error();
-    // A TLS handshake that was cut off has the same code as a refused certificate.
-    if (error.code == Errc::unauthenticated) return error.context.find("certificate") == std::string::npos;
-    return error.code == Errc::not_sent || error.code == Errc::connection_lost || error.code == Errc::shutting_down;
+/// Members that found a cluster start one after the other, and until the first write no advice is urgent. A member that returns
+/// after a recovery sets its data aside by itself if that loses no write.
+bool may_pass_unaided(const advice::Report& diagnosis) {
+  const auto is_unused = [](const advice::Report::Copy& copy) { return copy.revision <= Revision(1); };
+  return (diagnosis.step != advice::Step::none && std::ranges::all_of(diagnosis.copies, is_unused)) ||
+         (diagnosis.step == advice::Step::evict && diagnosis.loses.empty());
+}
+
+int examine_cluster(const Session& session, const DoctorFlags& flags) {
+  static_cast<void>(session.options());  // prompts for the password before the time runs, and before any thread needs it
+  const milliseconds time = flags.has_timeout ? session.timeout() : doctor_time_default;
+  const Deadline limit(time);
+  const auto diagnosis = get_diagnosis(session, {.wait = session.timeout(), .limit = time, .may_pass = may_pass_unaided});
+  return diagnosis ? report_diagnosis(session, *diagnosis, flags, limit) : report(diagnosis.error());
+}
+
+int run_doctor(const Session& session, const DoctorFlags& flags) {
+  if (flags.config.empty()) return examine_cluster(session, flags);
+  const auto output = examine_on_disk(session, flags);
+  if (!output) return report(output.error());
+  if (const Json running = Json::parse(*output, nullptr, false); running.contains("running_at")) {
+    GlobalFlags there = session.flags();
+    there.endpoints = running["running_at"];
+    const auto options = program::client_options(there, "conclavectl");
+    return options ? examine_cluster(Session(there, *options), flags) : report(options.error());
   }
-  const auto is_unused = [](const Json& copy) { return copy["revision"].is_null() || copy["revision"] == 1; };
-  return (*diagnosis)["step"] == "wait" ||
-         ((*diagnosis)["step"] != "none" && std::ranges::all_of((*diagnosis)["copies"], is_unused));
-}
-
-/// A member that returns after a recovery sets its data aside by itself if that loses no write.
-bool may_rejoin_unaided(const Result<Json>& diagnosis) {
-  return diagnosis && (*diagnosis)["step"] == "evict" && (*diagnosis)["loses"] == "";
-}
-
-Result<Json> await_diagnosis(const Session& session) {
-  const Deadline deadline(session.timeout());
-  auto diagnosis = get_diagnosis(session);
-  while (may_settle(diagnosis) && deadline.pause_for_next_round()) diagnosis = get_diagnosis(session);
-  // The member may have started just before the first deadline.
-  const Deadline rejoined(rejoin_time_max);
-  while (may_rejoin_unaided(diagnosis) && rejoined.pause_for_next_round()) diagnosis = get_diagnosis(session);
-  return diagnosis;
-}
-
-int run_doctor(const Session& session, const std::string& config, const std::vector<std::string>& accepted) {
-  const auto diagnosis = config.empty() ? await_diagnosis(session) : examine_on_disk(config);
+  const auto diagnosis = advice::decode_report(*output);
   if (!diagnosis) return report(diagnosis.error());
-  if (!diagnosis->contains("running_at")) return report_diagnosis(session, *diagnosis, accepted);
-  GlobalFlags flags = session.flags();
-  flags.endpoints = (*diagnosis)["running_at"];
-  const auto options = program::client_options(flags, "conclavectl");
-  return options ? run_doctor(Session(flags, *options), {}, accepted) : report(options.error());
+  return report_diagnosis(session, advice::for_stopped_member(*diagnosis), flags, Deadline(session.timeout()));
 }
 
 }  // namespace
 
 void add_doctor(CLI::App& app, Run& run) {
-  auto config = std::make_shared<std::string>();
+  auto flags = std::make_shared<DoctorFlags>();
   CLI::App* doctor = app.add_subcommand("doctor", "Find the newest copy of the state, and say what to do next; needs no quorum");
-  doctor->add_option("--config", *config, "Examine the member with this settings file on this machine, even if it is stopped")
+  doctor->add_option("--config", flags->config, "Examine the member with this settings file on this machine, even if it is stopped")
       ->type_name("FILE");
-  auto accepted = std::make_shared<std::vector<std::string>>();
-  doctor->add_option("--accept", *accepted, "Do not count this risk as a problem; may be repeated")
+  doctor->add_option("--accept", flags->accepted, "Do not count this risk as a problem; may be repeated")
       ->type_name("RISK")
-      ->check(CLI::IsMember(acceptable_risks()));
+      ->check(CLI::IsMember({"fewer-voters", "no-backup", "zone-at-risk"}));
   doctor->footer(
-      "It exits with code 0 only if each member serves, could rejoin, and could restore the current revision from the backup.");
-  doctor->callback(
-      [config, accepted, &run] { run = [config, accepted](Session& session) { return run_doctor(session, *config, *accepted); }; });
+      "It exits with code 0 only if each member serves, could rejoin, and could restore the current revision from the backup. It "
+      "ends within --timeout, or within 30s if neither that nor --config is set.");
+  doctor->callback([flags, &app, &run] {
+    run = [flags, &app](Session& session) {
+      flags->has_timeout = app.count("--timeout") != 0;
+      return run_doctor(session, *flags);
+    };
+  });
 }
 
 }  // namespace conclave::ctl

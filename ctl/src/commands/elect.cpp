@@ -51,6 +51,7 @@ struct LeaderInbox {
 
 int run_listen(Session& session, const ElectFlags& flags) {
   const auto events = begin_waiting(session);
+  session.follow_replacement();
   Election election(session.client(), flags.take.name);
   const auto inbox = std::make_shared<LeaderInbox>();
   const auto observation = election.observe([inbox, events](const Told& told) {
@@ -105,6 +106,7 @@ int run_campaign(Session& session, const ElectFlags& flags) {
   const auto times = times_of(flags.take);
   if (!times) return report(times.error());
   const auto events = begin_waiting(session);
+  if (flags.repeat) session.follow_replacement();
   Election election(session.client(), flags.take.name, {times->ttl, flags.take.owner, flags.take.note});
   // Waiting has no end of its own: that no member answers is to be told at once.
   if (const auto answer = election.leader({session.timeout_of_first(times->wait), {}}); !answer) return report(answer.error());

@@ -9,6 +9,7 @@
 #include "conclave/base/alarms.hpp"
 #include "conclave/program/member_probe.hpp"
 #include "deadline.hpp"
+#include "diagnosis.hpp"
 #include "members.hpp"
 #include "print.hpp"
 
@@ -16,6 +17,20 @@ namespace conclave::ctl {
 namespace {
 
 using program::ProbedMember;
+
+/// Each side of a split serves linearizable reads of its own, and may not list the other side's members.
+void check_one_timeline(const Session& session, std::vector<ProbedMember>& all) {
+  std::vector<std::string> addresses = session.endpoints();
+  for (const ProbedMember& one : all) {
+    std::erase(addresses, one.endpoint);
+    if (one.problem.empty()) addresses.push_back(one.endpoint);
+  }
+  // This has a timeout of its own, because a comparison that the deadline cut short would pass.
+  const std::string split =
+      advice::split_among(describe_members(session, addresses, std::min<milliseconds>(session.timeout() / 2, seconds(3))));
+  for (ProbedMember& one : all)
+    if (one.problem.empty() && !split.empty()) one.problem = split + "; run `conclavectl doctor`";
+}
 
 Result<std::vector<ProbedMember>> check_members(const Session& session, const Deadline& deadline) {
   auto client = session.another_client();
@@ -27,6 +42,7 @@ Result<std::vector<ProbedMember>> check_members(const Session& session, const De
     if (one.problem.empty() &&
         alarm_that(Alarm::blocks_writes | Alarm::stores_nothing | Alarm::stops_commits, one.alarms) != nullptr)
       one.problem = "an alarm blocks writes";
+  check_one_timeline(session, all);
   for (const std::string& name : missing_members(*list)) all.push_back({{name, false, "it is declared but has not joined"}});
   std::ranges::sort(all, {}, &ProbedMember::name);
   return all;

@@ -158,6 +158,7 @@ int run_partition(Session& session, PartitionFlags flags) {
   if (flags.parts.empty() && !flags.take.show) return usage_error("name the parts with --parts or --count");
   if (!flags.take.command.empty() && report_if_missing(flags.take.command.front())) return exit_not_found;
   const auto events = begin_waiting(session);
+  session.follow_replacement();
   const recipes::PartitionOptions options{times->ttl, flags.take.owner, flags.take.note, times->grace + std::chrono::seconds(5),
                                           flags.member_id};
   recipes::Partitions group(session.client(), flags.take.name, std::move(flags.parts), options);

@@ -159,6 +159,7 @@ int run_pop(Session& session, const PopFlags& flags) {
   if (!times) return report(times.error());
   if (flags.repeat && flags.take.command.empty()) return usage_error("--repeat needs a COMMAND after --");
   const auto events = begin_waiting(session);
+  if (flags.repeat) session.follow_replacement();
   WorkQueue queue(session.client(), flags.take.name, {times->ttl, flags.take.owner});
   // Waiting has no end of its own: that no member answers is to be told at once.
   if (!flags.take.try_only)

@@ -6,6 +6,7 @@
 #include <iostream>
 #include <memory>
 
+#include "advice_text.hpp"
 #include "commands.hpp"
 #include "deadline.hpp"
 #include "diagnosis.hpp"
@@ -19,6 +20,9 @@ using RecoverAction = protocol::OperatorRequest::Action;
 constexpr milliseconds recovery_wait_max = std::chrono::hours(1);
 constexpr milliseconds restart_wait_max = std::chrono::minutes(10);
 constexpr milliseconds joins_wait_max = std::chrono::minutes(1);
+/// A member that has heard of the new leader acts on that within this time.
+constexpr milliseconds join_reaction_max = seconds(4);
+constexpr int plan_attempts_max = 3;
 
 struct RecoverFlags {
   bool yes = false;
@@ -43,82 +47,94 @@ bool is_confirmed_at_terminal() {
 }
 
 /// Until the member neither recovers nor restarts. With `leaves`, also until it no longer runs on that cluster.
-Result<void> follow_member(const Session& session, const Json& member, const std::string& leaves = {}) {
-  const Deadline whole(leaves.empty() ? recovery_wait_max : restart_wait_max);
+Result<void> follow_member(const Session& session, const DiagnosedMember& member, ClusterId leaves = {}) {
+  const Deadline whole(leaves.is_zero() ? recovery_wait_max : restart_wait_max);
   std::string shown;
   for (Deadline silence(restart_wait_max); whole.pause_for_next_round();) {
-    const auto reply = call_diagnosed(session, member, RecoverAction::describe);
+    const auto reply = call_diagnosed(session, member, {RecoverAction::describe});
     if (!reply && !silence.pause_for_next_round()) return fail(reply.error());
     if (!reply || !reply->report) continue;
     silence = Deadline(restart_wait_max);
     const PeerReport& report = *reply->report;
     const auto is_left = [&](const StateCopy& copy) {
-      return copy.kind == StateCopy::Kind::member && to_string(copy.cluster) == leaves;
+      return copy.kind == StateCopy::Kind::member && !leaves.is_zero() && copy.cluster == leaves;
     };
-    if (!report.recovering && std::ranges::none_of(report.copies, is_left)) return {};
+    if (!report.recovering && !report.starting && std::ranges::none_of(report.copies, is_left)) return {};
     if (!report.waits_for.empty() && std::exchange(shown, report.waits_for) != report.waits_for)
-      print_progress(session, member["name"].get<std::string>() + ": " + shown);
+      print_progress(session, member.name + ": " + shown);
   }
-  return fail(Errc::timeout, member["name"].get<std::string>() + " has not finished; run the command again to follow it");
+  return fail(Errc::timeout, member.name + " has not finished; run the command again to follow it");
 }
 
-Result<void> carry_out_plan(const Session& session, const Json& diagnosis) {
-  for (const Json& target : diagnosis["targets"]) {
+Result<void> carry_out_plan(const Session& session, const advice::Report& diagnosis) {
+  for (const std::string& target : diagnosis.targets) {
     // The member may close its ports before its reply is sent. What became of the order shows afterwards.
-    const auto sent = call_diagnosed(session, member_in(diagnosis, target), RecoverAction::recover, diagnosis["plan"]);
+    const auto sent =
+        call_diagnosed(session, *diagnosis.member(target), {.action = RecoverAction::recover, .plan = diagnosis.plan});
     if (!sent && sent.error().code != Errc::shutting_down) return fail(sent.error());
   }
-  for (const Json& target : diagnosis["targets"]) {
-    std::string leaves;
-    for (const Json& copy : diagnosis["copies"])
-      if (diagnosis["step"] == "evict" && copy["kind"] == "member" && copy["member"] == target) leaves = copy["cluster"];
-    if (auto done = follow_member(session, member_in(diagnosis, target), leaves); !done) return done;
+  for (const std::string& target : diagnosis.targets) {
+    const auto* const given_up = diagnosis.step == advice::Step::evict ? diagnosis.data_of(target) : nullptr;
+    if (auto done = follow_member(session, *diagnosis.member(target), given_up != nullptr ? given_up->cluster : ClusterId()); !done)
+      return done;
   }
   return {};
 }
 
+/// Whether a member has refused its order because it now sees other copies, or is starting. A new plan needs a new confirmation.
+bool needs_new_plan(const Session& session, const Result<void>& done, int attempt) {
+  if (done || attempt >= plan_attempts_max) return false;
+  if (done.error().code != Errc::invalid_argument && done.error().code != Errc::no_leader) return false;
+  print_progress(session, "The cluster has changed since this diagnosis; looking again.");
+  return true;
+}
+
 /// While the members restart and join the new leader, a diagnosis can fail or advise what is about to happen by itself.
-Result<Json> await_joins(const Session& session) {
+Result<advice::Report> await_joins(const Session& session) {
   const Deadline deadline(joins_wait_max);
-  for (int unsettled = 0;;) {
-    auto diagnosis = get_diagnosis(session);
-    const std::string step = diagnosis ? (*diagnosis)["step"] : "wait";
-    unsettled = step == "wait" ? 0 : unsettled + 1;
-    const bool has_failed = diagnosis && (*diagnosis)["refusal"] != "" && (*diagnosis)["leader"] == "" && step != "wait";
-    if (step == "none" || has_failed || unsettled == 15 || !deadline.pause_for_next_round()) return diagnosis;
+  for (Deadline reaction(join_reaction_max);;) {
+    auto diagnosis = get_diagnosis(session, {});
+    if (!diagnosis || diagnosis->step == advice::Step::wait) {
+      reaction = Deadline(join_reaction_max);
+    } else if (diagnosis->step == advice::Step::none || reaction.has_passed() ||
+               (!diagnosis->refusal.empty() && diagnosis->leader.empty())) {
+      return diagnosis;
+    }
+    if (!deadline.pause_for_next_round()) return diagnosis;
   }
 }
 
 /// `lacked_quorum`: then a leader is success, even if another history is still to be dealt with.
-int report_recovery(const Session& session, const Json& diagnosis, const char* outcome, bool lacked_quorum = false) {
-  const std::string leader = diagnosis["leader"];
-  const std::string problem = diagnosis["problem"];
+int report_recovery(const Session& session, const advice::Report& diagnosis, const char* outcome, bool lacked_quorum = false) {
+  const std::string& leader = diagnosis.leader;
+  const std::string& problem = diagnosis.problem;
   const std::string next = next_command(session, diagnosis);
-  const bool is_done = !leader.empty() && (lacked_quorum || !is_for_recover(diagnosis)) && diagnosis["step"] != "configure";
+  const bool is_done =
+      !leader.empty() && (lacked_quorum || !is_for_recover(diagnosis.step)) && diagnosis.step != advice::Step::configure;
   if (session.json()) print_json({{"leader", leader}, {"problem", problem}, {"next", next.empty() ? Json() : Json(next)}});
   if (!is_done) {
-    for (const Json& choice : choices_in(session, diagnosis)) print_progress(session, choice_text(choice));
-    const std::string refusal = diagnosis["refusal"];
+    for (const std::string& line : alternatives_text(session, diagnosis)) print_progress(session, line);
+    const std::string& refusal = diagnosis.refusal;
     program::print_error("conclavectl", "the cluster was not recovered: " + (refusal.empty() ? problem : refusal));
     return exit_error;
   }
   print_progress(session, outcome + leader + " leads the cluster.");
   if (!problem.empty()) print_progress(session, "Problem: " + problem);
-  const std::string where =
-      diagnosis["step"] == "start" ? ", on " + absl::StrJoin(diagnosis["targets"].get<std::vector<std::string>>(), ", ") : "";
+  const std::string where = diagnosis.step == advice::Step::start ? ", on " + absl::StrJoin(diagnosis.targets, ", ") : "";
   if (!next.empty()) print_progress(session, "Next" + where + ": " + next);
+  for (const std::string& line : alternatives_text(session, diagnosis)) print_progress(session, line);
   return exit_ok;
 }
 
-int clear_loss_alarm(const Session& session, Result<Json> diagnosis) {
-  const std::string lost = (*diagnosis)["lost"];
-  for (const Deadline deadline(session.timeout()); diagnosis; diagnosis = get_diagnosis(session)) {
-    if ((*diagnosis)["leader"] == "") return report({Errc::no_leader, "the alarm can be cleared only while a quorum serves"});
-    if ((*diagnosis)["lost"] == "") {
+int clear_loss_alarm(const Session& session, Result<advice::Report> diagnosis) {
+  const std::string lost = diagnosis->lost;
+  for (const Deadline deadline(session.timeout()); diagnosis; diagnosis = get_diagnosis(session, {.needs_advice = false})) {
+    if (diagnosis->leader.empty()) return report({Errc::no_leader, "the alarm can be cleared only while a quorum serves"});
+    if (diagnosis->lost.empty()) {
       print_progress(session, lost.empty() ? "The alarm data-lost is not raised." : "Cleared the alarm data-lost: " + lost);
       return exit_ok;
     }
-    const auto sent = call_diagnosed(session, member_in(*diagnosis, (*diagnosis)["leader"]), RecoverAction::clear_alarm);
+    const auto sent = call_diagnosed(session, *diagnosis->member(diagnosis->leader), {RecoverAction::clear_alarm});
     if (!sent) return report(sent.error());
     if (!deadline.pause_for_next_round()) return report({Errc::timeout, "the alarm is still raised"});
   }
@@ -126,65 +142,66 @@ int clear_loss_alarm(const Session& session, Result<Json> diagnosis) {
 }
 
 /// Shows the plan, and asks.
-bool is_accepted(const Session& session, const RecoverFlags& flags, const Json& diagnosis) {
+bool is_accepted(const Session& session, const RecoverFlags& flags, const advice::Report& diagnosis) {
   if (!session.json()) print_copies(diagnosis);
-  const std::string loses = diagnosis["loses"];
-  print_progress(session, "Problem: " + diagnosis["problem"].get<std::string>());
-  print_progress(session,
-                 std::string(diagnosis["step"] == "recover" ? "A recovery from the newest copy" : "Setting that history aside") +
-                     " loses " + (loses.empty() ? "nothing" : loses) + ".");
-  for (const Json& choice : choices_in(session, diagnosis)) print_progress(session, choice_text(choice));
+  const std::string& loses = diagnosis.loses;
+  print_progress(session, "Problem: " + diagnosis.problem);
+  print_progress(session, std::string(diagnosis.step == advice::Step::recover ? "A recovery from the newest copy"
+                                                                              : "Setting that history aside") +
+                              " loses " + (loses.empty() ? "nothing" : loses) + ".");
+  for (const std::string& line : alternatives_text(session, diagnosis)) print_progress(session, line);
   return flags.yes || is_confirmed_at_terminal();
 }
 
 /// The cluster id of the data that the member has.
-Result<std::string> history_of_member(const Json& diagnosis, const std::string& name) {
-  for (const Json& copy : diagnosis["copies"])
-    if (copy["kind"] == "member" && copy["member"] == name) return copy["cluster"].get<std::string>();
+Result<ClusterId> history_of_member(const advice::Report& diagnosis, const std::string& name) {
+  if (const auto* const data = diagnosis.data_of(name)) return data->cluster;
   return fail(Errc::invalid_argument,
               "--keep: no member named " + name + " responds with data; `conclavectl doctor` lists the copies");
 }
 
 /// A timeline that was replaced goes on as a new one. So the other side may have to step aside, then a recovery follows, and then
 /// what is left of the other side joins.
-int keep_history(const Session& session, const RecoverFlags& flags, const Json& first) {
+int keep_history(const Session& session, const RecoverFlags& flags, const advice::Report& first) {
   constexpr int steps_max = 5;
   auto history = history_of_member(first, flags.keep);
   for (int steps = 0; history && steps < steps_max; ++steps) {
-    const std::string choice = "choose " + *history + " ";
-    const auto diagnosis = get_settled_diagnosis(session, steps == 0 ? session.timeout() : joins_wait_max, choice);
+    const std::string choice = "choose " + to_string(*history) + " ";
+    const auto diagnosis = get_diagnosis(session, {.wait = steps == 0 ? session.timeout() : joins_wait_max, .choice = choice});
     if (!diagnosis) return report(diagnosis.error());
-    if (!diagnosis->contains("choices")) return report({Errc::unsupported, "--keep needs members of version 0.4 or later"});
-    if (!is_for_recover(*diagnosis) && steps == 0)
+    if (!diagnosis->supports_choices) return report({Errc::unsupported, "--keep needs members of version 0.4 or later"});
+    if (!is_for_recover(diagnosis->step) && steps == 0)
       return report_recovery(session, *diagnosis, "Nothing was changed, because that history serves: ");
-    if (!is_for_recover(*diagnosis)) break;
+    if (!is_for_recover(diagnosis->step)) break;
     if (!is_accepted(session, flags, *diagnosis)) return exit_condition;
-    if (const auto done = carry_out_plan(session, *diagnosis); !done) return report(done.error());
-    if ((*diagnosis)["leader"] == "" && (*diagnosis)["step"] == "evict") continue;
+    const auto done = carry_out_plan(session, *diagnosis);
+    if (needs_new_plan(session, done, steps)) continue;
+    if (!done) return report(done.error());
+    if (diagnosis->leader.empty() && diagnosis->step == advice::Step::evict) continue;
     const auto after = await_joins(session);
     if (!after) return report(after.error());
-    if ((*after)["leader"] == "" || !is_for_recover(*after)) return report_recovery(session, *after, "Done: ");
-    if ((*diagnosis)["step"] != "recover") continue;
-    const std::string founder = (*diagnosis)["targets"][0];
+    if (after->leader.empty() || !is_for_recover(after->step)) return report_recovery(session, *after, "Done: ");
+    if (diagnosis->step != advice::Step::recover) continue;
+    const std::string& founder = diagnosis->targets[0];
     const auto founded = history_of_member(*after, founder);
-    if (founded.value_or("") == history_of_member(*diagnosis, founder).value_or("")) break;  // it has refused
+    if (founded.value_or(ClusterId()) == history_of_member(*diagnosis, founder).value_or(ClusterId())) break;  // it has refused
     history = founded;
   }
   const auto after = history ? await_joins(session) : fail(history.error());
   return after ? report_recovery(session, *after, "Done: ") : report(after.error());
 }
 
-int run_recover(const Session& session, const RecoverFlags& flags) {
-  auto diagnosis = get_settled_diagnosis(session, session.timeout());
+int run_recover(const Session& session, const RecoverFlags& flags, int attempt = 1) {
+  auto diagnosis = get_diagnosis(session, {.wait = session.timeout(), .needs_advice = !flags.clear_alarm});
   if (!diagnosis) return report(diagnosis.error());
   if (flags.clear_alarm) return clear_loss_alarm(session, std::move(diagnosis));
-  const Json& members = (*diagnosis)["members"];
-  const Json& targets = (*diagnosis)["targets"];
-  const bool has_plan = is_for_recover(*diagnosis);
-  const auto busy = std::ranges::find_if(members, [](const Json& member) { return member["state"] == "recovering"; });
+  const auto& members = diagnosis->members;
+  const auto& targets = diagnosis->targets;
+  const bool has_plan = is_for_recover(diagnosis->step);
+  const auto busy = std::ranges::find(members, DiagnosedMember::State::recovering, &DiagnosedMember::state);
   Result<void> done;
-  if (busy != members.end() && !(has_plan && targets[0] == (*busy)["name"])) {
-    print_progress(session, (*busy)["name"].get<std::string>() + " is recovering the cluster already.");
+  if (busy != members.end() && !(has_plan && targets[0] == busy->name)) {
+    print_progress(session, busy->name + " is recovering the cluster already.");
     if (!flags.keep.empty()) return report({Errc::membership_busy, "run the command again when that recovery has ended"});
     done = follow_member(session, *busy);
   } else if (!flags.keep.empty()) {
@@ -192,11 +209,12 @@ int run_recover(const Session& session, const RecoverFlags& flags) {
   } else if (has_plan) {
     if (!is_accepted(session, flags, *diagnosis)) return exit_condition;
     done = carry_out_plan(session, *diagnosis);
+    if (needs_new_plan(session, done, attempt)) return run_recover(session, flags, attempt + 1);
   } else {
     return report_recovery(session, *diagnosis, "Nothing was changed, because a quorum serves: ");
   }
   const auto after = done ? await_joins(session) : fail(done.error());
-  return after ? report_recovery(session, *after, "Done: ", (*diagnosis)["step"] == "recover") : report(after.error());
+  return after ? report_recovery(session, *after, "Done: ", diagnosis->step == advice::Step::recover) : report(after.error());
 }
 
 }  // namespace
@@ -210,7 +228,7 @@ void add_recover(CLI::App& app, Run& run) {
   recover->add_flag("--clear-alarm", flags->clear_alarm, "Only clear the alarm data-lost, which --recover-after leaves")
       ->excludes(yes)
       ->excludes(keep);
-  recover->footer("The members must be running with --members, with or without data. If it is interrupted, run it again.");
+  recover->footer("Start every member that you can first, with or without data. If the command is interrupted, run it again.");
   recover->callback([flags, &run] { run = [flags](Session& session) { return run_recover(session, *flags); }; });
 }
 

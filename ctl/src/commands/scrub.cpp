@@ -3,6 +3,7 @@
 #include "commands.hpp"
 #include "deadline.hpp"
 #include "diagnosis.hpp"
+#include "print.hpp"
 
 namespace conclave::ctl {
 namespace {
@@ -20,8 +21,8 @@ std::string scrubbed_size(const Json& status) {
 }
 
 /// Also makes the member begin a pass, unless it has begun one after the response that had this `since`.
-Result<Json> scrub_status(const Session& session, const Json& member, const std::string& since) {
-  const auto reply = call_diagnosed(session, member, ScrubAction::scrub, since);
+Result<Json> scrub_status(const Session& session, const DiagnosedMember& member, const std::string& since) {
+  const auto reply = call_diagnosed(session, member, {.action = ScrubAction::scrub, .plan = since});
   if (!reply) return fail(reply.error());
   Json status = Json::parse(reply->json, nullptr, false);
   for (const char* field : {"since", "done", "rejoined", "waits_for", "read_bytes", "mended", "damaged", "problem", "needs_rejoin"})
@@ -29,7 +30,7 @@ Result<Json> scrub_status(const Session& session, const Json& member, const std:
   return status;
 }
 
-Result<Json> scrub_member(const Session& session, const Json& member) {
+Result<Json> scrub_member(const Session& session, const DiagnosedMember& member) {
   const auto first = scrub_status(session, member, {});
   if (!first) return first;
   Deadline leaving(scrub_leave_wait_max), silence(scrub_leave_wait_max), waiting(scrub_rejoin_wait_max);
@@ -66,17 +67,17 @@ Result<Json> scrub_member(const Session& session, const Json& member) {
                                  : (*status)["waits_for"] != "" ? (*status)["waits_for"].get<std::string>()
                                                                 : scrubbed_size(*status) + " read";
     if (progress == shown || std::chrono::steady_clock::now() - shown_at < std::chrono::seconds(1)) continue;
-    std::fprintf(stderr, "%s: %s\n", member["name"].get<std::string>().c_str(), (shown = progress).c_str());
+    std::fprintf(stderr, "%s: %s\n", member.name.c_str(), (shown = progress).c_str());
     shown_at = std::chrono::steady_clock::now();
   }
   return fail(Errc::timeout, "the scrub has not ended");
 }
 
-Json scrub_outcome(const Json& member, const Result<Json>& status) {
-  if (!status) return {{"member", member["name"]}, {"result", "unchecked"}, {"problem", status.error().context}};
+Json scrub_outcome(const DiagnosedMember& member, const Result<Json>& status) {
+  if (!status) return {{"member", member.name}, {"result", "unchecked"}, {"problem", status.error().context}};
   const bool rejoined = (*status)["rejoined"];
   const char* const result = (*status)["damaged"] != 0 ? "damaged" : (*status)["mended"] != 0 || rejoined ? "mended" : "sound";
-  return {{"member", member["name"]},
+  return {{"member", member.name},
           {"result", result},
           {"problem",
            rejoined && (*status)["problem"] == "" ? Json("it has rejoined with a new data directory") : (*status)["problem"]},
@@ -87,11 +88,11 @@ Json scrub_outcome(const Json& member, const Result<Json>& status) {
 
 /// One member after the other, so that a quorum always has its disks to itself.
 int run_scrub(const Session& session) {
-  const auto diagnosis = get_settled_diagnosis(session, session.timeout());
+  const auto diagnosis = get_diagnosis(session, {.wait = session.timeout(), .needs_advice = false});
   if (!diagnosis) return report(diagnosis.error());
   Json outcomes = Json::array();
   bool is_sound = true;
-  for (const Json& member : (*diagnosis)["members"]) {
+  for (const DiagnosedMember& member : diagnosis->members) {
     const Json outcome = scrub_outcome(member, scrub_member(session, member));
     outcomes.push_back(outcome);
     is_sound = is_sound && (outcome["result"] == "sound" || outcome["result"] == "mended");

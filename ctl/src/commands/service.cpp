@@ -124,6 +124,7 @@ int run_register(Session& session, const RegisterFlags& flags) {
   auto instance = instance_of(flags);
   if (!instance) return report(instance.error());
   const auto events = begin_waiting(session);
+  session.follow_replacement();
   // It tries for ever: that no member answers is to be told at once.
   if (const auto answer = session.client().get("/conclave/service", {}, session.call()); !answer) return report(answer.error());
   const auto inbox = std::make_shared<Inbox<RegistrationState>>(events);
@@ -206,6 +207,7 @@ void print_instances(const Session& session, const std::string& service, const s
 
 int run_discover(Session& session, const DiscoverFlags& flags) {
   const auto events = begin_waiting(session);
+  session.follow_replacement();
   const auto inbox = std::make_shared<Inbox<std::vector<ServiceInstance>>>(events);
   recipes::DiscoveryOptions options;
   options.tag = flags.tag;

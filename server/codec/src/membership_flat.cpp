@@ -64,14 +64,15 @@ flatbuffers::Offset<wire::Timeline> write_timeline(Builder& builder, const raft:
   const auto loss = timeline.loss.empty() ? 0 : builder.CreateString(timeline.loss);
   return wire::CreateTimeline(builder, timeline.id.value(), timeline.founding, timeline.adopted, timeline.restored_from.value(), secret,
                               timeline.parent_cluster.value(), timeline.parent.value(), timeline.recovered, backup_place, loss,
-                              timeline.branch.term.value(), timeline.branch.index.value(), timeline.branch.first_revision.value());
+                              timeline.branch.term.value(), timeline.branch.index.value(), timeline.branch.first_revision.value(),
+                              timeline.former_voters);
 }
 
 raft::Timeline read_timeline(const wire::Timeline& wire) {
   return {TimelineId(wire.id()), wire.founding(), wire.adopted(), Revision(wire.restored_from()),
           std::string(view_of(wire.login_secret())), ClusterId(wire.parent_cluster()), TimelineId(wire.parent()),
           wire.recovered(), flatbuffers::GetString(wire.backup_place()), flatbuffers::GetString(wire.loss()),
-          {Term(wire.branch_term()), Index(wire.branch_index()), Revision(wire.first_revision())}};
+          {Term(wire.branch_term()), Index(wire.branch_index()), Revision(wire.first_revision())}, wire.former_voters()};
 }
 
 }  // namespace

@@ -344,6 +344,7 @@ StatusReply Engine::Parts::status() const {
   if (context.has_rival) reply.alarms.emplace_back("split-cluster");
   if (!context.timeline.loss.empty()) reply.alarms.emplace_back("data-lost");
   reply.quota_bytes = context.quota_bytes();
+  reply.joining = admission == Admission::joining;
   reply.step = why_not_serving();
   if (reply.step.empty()) reply.step = reconciler.step();
   reply.timeline = context.timeline.id;

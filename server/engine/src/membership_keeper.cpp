@@ -235,7 +235,7 @@ Result<void> MembershipKeeper::propose_removal(const Change& change, MemberId id
   const Api& api = change.api;
   const raft::Membership& now = context_.core.membership();
   const bool is_self = id == context_.config.self;
-  if (now.voters == std::vector{id}) return fail(Errc::invalid_argument, "cannot remove the last voter");
+  if (now.voters == std::vector{id}) return fail(Errc::invalid_argument, std::string(member_text::last_voter));
   if (is_self && !api.hands_over) return fail(Errc::invalid_argument, "cannot remove the leader; run `conclavectl move-leader` first");
   if (!has_answers_for(change))
     return fail(api.loses_quorum, "removing this member would lose quorum: " + unsound_voters(now, id, *change.roll_call) +

@@ -91,7 +91,7 @@ Doctor::~Doctor() {
 Result<void> Doctor::authorize(const Task& task, const std::optional<Administrators>& administrators) const {
   const transport::OperatorCall& call = task.call;
   const protocol::OperatorRequest& request = call.request;
-  if (administrators && !administrators->access_control) return {};
+  if (administrators && administrators->is_known && !administrators->access_control) return {};
   if (call.has_own_certificate) return {};
   if (request.user == mvcc::root_name && is_password_in(options_.root_password_file, request.password)) return {};
   if (request.user == options_.join_user && is_password_in(options_.join_password_file, request.password)) return {};
@@ -103,6 +103,9 @@ Result<void> Doctor::authorize(const Task& task, const std::optional<Administrat
     const auto user = verifiers.find(request.user);
     if (!request.user.empty() && program_.is_password_of(user == verifiers.end() ? "" : user->second, request.password)) return {};
   }
+  if (administrators && !administrators->is_known)
+    return fail(Errc::no_leader,
+                task.view.self.name + " is starting or busy, and cannot check the caller's rights yet; retry in a moment");
   return fail(Errc::permission_denied, task.view.self.name +
                                            " takes this request only from a user with the role root (--user and " +
                                            "--password-file, or --cert), or with its own certificate or password files" +
@@ -110,7 +113,7 @@ Result<void> Doctor::authorize(const Task& task, const std::optional<Administrat
 }
 
 void Doctor::take(transport::OperatorCall call, OwnView view, std::function<void(engine::Event)> post, engine::ClientList clients) {
-  lifecycle_.complete(view.report);
+  lifecycle_.complete(view);
   if (call.request.action == OperatorAction::describe)
     return call.reply.set_value(protocol::OperatorReply{{}, std::move(view.report)});
   const std::scoped_lock lock(mutex_);
@@ -150,17 +153,20 @@ Result<std::string> Doctor::answer(const Task& task) {
   if (action == OperatorAction::diagnose) {
     const auto findings = surveyor_.run(view, kept_by(task.call.request.plan));
     if (!findings) return fail(findings.error());
-    return diagnosis_json(view, *findings, lifecycle_.with(&Lifecycle::refusal));
+    return diagnosis_json(options_, view, *findings, lifecycle_.with(&Lifecycle::refusal));
   }
   if (!view.status) return fail(Errc::no_leader, view.self.name + " is waiting to start: " + view.report.waits_for);
   if (action == OperatorAction::clients) return task.clients.as_json<nlohmann::ordered_json>();
   if (action == OperatorAction::scrub) return follow_scrub(task);
   if (action == OperatorAction::rehearse) {
-    auto [problems, new_backup_to] = rehearse(options_, view);
+    Rehearsal rehearsal = rehearse(options_, view);
+    std::vector<std::string>& problems = rehearsal.problems;
     problems.insert(problems.begin(), task.call.tls_problems.begin(), task.call.tls_problems.end());
     const nlohmann::json found{{"problems", problems},
                                {"scrub", scrub_json(view.scrub)},
-                               {"new_backup_to", new_backup_to},
+                               {"risks", rehearsal.risks},
+                               {"needs_replace", rehearsal.needs_replace},
+                               {"unfinished", rehearsal.unfinished},
                                {"revocations", revocations_json(options_)}};
     return found.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
   }
@@ -184,9 +190,8 @@ Result<std::string> Doctor::follow_scrub(const Task& task) {
   // A member that has rejoined is whole only when it has its data and its vote back.
   const bool rejoined = since[1].get<std::uint64_t>() != view.self.incarnation.value();
   const auto own = std::ranges::find(view.membership.members, view.self.incarnation, &raft::Member::incarnation);
-  const bool joins =
-      rejoined && (own == view.membership.members.end() || view.status->step.starts_with(view.self.name + " is joining") ||
-                   (!own->standby && !own->replica && !raft::is_voter(view.membership, own->id)));
+  const bool joins = rejoined && (own == view.membership.members.end() || view.status->joining ||
+                                  (!own->standby && !own->replica && !raft::is_voter(view.membership, own->id)));
   nlohmann::json status = scrub_json(view.scrub);
   status.update({{"since", since},
                  {"done", !joins && view.scrub.ended_pass >= pass},
@@ -213,10 +218,6 @@ Result<std::string> Doctor::accept_plan(const Task& task) {
       return std::string("{}");
     });
   }
-  if (options_.mode != StartMode::members)
-    return fail(Errc::unsupported, view.self.name +
-                                       " was started without --members, so it cannot join another cluster; start all " +
-                                       "members with --members, or use conclave-restore");
   if (diagnosis.step == DiagnosedStep::evict) settle_succession(plan, view, *diagnosis.newest, log_);
   lifecycle_.with([&](Lifecycle& lifecycle) { lifecycle.take(*order); });
   return "{}";

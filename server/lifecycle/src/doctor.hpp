@@ -3,6 +3,7 @@
 #include <condition_variable>
 #include <deque>
 #include <functional>
+#include <map>
 #include <mutex>
 #include <string>
 #include <thread>
@@ -56,11 +57,14 @@ class Doctor {
 
 /// The diagnosis as the JSON of docs/internals/protocol.md. `refusal`: why this member's last recovery did not take place, or
 /// empty.
-[[nodiscard]] std::string diagnosis_json(const OwnView& view, const Findings& findings, const std::string& refusal = {});
+[[nodiscard]] std::string diagnosis_json(const Options& options, const OwnView& view, const Findings& findings,
+                                         const std::string& refusal = {});
 
 struct Rehearsal {
-  std::vector<std::string> problems;  ///< one sentence for each
-  std::string new_backup_to;          ///< a proposal, if this cluster was restored and --backup-to has another's backup
+  std::vector<std::string> problems;         ///< one sentence for each
+  std::map<std::string, std::string> risks;  ///< those of `problems` that an operator may accept, by the name for --accept
+  bool needs_replace = false;                ///< with a wholly empty data directory it joins only after `member replace`
+  bool unfinished = false;                   ///< one of `problems` is only that a check is still under way
 };
 /// What would fail at this running member on a bad day. Blocks.
 [[nodiscard]] Rehearsal rehearse(const Options& options, const OwnView& view);

@@ -18,9 +18,10 @@ constexpr std::chrono::milliseconds rehearsal_request_timeout = seconds(15);
 /// Does what the member would do with an empty directory, up to the request that changes something.
 Result<void> rehearse_rejoin(const Options& options, const OwnView& view) {
   std::vector<std::string> endpoints;
+  // Version 0.4 records port 0 for a member with only etcd's flags.
   for (const PeerReport::Voter& voter : view.report.voters)
-    if (voter.name != view.self.name && !voter.client_address.empty()) endpoints.push_back(voter.client_address);
-  if (options.mode != StartMode::members) return fail(Errc::invalid_argument, "it was started without --members");
+    if (voter.name != view.self.name && !voter.client_address.empty() && !voter.client_address.ends_with(":0"))
+      endpoints.push_back(voter.client_address);
   if (endpoints.empty()) return {};
   if (other_members(view.self, options.initial_cluster).empty())
     return fail(Errc::invalid_argument, "its --members names no other member");
@@ -35,7 +36,6 @@ Result<void> rehearse_rejoin(const Options& options, const OwnView& view) {
                   (lacks_rights ? "; check those, and set --join-user and --join-password-file to a user with the role root" : ""));
 }
 
-/// already_exists: the location has the backup of another cluster.
 Result<void> await_backup(const OwnView& view, const uploader::Plan& plan, const backup::Key* key) {
   const Instant until = transport::Transport::clock() + backup_lag_allowed;
   for (;;) {
@@ -54,10 +54,8 @@ Result<void> await_backup(const OwnView& view, const uploader::Plan& plan, const
   }
 }
 
-/// Every member proves its way to the backup and its key. Only the leader reads all of it.
-Result<void> rehearse_restore(const Options& options, const OwnView& view) {
-  const uploader::Plan plan =
-      uploader::plan_with(view.membership.settings, {options.backup_to, options.backup_endpoint, options.backup_key_file});
+/// Every member proves its way to the backup and its key. The leader reads all files back as it goes, so none is read again here.
+Result<void> rehearse_restore(const Options& options, const OwnView& view, const uploader::Plan& plan) {
   if (plan.to.empty()) return fail(Errc::invalid_argument, "it has no backup; set --backup-to");
   if (plan.to != options.backup_to || plan.endpoint != options.backup_endpoint || plan.key_file != options.backup_key_file)
     return fail(Errc::invalid_argument, "only the cluster settings name the backup " + plan.to +
@@ -66,10 +64,10 @@ Result<void> rehearse_restore(const Options& options, const OwnView& view) {
   const auto key = key_of(plan);
   if (!key) return fail(key.error());
   if (auto current = await_backup(view, plan, key->get()); !current) return current;
-  const auto place = archive::newest_location(plan.to, plan.endpoint);
-  if (!place || !view.report.leads) return place.map([](const std::string&) {});
-  const auto archive = archive::open_archive(*place, plan.endpoint);
-  return archive ? restore::verify_backup(**archive, key->get()) : fail(archive.error());
+  if (const auto place = archive::newest_location(plan.to, plan.endpoint); !place) return fail(place.error());
+  const auto& backup = view.status->backup;
+  if (view.report.leads && backup && backup->failing) return fail(Errc::io_error, backup->error);
+  return {};
 }
 
 /// Only the leader writes to the backup, so a read-only mount or credential would otherwise show only after an election.
@@ -86,26 +84,30 @@ Result<void> rehearse_upload(const Options& options, const OwnView& view) {
   return {};
 }
 
-/// The location that conclave-restore proposes too. A cluster that was not restored may have started empty by mistake, and gets no
-/// advice that would hide this.
-std::string propose_backup_location(const Options& options, const StateCopy& own) {
-  if (own.parent.is_zero() && own.restored_from.is_zero()) return {};
-  return options.backup_to.substr(0, options.backup_to.find_last_not_of('/') + 1) + "/cluster-" + to_string(own.cluster);
-}
-
 }  // namespace
 
 Rehearsal rehearse(const Options& options, const OwnView& view) {
   const std::string& name = view.self.name;
-  std::vector<std::string> problems;
-  if (const auto rejoins = rehearse_rejoin(options, view); !rejoins)
+  Rehearsal found;
+  std::vector<std::string>& problems = found.problems;
+  // The options decide what an empty directory does.
+  found.needs_replace = options.mode != StartMode::members;
+  if (const auto rejoins = found.needs_replace ? Result<void>() : rehearse_rejoin(options, view); !rejoins)
     problems.push_back(name + " could not rejoin by itself after the loss of its disk: " + rejoins.error().context);
-  const auto restores = rehearse_restore(options, view);
+  const uploader::Plan plan =
+      uploader::plan_with(view.membership.settings, {options.backup_to, options.backup_endpoint, options.backup_key_file});
+  const auto restores = rehearse_restore(options, view, plan);
   if (!restores)
     problems.push_back(name + " could not restore the current revision after the loss of all disks: " + restores.error().context);
   else if (const auto uploads = rehearse_upload(options, view); !uploads)
     problems.push_back(name + " could not write the backup as the leader: " + uploads.error().context +
                        "; give it write access to " + options.backup_to);
+  if (plan.to.empty()) found.risks["no-backup"] = problems.back();
+  const auto& backup = view.status->backup;
+  const bool follows = !view.status->leader.is_zero() && view.status->leader != view.status->member;
+  found.unfinished = restores && !follows && !(backup && backup->verified);
+  if (found.unfinished)
+    problems.push_back(name + " has not finished reading the backup back; run the doctor again later, or with a longer --timeout");
   // The leader records the address that it heard last, and cannot tell a member from a copy of its directory.
   const auto own = std::ranges::find(view.membership.members, view.self.incarnation, &raft::Member::incarnation);
   if (own != view.membership.members.end() && !own->client_address.empty() && own->client_address != options.advertise_client)
@@ -121,11 +123,10 @@ Rehearsal rehearse(const Options& options, const OwnView& view) {
     if (alarm == "disk-damaged") problem.append(": ").append(view.scrub.problem);
     if (const Alarm* known = find_alarm(alarm); known != nullptr && !known->remedy.empty())
       problem.append(": ").append(known->remedy);
-    const auto& backup = view.status->backup;
+    if (alarm == "zone-at-risk") found.risks[alarm] = problem;
     if (alarm.starts_with("backup-") && backup && backup->failing) problem.append(": ").append(backup->error);
   }
-  const bool is_taken = !restores && restores.error().code == Errc::already_exists;
-  return {std::move(problems), is_taken ? propose_backup_location(options, view.report.copies.front()) : ""};
+  return found;
 }
 
 }  // namespace conclave::lifecycle

@@ -8,7 +8,6 @@ import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
 from harness import TIMEOUT, Certificates, MemberGroup, TestCase, main, retry, wait_for
-from harness.refusals import COPIES_CHANGED
 
 COMMANDS_MAX = 2
 
@@ -55,7 +54,7 @@ class Disasters(TestCase):
             command, capture_output=True, text=True, timeout=TIMEOUT).stdout)
 
     def doctor(self, *words):
-        ran = self.group.ctl(*self.login, "--timeout", "1s", "-w", "json", "doctor", *words, code=None)
+        ran = self.group.ctl(*self.login, "--timeout", "10s", "-w", "json", "doctor", *words, code=None)
         report = json.loads(ran.stdout) if ran.stdout else {"healthy": False, "next": None, "problems": [ran.stderr], "members": []}
         self.assertEqual(ran.returncode == 0, report["healthy"])
         return report
@@ -80,9 +79,7 @@ class Disasters(TestCase):
         """Returns the reports whose commands it has run."""
         def decided():
             report = self.doctor()
-            # A process that has just been started is neither dead nor able to respond.
-            starting = any(member["state"] == "unreachable" and self.group[member["name"]].runs() for member in report["members"])
-            return (report["healthy"] or (report["next"] and not starting)) and report
+            return (report["healthy"] or report["next"]) and report
 
         obeyed = []
         while not (report := wait_for("the doctor's advice", decided, details=self.doctor))["healthy"]:
@@ -92,7 +89,7 @@ class Disasters(TestCase):
                 self.assertEqual(report["next"], "systemctl start conclaved")
                 self.group.launch(*(self.group[name] for name in report["next_on"]))
             else:
-                retry("the doctor's command", lambda: self.run_advice(report["next"]), COPIES_CHANGED)
+                self.run_advice(report["next"])
         for member in self.members:
             self.assertEqual(set(self.ctl("get", "k/", "--prefix", "--keys-only", endpoints=member.endpoint).split()), self.keys)
         self.assertNotEqual(self.group.ctl(*self.trust, "get", "k/early", code=None).returncode, 0)
@@ -138,21 +135,11 @@ class LostQuorum(Disasters):
         self.n1.await_output("recovered the cluster from this member")
         self.assertEqual(self.follow_the_doctor(), [])
 
-    def test_two_machines_stay_silent_and_return_with_their_data(self):
-        self.found()
-        self.group.kill(self.n2, self.n3)
-        self.await_problem("the cluster has no quorum")
-        recovery, start = self.follow_the_doctor()
-        self.assertIn("any later write on n2, n3", recovery["loses"])
-        self.assertEqual(start["next_on"], ["n2", "n3"])
-        self.assertTrue((self.n3.directory / "set-aside/IDENTITY").exists())
-
     def recover_alone_and_stop(self):
         self.found()
         self.group.kill(self.n2, self.n3)
         with self.n1.short_elections():
-            self.await_problem("the cluster has no quorum")
-            self.recover()
+            self.assertIn("Next, on n2, n3: systemctl start conclaved", self.recover())
             self.write("after")
             self.await_backup()
 
@@ -215,7 +202,6 @@ class LostQuorum(Disasters):
         wait_for("the spare has joined", lambda: len(self.doctor()["members"]) == 4 and self.doctor()["healthy"])
         self.wipe(self.n1, self.n2, self.n3)
         self.group.launch(self.n1, self.n2, self.n3)
-        wait_for("the doctor sees the spare", lambda: any(copy["member"] == "s1" for copy in self.doctor().get("copies", [])))
         self.assert_newest(self.follow_the_doctor()[0], "member", "s1")
 
     def drill_with_copied_options(self):
@@ -265,8 +251,7 @@ class LostQuorum(Disasters):
         self.assertEqual(self.n3.stop(), 0)
         self.backup.parent.rename(self.folder / "away")
         self.group.launch(*self.members)
-        wait_for("all respond", lambda: "if you can start" not in str(self.await_problem("look at it first")["problems"]))
-        self.recover()
+        self.assertIn("look at it first", self.recover())
         self.await_problem(f"backup-behind: {self.backup}: its parent directory is missing")
         (self.folder / "away").rename(self.backup.parent)
         self.assertEqual(self.follow_the_doctor(), [])
@@ -275,7 +260,6 @@ class LostQuorum(Disasters):
         self.found()
         self.wipe(*self.members)
         self.group.launch(*self.members)
-        wait_for("all wait", lambda: [member["state"] for member in self.doctor()["members"]] == ["waiting"] * 3)
         wrong = self.folder / "wrong"
         wrong.write_text("guess\n")
         for login in (self.trust, [*self.trust, "--user", "root", "--password-file", wrong]):
@@ -347,14 +331,13 @@ class QuorumServes(Disasters):
         self.n1.launch()
         self.assertEqual(self.await_problem("has later writes")["next_on"], ["n2"])
         self.n2.launch()
-        self.assertIsNone(self.await_problem("restart it with their --members")["next"])
-        self.assertIn("restart it with", self.ctl("recover", "--yes", code=1, endpoints=f"{self.n3.endpoint},{self.n1.endpoint}",
-                                                  capture_output=False, stdout=subprocess.PIPE, stderr=subprocess.STDOUT))
-        self.assertEqual(self.n3.stop(), 0)
-        self.n3.launch()
+        self.assertIn("the writes of n3", self.await_problem("another history is on n3")["loses"])
         wait_for("the alarm", lambda: "split-cluster" in self.group.ctl(*self.login, "status", endpoints=self.n1.endpoint, code=None).stdout)
         self.assertIn("k/day", self.ctl("get", "k/day", endpoints=self.n1.endpoint))
-        self.assertIn("the writes of n3", self.follow_the_doctor()[0]["loses"])
+        self.assertIn("Done:", self.ctl("recover", "--yes", endpoints=f"{self.n3.endpoint},{self.n1.endpoint}"))
+        self.assertEqual(self.n3.stop(), 0)
+        self.n3.start()
+        self.assertEqual(self.follow_the_doctor(), [])
 
     def test_a_member_cannot_log_in_to_rejoin(self):
         self.found()
@@ -389,15 +372,15 @@ class QuorumServes(Disasters):
         follower.launch()
         self.assertEqual(self.follow_the_doctor(), [])
 
-    def test_the_rehearsal_finds_a_wrong_key_and_a_damaged_file(self):
+    def test_the_rehearsal_finds_a_wrong_key_after_the_leader_has_mended_a_file(self):
         self.found()
         self.assertIn("only from a user with the role root", self.group.ctl(*self.trust, "doctor", code=1).stderr)
         snapshot = max(self.backup.glob("copy-*"))
         intact = snapshot.read_bytes()
         snapshot.write_bytes(intact[:-20] + bytes(20))
-        self.assertFalse(self.doctor()["healthy"])
-        snapshot.write_bytes(intact)
+        wait_for("the leader replaces the snapshot", lambda: any("so a new snapshot is uploaded" in member.output() for member in self.members))
         self.await_healthy()
+        self.await_backup()
         self.key.write_text("cd" * 32 + "\n")
         self.await_problem("n2 could not restore the current revision")
 

@@ -1,7 +1,11 @@
 #!/usr/bin/env python3
 """partial_failures_test.py BIN_DIR [TEST...]: members that have moved, that only the operator reaches, or that respond but cannot store."""
 import json
+import re
+import shlex
 import shutil
+import signal
+import subprocess
 import time
 
 from harness import Certificates, MemberGroup, TestCase, free_ports, main, wait_for
@@ -65,7 +69,7 @@ class Moves(ThreeMembers):
 class LiveQuorum(ThreeMembers):
     def check_advice(self, endpoints, cause="cannot reach"):
         def doctor():
-            return json.loads(self.group.ctl("--timeout", "2s", "-w", "json", "doctor", endpoints=endpoints, code=1).stdout or "{}")
+            return json.loads(self.group.ctl("--timeout", "5s", "-w", "json", "doctor", endpoints=endpoints, code=1).stdout or "{}")
 
         report = wait_for("the doctor names the link", lambda: "a quorum serves, but" in str(found := doctor()) and cause in str(found) and found, details=doctor)
         self.assertIsNone(report["next"])
@@ -84,7 +88,7 @@ class LiveQuorum(ThreeMembers):
         self.await_write("majority", self.n2, self.n3)
         for endpoints in (self.group.endpoints(), self.n1.endpoint):
             self.check_advice(endpoints)
-            self.assertIn("a quorum serves", self.group.ctl("--timeout", "2s", "recover", "--yes", endpoints=endpoints, code=1).stderr)
+            self.assertIn("a quorum serves", self.group.ctl("--timeout", "5s", "recover", "--yes", endpoints=endpoints, code=1).stderr)
         self.assertFalse((self.n1.directory / "set-aside").exists())
 
     def test_the_doctor_does_not_advise_starting_a_member_with_a_wrong_certificate(self):
@@ -137,6 +141,74 @@ class LiveQuorum(ThreeMembers):
         wait_for("the command ends", lambda: write() and not recover.runs())
         # The backup may already grow between the diagnosis and the order.
         self.assertEqual(recover.process.returncode, 2 if "not those that you accepted" in recover.output() else 1)
+
+
+class Advice(ThreeMembers):
+    def doctor(self, *words, **how):
+        return self.group.json("doctor", "--accept", "no-backup", *words, **how)
+
+    def test_a_leader_that_has_just_lost_its_quorum_is_no_success(self):
+        self.found()
+        self.group.hand_over("n1")
+        self.group.kill(self.n2, self.n3)
+        self.assertIn("the cluster has no quorum", self.group.ctl("recover", code=3, stdin=subprocess.DEVNULL).stdout)
+
+    def test_members_that_are_starting_need_no_recovery(self):
+        self.found()
+        self.group.kill()
+        self.group.launch()
+        self.assertIn("Nothing was changed", self.group.recover())
+
+    def test_a_recovered_cluster_regains_its_size_and_then_forgets_a_retired_member(self):
+        self.found()
+        self.group.kill(self.n2, self.n3)
+        with self.n1.short_elections():
+            self.assertIn("member add NEW_NAME=NEW_HOST:", self.group.recover())
+        self.n1.start()
+        self.assertEqual(self.doctor("--accept", "fewer-voters")["accepted"], ["fewer-voters", "no-backup"])
+        for name, missing in ("n4", 2), ("n5", 1):
+            report = self.doctor(code=1)
+            self.assertEqual((report["missing_voters"], report["next_on"]), (missing, ["n2", "n3"]))
+            new = self.group.add(name)
+            steps = json.dumps(report["if_lost"]).replace("NEW_NAME", name)
+            self.follow(json.loads(re.sub(r"NEW_HOST:\d+", f"127.0.0.1:{new.peer}", steps)))
+        wait_for("all vote", lambda: list(self.group.roles().values()) == ["voter"] * 3)
+        self.group.hand_over("n5")
+        self.group.ctl("member", "remove", "n1")
+        self.group.kill(self.n1)
+        self.assertEqual([member["name"] for member in self.doctor()["members"]], ["n4", "n5"])
+
+    def follow(self, steps):
+        change, start = steps
+        self.group.ctl(*shlex.split(change["command"])[1:])
+        member = self.group[start["on"]]
+        member.is_named, member.flags = False, [*shlex.split(start["flags"]), *self.trusted]
+        member.start()
+
+    def test_an_emptied_member_of_an_initial_cluster_is_replaced_as_advised(self):
+        for member in self.members:
+            member.flags[0] = "--initial-cluster"
+        self.found()
+        self.assertRegex(self.group.ctl("doctor", "--accept", "no-backup").stdout, "Note: .*member replace.*\nHealthy")
+        self.group.kill(self.n3)
+        shutil.rmtree(self.n3.directory)
+        self.follow(self.doctor(code=1)["if_emptied"])
+        self.assertTrue(self.doctor()["healthy"])
+
+    def test_the_doctor_keeps_its_timeout_beside_members_that_hang(self):
+        self.found()
+        for member in self.n1, self.n2:
+            member.process.send_signal(signal.SIGSTOP)
+            self.addCleanup(member.process.send_signal, signal.SIGCONT)
+        self.group.ctl("--timeout", "2s", "doctor", "--accept", "no-backup", code=1, timeout=10)
+
+    def test_endpoints_of_two_timelines_are_not_healthy(self):
+        for member in self.n1, self.n2:
+            member.flags = []
+            member.start()
+        self.group.ctl("health", endpoints=self.n1.endpoint)
+        self.assertIn("two timelines", self.group.ctl("--timeout", "5s", "health", code=1).stdout)
+        self.assertIn("two timelines", str(self.doctor("--timeout", "5s", code=1)["problems"]))
 
 
 class HungDisk(ThreeMembers):

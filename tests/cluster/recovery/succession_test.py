@@ -36,18 +36,16 @@ class Timelines(TestCase):
             wait_for(f"{member.name} has {keys}", lambda: set(self.read(member).stdout.split()) == {f"k/{key}" for key in keys})
 
     def doctor(self):
-        return json.loads(self.group.ctl("--timeout", "1s", "-w", "json", "doctor", "--accept", "no-backup", code=None).stdout or "{}")
+        return json.loads(self.group.ctl("-w", "json", "doctor", "--accept", "no-backup", code=None).stdout or "{}")
 
     def await_advice(self, holds):
         def advice():
             report = self.doctor()
-            settled = all((member["state"] != "unreachable") == self.group[member["name"]].runs() for member in report.get("members", []))
-            return report and settled and holds(report) and report
+            return report and holds(report) and report
 
         return wait_for("the doctor's advice", advice, details=self.doctor)
 
     def recover(self, *words):
-        self.await_advice(lambda report: "recover" in str(report["next"]) or report["choices"])
         return self.group.recover(*words, timeout=3 * TIMEOUT)
 
     def unmount(self, *members):

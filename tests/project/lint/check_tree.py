@@ -7,7 +7,8 @@
 The rules:
 1. Includes: a layer includes only itself and the layers that cmake/layers.txt lists for it, and outside libraries only where they belong
    (OUTSIDE below). A pure layer includes nothing that reaches a clock, a thread, a file or the environment.
-2. Nothing outside server/ includes the server, except that conclavectl reads and writes backup files (server/backup), and that
+2. Nothing outside server/ includes the server, except that conclavectl reads and writes backup files (server/backup)
+   and judges the members' diagnoses (server/lifecycle/advice, which uses only base), and that
    the chart's hook lists a bucket with the members' own client (server/archive).
 3. An open point (TODO, FIXME and the like) names its issue: TODO(12).
 4. Command lines are read by conclave::command_line::parse, never by CLI11 alone, which changes words. An integer option keeps
@@ -22,7 +23,7 @@ from typing import NamedTuple
 
 FOLDERS = {"server", "recipes", "clients", "examples", "tests", "ctl", "common", "deploy", "docs", "cmake", "dev.d"}
 OWNER = {"client": "session_core", "locksmith": "locksmith_groups"}  # the layer of a folder below include/conclave, where the names differ
-MAY_USE_SERVER = {("ctl", "backup"), ("kubernetes", "archive")}
+MAY_USE_SERVER = {("ctl", "backup"), ("ctl", "advice"), ("kubernetes", "archive")}
 EXAMPLES = "examples/"  # stands for every layer below that folder
 
 # Pattern of an include -> layers that may have it.

@@ -267,9 +267,38 @@ TEST_CASE("the doctor does not advise starting a member that runs, or one that w
   outage.has("n2", serving);
   outage.has("n1", serving).leads = true;
   outage.survey.members = {"n1", "n2"};
-  CHECK(diagnose(outage.survey).step == DoctorStep::admit);
-  outage.survey.answers.front().may_run = true;
-  CHECK(diagnose(outage.survey).step == DoctorStep::wait);
+  outage.survey.voters = 2;
+  outage.survey.answers.back().report->voters = {{Incarnation(), "n1", {}, {}}, {Incarnation(), "n2", {}, {}}};
+  CHECK(diagnose(outage.survey).step == DoctorStep::none);
+  CHECK(diagnose(outage.survey).retired == std::vector<std::string>{"n3"});
+  SECTION("a member that runs") {
+    outage.survey.members.emplace_back("n3");
+    outage.survey.answers.front().may_run = true;
+    CHECK(diagnose(outage.survey).step == DoctorStep::wait);
+  }
+  SECTION("but a recovery has removed nobody on purpose") {
+    outage.survey.former_voters = 3;
+    CHECK(diagnose(outage.survey).targets == std::vector<std::string>{"n3"});
+    outage.survey.answers.erase(outage.survey.answers.begin());
+    CHECK(diagnose(outage.survey).missing_voters == 1);
+  }
+}
+
+TEST_CASE_METHOD(Outage, "a recovery remembers the number of voters, and does not call a retired member back") {
+  survey.answers.insert(survey.answers.begin(), {"n0", "timed out"});
+  survey.recorded = {{"n1", "a:1"}, {"n2", "b:1"}, {"n3", "c:1"}};
+  survey.reached = {survey.recorded.front()};
+  CHECK(diagnose(survey).problem.ends_with("if you can start n2, n3, do that first"));
+  CHECK(diagnose(survey).voters == 3);
+  survey.former_voters = 5;
+  CHECK(diagnose(survey).voters == 5);
+}
+
+TEST_CASE_METHOD(Outage, "a member that is starting postpones every advice and every recovery") {
+  if (GENERATE(false, true)) is_empty("n1");
+  is_empty("n2").report = PeerReport{.state = MemberState::closed, .starting = true};
+  CHECK(diagnose(survey).step == DoctorStep::wait);
+  CHECK(verdict().kind == VerdictKind::wait);
 }
 
 }  // namespace conclave::lifecycle

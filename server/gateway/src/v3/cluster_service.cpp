@@ -60,7 +60,7 @@ ApiError change_error(const mvcc::Refused& refused) {
   if (refused.code == Errc::already_exists) return {Code::failed_precondition, "etcdserver: Peer URLs already exists"};
   if (refused.context == engine::member_text::not_a_learner || refused.context == engine::member_text::not_in_sync)
     return {Code::failed_precondition, "etcdserver: " + refused.context};
-  if (refused.context == "cannot remove the last voter")
+  if (refused.context == engine::member_text::last_voter)
     return {Code::failed_precondition, "etcdserver: re-configuration failed due to not enough started members"};
   return api_error(refused);
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "conclave/lifecycle_core/backup_choice.hpp"
 #include "conclave/lifecycle_core/identity.hpp"
 #include "mutants.hpp"
 
@@ -66,9 +67,12 @@ class Examination {
   [[nodiscard]] std::string why_not_serving(const PeerAnswer& answer) const;
   [[nodiscard]] std::string executor() const;
   void conclude(Step step, std::string problem, Names targets = {});
+  [[nodiscard]] bool knows_members() const;
+  [[nodiscard]] bool is_expected(const std::string& name) const;
   void without_copy();
   void with_leader();
   void advise_start(const Names& silent);
+  void advise_growth();
   void advise_reclaim();
   void without_leader();
   void advise_recovery(const VoterCensus& voters);
@@ -150,7 +154,9 @@ Names Examination::silent_members() const {
 /// Then the newest copy can go on only through another recovery.
 bool Examination::is_replaced() const {
   return std::ranges::any_of(result_.copies, [&](const StateCopy& copy) {
-    return shows_replaced(copy, *result_.newest) && (copy.kind != StateCopy::Kind::backup || result_.leader.empty());
+    const bool only_backup_says =
+        copy.kind == StateCopy::Kind::backup || (copy.successor_is_unconfirmed && is_same_history(copy, *result_.newest));
+    return shows_replaced(copy, *result_.newest) && (!only_backup_says || result_.leader.empty());
   });
 }
 
@@ -202,9 +208,18 @@ std::string Examination::why_not_serving(const PeerAnswer& answer) const {
   const StateCopy* data = data_of(answer.name);
   if (state == MemberState::not_admitted && has_name(survey_.vacant, answer.name))
     return " was admitted, and joins within a minute";
+  if (answer.report && answer.report->starting) return " is starting";
   if (!runs_engine(state)) return " is waiting to start: " + answer.report->waits_for;
   if (data == nullptr) return " has joined, but has not received the state from the leader " + result_.leader + " yet";
   return data->serves ? "" : " runs, but does not hear from the leader " + result_.leader;
+}
+
+bool Examination::knows_members() const { return !survey_.members.empty() && has_newest_history(survey_.answers.back().name); }
+
+/// Whether the leader's cluster counts on this member. Start options do not say, because they outlive a removal.
+bool Examination::is_expected(const std::string& name) const {
+  return has_name(knows_members() ? survey_.members : survey_.listed, name) || answer_of(result_.leader)->report->declares(name) ||
+         std::ranges::count(voters(), name, &PeerReport::Voter::name) != 0;
 }
 
 void Examination::with_leader() {
@@ -213,14 +228,11 @@ void Examination::with_leader() {
                     result_.leader +
                         " still leads a timeline that a recovery has replaced; it stops when it reaches the other members, "
                         "unless it runs version 0.3 or older");
-  const auto known = voters();
   Names rivals, silent, refused, waiting;
   for (const PeerAnswer& answer : survey_.answers) {
     if (&answer != answer_of(answer.name)) continue;
     if (!answer.failure.empty()) {
-      const bool is_expected = has_name(survey_.listed, answer.name) || has_name(survey_.members, answer.name) ||
-                               std::ranges::count(known, answer.name, &PeerReport::Voter::name) != 0;
-      if (is_expected) silent.push_back(answer.name);
+      (is_expected(answer.name) ? silent : result_.retired).push_back(answer.name);
     } else if (data_of(answer.name) != nullptr && !has_newest_history(answer.name)) {
       rivals.push_back(answer.name);
     } else if (const std::string why = why_not_serving(answer); !why.empty()) {
@@ -234,13 +246,15 @@ void Examination::with_leader() {
     const StateCopy& data = *data_of(name);
     return !newest.recovered && !newest.parent.is_zero() && newest.parent == data.timeline && lacks_writes_of(newest, data);
   };
-  if (const auto later = std::ranges::find_if(rivals, has_later_writes); later != rivals.end() && !silent.empty())
+  if (const auto later = std::ranges::find_if(rivals, has_later_writes); later != rivals.end() && !silent_members().empty()) {
+    result_.retired.clear();
     return conclude(Step::start,
                     result_.leader + " leads a cluster that was restored from revision " +
                         to_string(result_.newest->restored_from) + ", but " + describe(*data_of(*later)) +
-                        " has later writes; start " + listing(silent) +
+                        " has later writes; start " + listing(silent_members()) +
                         " first, or if they are lost, stop the members whose state you do not want",
-                    silent);
+                    silent_members());
+  }
   if (!rivals.empty()) {
     result_.loses = listing(writes_given_up(*result_.newest), "; ");
     return conclude(Step::evict, result_.leader + " leads the cluster, but another history is on " + listing(rivals), rivals);
@@ -249,23 +263,17 @@ void Examination::with_leader() {
   if (!waiting.empty()) return conclude(Step::wait, listing(waiting, "; "));
   if (!silent.empty()) return advise_start(silent);
   if (survey_.backup_is_forked) advise_reclaim();
+  if (result_.step == Step::none) advise_growth();
 }
 
-/// Starting helps neither a member that runs already, nor one that was removed and still has its data.
+/// Starting does not help a member that runs already.
 void Examination::advise_start(const Names& silent) {
-  Names stopped, removed, notes;
-  const bool knows_members = !survey_.members.empty() && has_newest_history(survey_.answers.back().name);
+  Names stopped, notes;
   for (const std::string& name : silent) {
     const PeerAnswer& answer = *answer_of(name);
     if (answer.may_run) {
       notes.push_back("a process is at the address of " + name + " but cannot be queried (" + answer.failure +
                       "); check its log and its peer certificate");
-    } else if (knows_members && !has_name(survey_.members, name)) {
-      notes.push_back(name + " is in --members but not in the cluster; if it was removed on purpose, take it out of --members");
-      // The members that a recovery has left behind join by themselves, and so do declared ones.
-      const bool joins = result_.newest->recovered || !answer_of(result_.leader)->report->declared.empty();
-      if (joins) notes.back() += "; if it exits as a wrong member, admit it with `conclavectl member add`";
-      (joins ? stopped : removed).push_back(name);
     } else {
       stopped.push_back(name);
     }
@@ -274,10 +282,22 @@ void Examination::advise_start(const Names& silent) {
       survey_.answers, [](const PeerAnswer& answer) { return answer.report && answer.report->state == MemberState::impaired; });
   notes.insert(notes.begin(),
                (is_impaired ? "writes may fail: no response from " : "a quorum serves, but no response from ") + listing(silent));
-  conclude(!stopped.empty()   ? Step::start
-           : !removed.empty() ? Step::admit
-                              : Step::wait,
-           listing(notes, "; "), stopped.empty() ? removed : stopped);
+  conclude(stopped.empty() ? Step::wait : Step::start, listing(notes, "; "), stopped);
+}
+
+/// A recovery leaves the silent members out of the membership. They join when they start, or new machines take their places.
+void Examination::advise_growth() {
+  const bool is_declared = !answer_of(result_.leader)->report->declared.empty();
+  if (!knows_members() || is_declared || survey_.voters >= survey_.former_voters) return;
+  result_.missing_voters = survey_.former_voters - survey_.voters;
+  Names stopped = result_.retired;
+  std::erase_if(stopped, [&](const std::string& name) { return answer_of(name)->may_run; });
+  std::erase_if(result_.retired, [&](const std::string& name) { return has_name(stopped, name); });
+  conclude(stopped.empty() ? Step::none : Step::start,
+           "the cluster serves, but has only " + std::to_string(survey_.voters) + " of the " +
+               std::to_string(survey_.former_voters) + " voters that it had before its recovery" +
+               (stopped.empty() ? "" : "; no response from " + listing(stopped)),
+           stopped);
 }
 
 /// Every member serves the newest history, so a later timeline is that of a restore elsewhere. Over an earlier one only a recovered
@@ -344,11 +364,19 @@ void Examination::without_leader() {
 }
 
 void Examination::advise_recovery(const VoterCensus& voters) {
+  const DrillSuspicion drill = suspect_drill(survey_, result_);
+  if (drill.forbids_recovery) return conclude(Step::wait, drill.reason);
   const StateCopy& newest = *result_.newest;
   Names losses = writes_given_up(newest);
   Names& unseen = result_.unseen = silent_members();
   for (const std::string& name : voters.silent)
     if (!has_name(unseen, name)) unseen.push_back(name);
+  // Options may still name a retired member. It stays among the unseen, because it could also have joined after the newest copy.
+  Names startable = unseen;
+  std::erase_if(startable, [&](const std::string& name) {
+    return !survey_.recorded.empty() && std::ranges::count(survey_.recorded, name, &ListedMember::name) == 0;
+  });
+  Names silent = unseen;
   bool could_split = voters.running.size() + voters.unknown.size() + voters.silent.size() > voters.half;
   for (const ListedMember& member : survey_.recorded) {
     // The caller may be a clone of the member at its recorded address.
@@ -357,19 +385,19 @@ void Examination::advise_recovery(const VoterCensus& voters) {
     // A namesake at another address says nothing of the member, and a backup does not say who votes.
     could_split = could_split || !has_name(unseen, member.name) ||
                   (newest.kind == StateCopy::Kind::backup && !has_name(voters.silent, member.name));
-    if (!has_name(unseen, member.name)) unseen.push_back(member.name + " at " + member.peer_address);
+    if (has_name(unseen, member.name)) continue;
+    unseen.push_back(member.name);
+    startable.push_back(silent.emplace_back(member.name + " at " + member.peer_address));
   }
-  std::ranges::sort(unseen);
+  for (Names* names : {&unseen, &silent, &startable}) std::ranges::sort(*names);
   std::string problem = is_replaced() ? "a recovery has replaced the timeline of " + describe(newest) +
                                             ", so that data can serve again only after another recovery"
                                       : "the cluster has no quorum: it needs " + std::to_string(voters.half + 1) +
                                             " of its voters to respond and have their data, but has " +
                                             std::to_string(voters.running.size() + voters.stopped.size());
   if (is_replaced()) losses.emplace_back("any write of the timeline that had replaced it");
-  if (!unseen.empty()) {
-    losses.push_back("any later write on " + listing(unseen) + ", which did not respond");
-    problem += "; if you can start " + listing(unseen) + ", do that first";
-  }
+  if (!silent.empty()) losses.push_back("any later write on " + listing(silent) + ", which did not respond");
+  if (!startable.empty()) problem += "; if you can start " + listing(startable) + ", do that first";
   for (const PeerAnswer& answer : survey_.answers)
     if (answer.report && answer.report->state == MemberState::damaged)
       losses.push_back("any later write on " + answer.name + ", whose data is damaged");
@@ -382,8 +410,12 @@ void Examination::advise_recovery(const VoterCensus& voters) {
     result_.doubt = name_of(newest) + " does not name the members of its cluster, which may still have a quorum";
   if (!losses.empty()) result_.doubt = "it would give up " + listing(losses, "; ");
   losses.insert(losses.begin(), "the writes, if there were any, that are newer than " + describe(newest));
+  // An even number above two tolerates no more failures than one less, and is usually a replacement that was under way.
+  const std::size_t count = std::max(this->voters().size(), survey_.former_voters);
+  result_.voters = static_cast<std::uint32_t>(count > 2 && count % 2 == 0 ? count - 1 : count);
   result_.election_timeouts = could_split ? silence_long : silence_short;
   result_.loses = listing(losses, "; ");
+  if (!drill.reason.empty()) problem += "; " + drill.reason;
   conclude(Step::recover, std::move(problem), {executor()});
 }
 
@@ -406,13 +438,23 @@ Diagnosis Examination::run() && {
   if (result_.copies.empty() || !mutants::ignore_backup)
     result_.copies.insert(result_.copies.end(), survey_.stored.begin(), survey_.stored.end());
   const StateCopy* newest = survey_.keep.is_zero() ? newest_copy(result_.copies) : newest_of(survey_.keep);
+  if (newest != nullptr) result_.newest = *newest;
+  Names starting;
+  for (const PeerAnswer& answer : survey_.answers) {
+    if (!answer.report) continue;
+    if (newest != nullptr && answer.report->leads && has_newest_history(answer.name)) result_.leader = answer.name;
+    if (answer.report->starting && !has_name(starting, answer.name)) starting.push_back(answer.name);
+  }
+  // A member that is starting may have the newest copy, or complete a quorum.
+  if (result_.leader.empty() && !starting.empty()) {
+    conclude(Step::wait, listing(starting) + (starting.size() == 1 ? " is" : " are") +
+                             " starting; if this lasts, check the log and the disk there");
+    return std::move(result_);
+  }
   if (newest == nullptr) {
     without_copy();
     return std::move(result_);
   }
-  result_.newest = *newest;
-  for (const PeerAnswer& answer : survey_.answers)
-    if (answer.report && answer.report->leads && has_newest_history(answer.name)) result_.leader = answer.name;
   result_.leader.empty() ? without_leader() : with_leader();
   if (survey_.keep.is_zero()) offer_choices();
   for (const PeerAnswer& answer : survey_.answers) {

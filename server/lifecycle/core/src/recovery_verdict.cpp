@@ -48,6 +48,8 @@ RecoveryVerdict judge_recovery(const Survey& survey, const Diagnosis& diagnosis,
     if (answer.name != self && answer.report && answer.report->recovering)
       return {Kind::refuse, answer.name + " is recovering or restoring the cluster already"};
   if (!diagnosis.leader.empty()) return {Kind::refuse, diagnosis.leader + " leads the cluster"};
+  for (const PeerAnswer& answer : survey.answers)
+    if (answer.report && answer.report->starting) return {.kind = Kind::wait, .reason = diagnosis.problem, .keeps_time = true};
   if (diagnosis.step == Diagnosis::Step::query && order.origin == Origin::flag) return {Kind::wait, diagnosis.problem};
   if (diagnosis.step != Diagnosis::Step::recover) return {Kind::refuse, diagnosis.problem};
   CONCLAVE_ASSERT(diagnosis.newest.has_value());
@@ -68,10 +70,8 @@ RecoveryVerdict judge_recovery(const Survey& survey, const Diagnosis& diagnosis,
     return {Kind::wait, "the backup may be newer than " + describe(*source) + ": " + survey.backup_problem +
                             "; `conclavectl recover` can go on without it"};
   if (order.origin == Origin::deadline && !diagnosis.doubt.empty()) return {Kind::refuse, diagnosis.doubt};
-  // A member that has moved and keeps restarting is unseen by turns as NAME and as "NAME at ADDRESS".
-  const auto without_address = [](const std::string& name) { return name.substr(0, name.find(" at ")); };
   for (const std::string& name : diagnosis.unseen)
-    if (order.origin == Origin::command && std::ranges::count(order.accepted, without_address(name), without_address) == 0)
+    if (order.origin == Origin::command && std::ranges::count(order.accepted, name) == 0)
       return {Kind::refuse, name + " no longer responds"};
   return {Kind::proceed, "the cluster has no quorum", *source};
 }

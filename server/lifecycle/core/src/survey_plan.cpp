@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 #include "conclave/base/assert.hpp"
+#include "conclave/raft/membership_change.hpp"
 #include "mutants.hpp"
 
 namespace conclave::lifecycle {
@@ -9,13 +10,15 @@ namespace conclave::lifecycle {
 SurveyPlan::SurveyPlan(const Config& config, OwnView view, Survey listing)
     : view_(std::move(view)), known_(known_members(config, view_.self)), findings_{std::move(listing)} {
   Survey& survey = findings_.survey;
+  for (const ListedMember& member : view_.self.members)
+    if (std::ranges::count(known_, member) != 0) survey.listed.push_back(member.name);
   known_.insert(known_.end(), config.standbys.begin(), config.standbys.end());
   known_.insert(known_.end(), view_.callers.begin(), view_.callers.end());
-  for (const ListedMember& member : view_.self.members)
-    if (config.mode == StartMode::members) survey.listed.push_back(member.name);
+  survey.former_voters = view_.membership.timeline.former_voters;
   for (const raft::Member& member : view_.membership.members) {
     known_.push_back({member.name, member.peer_address});
     survey.members.push_back(member.name);
+    if (raft::is_voter(view_.membership, member.id) || (!member.standby && !member.replica)) ++survey.voters;
     if (member.incarnation.is_zero()) survey.vacant.push_back(member.name);
   }
   for (StateCopy& copy : survey.stored) {

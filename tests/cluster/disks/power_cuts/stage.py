@@ -3,14 +3,13 @@ import base64
 import json
 import os
 import random
-import re
 import shutil
 import subprocess
 import urllib.request
 
 from disk import Demand, Recorder
 from harness import TIMEOUT, Failure, http_get, processes, retry, wait_for
-from harness.refusals import COPIES_CHANGED, ELECTION
+from harness.refusals import ELECTION
 
 THREE = ("n1", "n2", "n3")
 
@@ -66,10 +65,7 @@ class Cluster:
             raise Failure(f"conclavectl {arguments} exited with {ran.returncode}: {ran.stdout}{ran.stderr}")
 
     def recover(self):
-        for name in self.processes:
-            wait_for(f"{name} listens", lambda: self.demand_running() or re.search("conclaved ready|waiting to start", self.log(name)))
-        # If the recovery was complete before the cut, the members are joining. A member without a state demands a login.
-        retry("recover", lambda: self.ctl("recover", "--yes"), f"{COPIES_CHANGED}|only from a user with the role root")
+        self.ctl("recover", "--yes")
 
     def await_caught_up(self, name):
         url = f"http://{self.address(name, 'http')}/readyz/linearizable_read"

@@ -143,6 +143,7 @@ struct MemberChange {
 namespace member_text {
 inline constexpr std::string_view not_a_learner = "can only promote a learner member";
 inline constexpr std::string_view not_in_sync = "can only promote a learner member which is in sync with leader";
+inline constexpr std::string_view last_voter = "cannot remove the last voter";
 }  // namespace member_text
 /// Settings made from those in force, whose version they name.
 struct ClusterApplyRequest {
@@ -233,6 +234,7 @@ struct StatusReply {
   TimelineId timeline{};
   std::optional<BackupStatus> backup{};  ///< likewise; clients get it only if they are root
   std::uint64_t quota_bytes = 0;         ///< not on the wire
+  bool joining = false;                  ///< it has not caught up since it was added; not on the wire
 };
 /// Begins the text of a refusal for want of memory, whose figures every API passes on.
 inline constexpr std::string_view read_lacks_memory = "this read of the past needs at least ";

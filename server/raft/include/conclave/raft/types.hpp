@@ -79,6 +79,9 @@ struct Timeline {
   std::string backup_place{};  ///< where the cluster has had a continuous backup; empty: nowhere, or it was turned off
   std::string loss{};          ///< what an unattended recovery lost, until an operator clears it
   BranchPoint branch{};        ///< programs before version 0.4 drop it; then only revisions are compared
+  /// How many voters the cluster had before its recovery; zero once it has had as many again. Only the doctor's advice depends on
+  /// it. Programs before version 0.5 drop it.
+  std::uint32_t former_voters = 0;
   bool operator==(const Timeline&) const = default;
 };
 

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <vector>
 
+#include "conclave/advice/report.hpp"
 #include "conclave/lifecycle_core/newest_copy.hpp"
 
 /// What is wrong with a cluster, and the one step that comes next. Pure: the caller probes the members and reads the backup.
@@ -22,22 +23,15 @@ struct Survey {
   std::vector<ListedMember> recorded{};  ///< the members that the newest copy names; empty: not known
   std::vector<ListedMember> reached{};   ///< the names and addresses that have responded, the caller's included
   ClusterId keep{};                      ///< the history that an operator has chosen; zero: none
+  std::size_t voters = 0;                ///< how many of `members` vote, or will once they have caught up
+  std::size_t former_voters = 0;         ///< as in the caller's raft::Timeline
 };
 
 /// Stands among the names of members in Diagnosis::unseen.
 inline constexpr std::string_view the_backup = "the backup";
 
 struct Diagnosis {
-  enum class Step : std::uint8_t {
-    none,     ///< all members serve one history
-    wait,     ///< no command helps; `problem` says what to wait for or to check
-    query,    ///< likewise, because a process that cannot be queried may complete a quorum
-    start,    ///< start `targets`
-    admit,    ///< add or replace `targets`
-    recover,  ///< the first of `targets` founds a successor from the newest copy
-    evict,    ///< `targets` set their data of another history aside, and join
-    reclaim,  ///< the leader, in `targets`, makes the backup lead a restore to its own history again
-  };
+  using Step = advice::Step;
   Step step = Step::none;
   std::vector<StateCopy> copies{};
   std::optional<StateCopy> newest{};
@@ -45,18 +39,17 @@ struct Diagnosis {
   std::string problem{};
   std::vector<std::string> targets{};
   std::string loses{};  ///< what the step gives up; empty: nothing
+  std::vector<advice::Choice> choices{};
 
-  /// A history that the operator may keep instead.
-  struct Choice {
-    std::string member;  ///< that has it
-    std::string loses;
-  };
-  std::vector<Choice> choices{};
+  // Only with a leader.
+  std::vector<std::string> retired{};  ///< silent, and no longer part of the cluster
+  std::size_t missing_voters = 0;      ///< as in advice::Report
 
   // Only for `recover`.
   std::vector<std::string> unseen{};  ///< what may hold a newer copy: silent members, and `the_backup`
   int election_timeouts = 0;          ///< how long this diagnosis must last before anybody acts on it
-  std::string doubt{};  ///< why only an operator may decide; empty: no old quorum can exist, and no copy is unseen or given up
+  std::string doubt{};       ///< why only an operator may decide; empty: no old quorum can exist, and no copy is unseen or given up
+  std::uint32_t voters = 0;  ///< how many the recovered cluster should get again
 };
 [[nodiscard]] Diagnosis diagnose(const Survey& survey);
 
@@ -91,6 +84,8 @@ struct RecoveryVerdict {
   Kind kind = Kind::wait;
   std::string reason;
   StateCopy source{};
+  /// With `wait`: the time until now still counts. Otherwise a member that keeps restarting would prevent every recovery.
+  bool keeps_time = false;
 };
 /// Whether the member `self` may found the successor. `survey` is its own, and `diagnosis` that of `survey`.
 [[nodiscard]] RecoveryVerdict judge_recovery(const Survey& survey, const Diagnosis& diagnosis, const std::string& self,

@@ -17,6 +17,9 @@ struct Findings {
   std::optional<Administrators> administrators{};  ///< of the newest copy, if that was read from a backup or a snapshot
 };
 
+/// Without `lost`, `refusal`, `peer_scheme` and the times of the copies, which have the order of Diagnosis::copies.
+[[nodiscard]] advice::Report report_of(const Findings& findings);
+
 /// What only reading all of a backup or a snapshot shows.
 struct StoredContent {
   StateCopy copy;
