@@ -13,7 +13,7 @@
 #   DISK              is about files or flushes, so it keeps its files on a real disk, as ALONE tests do
 #   MEMORY            bounds a program's memory or processor time, so builds with sanitizers skip it
 #   PYTHON_PACKAGE    imports the Python package of this tree
-#   IMPORTS FOLDER    imports Python modules from this folder of tests/
+#   IMPORTS FOLDER... imports Python modules from these folders of tests/
 #   SKIP_IF VARIABLE REASON   is reported as skipped in builds in which the variable is true
 
 # The other tests keep their files in memory if there is room. On a shared disk one test's writes hold up another's flushes, and a leader
@@ -62,7 +62,7 @@ endfunction()
 # conclave_command_test(NAME [OPTION...] COMMAND WORD...). Exit status 77 shows as skipped: it is only for what the system forbids
 # or Debian lacks. A line of output that begins with "skipped: " gives the reason, which ./dev test lists at its end.
 function(conclave_command_test name)
-  cmake_parse_arguments(T "UNIT;SMOKE;ALONE;BUSY;MEMORY;IDLE;DISK;PYTHON_PACKAGE" "TIMEOUT;AFTER;IMPORTS" "SKIP_IF;COMMAND" ${ARGN})
+  cmake_parse_arguments(T "UNIT;SMOKE;ALONE;BUSY;MEMORY;IDLE;DISK;PYTHON_PACKAGE" "TIMEOUT;AFTER" "IMPORTS;SKIP_IF;COMMAND" ${ARGN})
   if(T_UNPARSED_ARGUMENTS)
     message(FATAL_ERROR "test '${name}' has unknown options: ${T_UNPARSED_ARGUMENTS}")
   elseif((T_UNIT OR T_SMOKE) AND (T_ALONE OR T_MEMORY OR T_IDLE))
@@ -79,9 +79,9 @@ function(conclave_command_test name)
 
   set(python_path "${conclave_SOURCE_DIR}/tests/support")
   set(environment PYTHONDONTWRITEBYTECODE=1)
-  if(T_IMPORTS)
-    string(APPEND python_path ":${conclave_SOURCE_DIR}/tests/${T_IMPORTS}")
-  endif()
+  foreach(folder IN LISTS T_IMPORTS)
+    string(APPEND python_path ":${conclave_SOURCE_DIR}/tests/${folder}")
+  endforeach()
   if(T_PYTHON_PACKAGE)
     string(PREPEND python_path "${conclave_SOURCE_DIR}/clients/python/src:")
     list(APPEND environment "CONCLAVE_LIBRARY=${python_library}")

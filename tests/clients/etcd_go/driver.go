@@ -1,5 +1,5 @@
 // The driver makes one call of etcd's Go client for each line of its input. It has the part of the protocol of
-// tests/clients/scenarios/drivers.py that the drill uses.
+// tests/clients/scenarios/drivers.py that the drills use.
 package main
 
 import (
@@ -17,7 +17,10 @@ import (
 	"go.etcd.io/etcd/clientv3"
 	"go.etcd.io/etcd/clientv3/concurrency"
 	"go.etcd.io/etcd/etcdserver/api/v3rpc/rpctypes"
+	"go.etcd.io/etcd/etcdserver/etcdserverpb"
+	"go.etcd.io/etcd/pkg/transport"
 	"go.uber.org/zap"
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 )
@@ -25,9 +28,11 @@ import (
 type request struct {
 	ID, Hold                        int
 	Op, Name, Key, Value, Endpoints string
+	CA, Cert                        string
 
-	TTL     int `json:"ttl_ms"`
-	Timeout int `json:"timeout_ms"`
+	TTL       int `json:"ttl_ms"`
+	Timeout   int `json:"timeout_ms"`
+	Keepalive int `json:"keepalive_ms"`
 }
 
 type result = map[string]any
@@ -55,7 +60,19 @@ func (r request) connect() (err error) {
 	quiet := zap.NewProductionConfig() // the client warns of each call that it repeats
 	quiet.Level.SetLevel(zap.ErrorLevel)
 	timeout = time.Duration(r.Timeout) * time.Millisecond
-	if client, err = clientv3.New(clientv3.Config{Endpoints: strings.Split(r.Endpoints, ","), LogConfig: &quiet}); err == nil {
+	config := clientv3.Config{Endpoints: strings.Split(r.Endpoints, ","), LogConfig: &quiet}
+	if keepalive := time.Duration(r.Keepalive) * time.Millisecond; keepalive != 0 {
+		// By default gRPC keeps its connection to a silent machine, and dials a member that was down only every two minutes.
+		config.DialKeepAliveTime, config.DialKeepAliveTimeout, config.PermitWithoutStream = keepalive, keepalive, true
+		config.DialOptions = []grpc.DialOption{grpc.WithBackoffMaxDelay(keepalive / 2)}
+	}
+	if r.CA != "" {
+		files := transport.TLSInfo{TrustedCAFile: r.CA, CertFile: r.Cert, KeyFile: r.Key}
+		if config.TLS, err = files.ClientConfig(); err != nil {
+			return err
+		}
+	}
+	if client, err = clientv3.New(config); err == nil {
 		session, err = concurrency.NewSession(client, concurrency.WithTTL(r.TTL/1000))
 	}
 	return err
@@ -108,7 +125,11 @@ func (r request) run() (result, error) {
 	case "lock":
 		mutex := concurrency.NewMutex(session, r.Name)
 		holds.Store(r.ID, mutex)
-		return result{}, mutex.Lock(client.Ctx())
+		if err := mutex.Lock(client.Ctx()); err != nil {
+			return nil, err
+		}
+		owner := etcdserverpb.Compare(mutex.IsOwner())
+		return result{"token": fmt.Sprint(owner.GetCreateRevision())}, nil
 	case "get":
 		response, err := client.Get(ctx, r.Key)
 		if err != nil || len(response.Kvs) == 0 {

@@ -1,4 +1,4 @@
-/// Makes one call of the C++ client for each line of its input. It has the part of the protocol of drivers.py that the drill uses.
+/// Makes one call of the C++ client for each line of its input. It has the part of the protocol of drivers.py that the drills use.
 #include <cstdlib>
 #include <iostream>
 #include <map>
@@ -16,9 +16,12 @@ using conclave::Error;
 using nlohmann::json;
 using std::chrono::milliseconds;
 
-json failure(const Error& error) {
-  return {{"error", error.certainty() == conclave::Certainty::unknown ? "unknown-outcome" : "other"}, {"message", error.message()}};
+const char* kind_of(const Error& error) {
+  if (error.certainty() == conclave::Certainty::unknown) return "unknown-outcome";
+  return error.code == conclave::Errc::wrong_cluster ? "replaced" : "other";
 }
+
+json failure(const Error& error) { return {{"error", kind_of(error)}, {"message", error.message()}}; }
 
 template <class Result>
 json outcome(const Result& result) {
@@ -51,6 +54,9 @@ class Driver {
     timeout_ = milliseconds(request["timeout_ms"].get<int>());
     conclave::ClientOptions options{
         .endpoints = {}, .request_timeout = timeout_, .session_ttl = ttl_, .follow_leader = request.value("follow_leader", true)};
+    options.user = request.value("user", "");
+    options.follow_restore = request.value("follow_restore", false);
+    if (request.contains("ca")) options.tls = conclave::TlsOptions{request["ca"], request["cert"], request["key"]};
     std::istringstream endpoints(request["endpoints"].get<std::string>());
     for (std::string endpoint; std::getline(endpoints, endpoint, ',');) options.endpoints.push_back(endpoint);
     auto client = conclave::Client::open(std::move(options));
@@ -60,9 +66,11 @@ class Driver {
 
   json lock(int id, const std::string& name) {
     auto hold = conclave::recipes::Mutex(*client_, name, {.ttl = ttl_}).lock();
+    if (!hold) return failure(hold.error());
+    const std::string token = to_string(hold->token());
     const std::scoped_lock locked(mutex_);
-    if (hold) holds_.emplace(id, std::move(*hold));
-    return outcome(hold);
+    holds_.emplace(id, std::move(*hold));
+    return {{"token", token}};
   }
 
   void follow(int id, const std::string& prefix) {

@@ -8,12 +8,10 @@ import time
 
 import conclave
 from drivers import NATIVE
-from harness import TIMEOUT, hanging, main, report_skipped, wait_for
-from harness.golang import DEBIAN
+from harness import TIMEOUT, hanging, main, wait_for
 from participant import Participant
-from stage import LONG_TTL, THIN, Scenario
+from stage import ETCD, LONG_TTL, THIN, Scenario, report_missing_etcd_client
 
-ETCD = ("etcd",) if (DEBIAN / "src/go.etcd.io/etcd/clientv3").is_dir() else ()
 # These send a put without an id, so they cannot repeat one whose outcome the member does not learn or cannot deliver.
 WITHOUT_WRITE_IDS = ("etcd", *THIN)
 SLOW_FLUSH = 3  # seconds
@@ -25,8 +23,7 @@ class Drill(Scenario):
 
     def begin(self, at_leader=False, knowing=("one", "all"), ttl=LONG_TTL):
         """Each client knows `self.member`, alone or as the first of its list."""
-        if not ETCD:
-            report_skipped("etcd's Go client, because its driver needs version 3.4, from golang-etcd-server-dev of Debian 12")
+        report_missing_etcd_client()
         self.start_cluster()
         self.member = self.cluster[(self.cluster.await_leader() + (not at_leader)) % 3]
         self.others = [member for member in self.cluster.members if member is not self.member]

@@ -5,7 +5,7 @@ either the results or `error` (the client's kind of error, `cancelled` or `other
 `hold` is the id of the request that returned a hold, an item or a registration. `cancel_after_ms` cancels any request after that time.
 
     op              fields                                                              results
-    connect         endpoints ttl_ms timeout_ms owner [ca cert key user password follow_leader]
+    connect         endpoints ttl_ms timeout_ms owner [ca cert key user password follow_leader follow_restore keepalive_ms]
     close
     cancel          call
     lock            name [try]                                                          token guard

@@ -1,4 +1,4 @@
-"""The part of the protocol of drivers.py that the workload and the drill use, on the Python package and so on the native C++ client."""
+"""The part of the protocol of drivers.py that the workload and the drills use, on the Python package and so on the native C++ client."""
 import asyncio
 import functools
 import json
@@ -11,6 +11,7 @@ import conclave.aio
 ERROR_KINDS = (((conclave.LostError, conclave.FencedError, conclave.LeaseNotFoundError), "lost"),
                (conclave.UnknownOutcomeError, "unknown-outcome"),
                ((conclave.UnavailableError, conclave.NotSentError), "unavailable"),
+               (conclave.WrongClusterError, "replaced"),
                (Exception, "other"))
 
 
@@ -21,7 +22,8 @@ class NativeDriver:
     def connect(self, request):
         self.client = conclave.aio.Client(request["endpoints"], timeout=request["timeout_ms"] / 1000, ca_file=request.get("ca"),
                                           user=request.get("user"), password=request.get("password"), session_ttl=request["ttl_ms"] / 1000,
-                                          follow_leader=request.get("follow_leader", True))
+                                          cert_file=request.get("cert"), key_file=request.get("key"),
+                                          follow_leader=request.get("follow_leader", True), follow_restore=request.get("follow_restore", False))
         self.options = {"ttl": request["ttl_ms"] / 1000, "owner": request["owner"]}
         self.queue = functools.cache(lambda name: self.client.queue(name, **self.options))
 

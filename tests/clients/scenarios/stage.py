@@ -10,14 +10,20 @@ import sys
 import tempfile
 
 from drivers import Driver
-from harness import TIMEOUT, Cluster, Group, Network, TestCase, decode, encode, require, wait_for
+from harness import TIMEOUT, Cluster, Group, Network, TestCase, decode, encode, report_skipped, require, wait_for
 from harness.golang import DEBIAN, module_environment
 
 CLIENTS = pathlib.Path(__file__).resolve().parents[1]
 THIN = ("go", "js")
+ETCD = ("etcd",) if (DEBIAN / "src/go.etcd.io/etcd/clientv3").is_dir() else ()
 SCALE = int(os.environ.get("CONCLAVE_SCENARIO_SCALE", "1"))
 FLUSH_SECONDS = 0.005  # widens the time in which a request is under way, so that faults and cancellations fall into it
 LONG_TTL = 20  # seconds; for a lease that must outlast the faults on a busy machine
+
+
+def report_missing_etcd_client() -> None:
+    if not ETCD:
+        report_skipped("etcd's Go client, because its driver needs version 3.4, from golang-etcd-server-dev of Debian 12")
 
 
 @functools.cache

@@ -11,7 +11,7 @@ from harness import TIMEOUT, Cluster, TestCase, main, retry, wait_for
 from harness.refusals import ELECTION
 
 FILES = ["db/values/*", "db/history/*", "db/runs/*", "log/*.segment", "db/state_*.wt", "db/WiredTiger.wt", "db/WiredTiger.turtle", "IDENTITY",
-         "MARK", "db/WiredTiger", "TIMES", "BALLAST", "LOCK", "db/WiredTiger.lock", "db/WiredTigerLAS.wt"]
+         "MARK", "db/WiredTiger", "PEERS", "TIMES", "BALLAST", "LOCK", "db/WiredTiger.lock", "db/WiredTigerLAS.wt"]
 
 
 def encoded(text):

@@ -61,7 +61,7 @@ def grow(fleet: Fleet) -> None:
             fleet.ctl("member", "remove", name)
             gone = fleet.nodes.pop(name)
             wait_for(f"{name} says that it is none any more and ends", lambda: not gone.runs())
-            assert "member add" in gone.log().splitlines()[-1]
+            assert "member add" in gone.output()
             fleet.join("m" + name[1:])
             whole(fleet, *fleet.nodes)
             load.await_writes()
@@ -89,8 +89,8 @@ def come_back(fleet: Fleet, node: Member) -> None:
     """A member that was replaced, with its directory: it says so and ends, and is a spare when it is told to."""
     node.launch()
     wait_for(f"{node.name} finds out that it was replaced", lambda: not node.runs())
-    last = node.log().splitlines()[-1]
-    assert "this member was removed from the cluster or replaced" in last and f"conclavectl member add {node.name}=127.0.0.1:{node.peer}" in last, last
+    reason = node.output().partition("this member was removed from the cluster or replaced")[2]
+    assert f"conclavectl member add {node.name}=127.0.0.1:{node.peer}" in reason, node.output()
     fleet.ctl("member", "add", f"{node.name}=127.0.0.1:{node.peer}", "--standby")
     node.start()
     wait_for(f"{node.name} follows", lambda: any(status["name"] == node.name and status["leader"] for status in fleet.statuses()))

@@ -51,23 +51,12 @@ class StaleMemberTest(TestCase):
     def value_at(self, member):
         return self.group.ctl("get", "k", "--print-value-only", endpoints=member.endpoint).stdout.strip()
 
-    def test_a_rolled_back_member_with_members_joins_again(self):
-        member = self.roll_back(self.deploy(3, "--members"))
+    def test_a_rolled_back_member_joins_again(self):
+        member = self.roll_back(self.deploy(3, "--initial-cluster"))
         wait_for("the member serves", lambda: member.check_runs() and member.is_healthy())
         self.assertEqual(self.value_at(member), "new")
         self.assertTrue((member.directory / "set-aside").is_dir())
         wait_for("the member votes", lambda: self.group.roles().get(member.name) == "voter")
-
-    def test_a_rolled_back_member_without_members_says_what_to_run(self):
-        member = self.roll_back(self.deploy(3, "--initial-cluster"))
-        self.assertEqual(self.status(member)["alarms"], ["log-lost"])
-        self.assertIn(f"`conclavectl member replace {member.name}`", self.group.ctl("status", code=None).stdout)
-        self.assertEqual(member.get("/readyz")[0], 503)
-        self.group.kill(member)
-        shutil.rmtree(member.directory)
-        self.group.ctl("member", "replace", member.name)
-        self.group.start(member)
-        self.assertEqual(self.value_at(member), "new")
 
     def test_a_joining_member_gives_nothing_to_a_client_without_a_user(self):
         n1, = self.deploy(1, "--members")

@@ -7,18 +7,8 @@ import socket
 import subprocess
 
 from harness import TIMEOUT, Certificates, Stream, encode, free_ports, http_get, main, require, wait_for
+from harness.etcd import kubeadm_arguments
 from like_etcd import LikeEtcd, etcdctl, local_urls, until_done
-
-# The arguments in the manifest of kubeadm 1.34, with other addresses and files.
-KUBEADM = """
---advertise-client-urls=https://127.0.0.2:{client} --cert-file={pki}/server.pem --client-cert-auth=true --data-dir={pki}/data
---feature-gates=InitialCorruptCheck=true --initial-advertise-peer-urls=https://127.0.0.2:{peer}
---initial-cluster=node=https://127.0.0.2:{peer} --key-file={pki}/server.key
---listen-client-urls=https://127.0.0.1:{client},https://127.0.0.2:{client} --listen-metrics-urls=http://127.0.0.1:{metrics}
---listen-peer-urls=https://127.0.0.2:{peer} --name=node --peer-cert-file={pki}/server.pem --peer-client-cert-auth=true
---peer-key-file={pki}/server.key --peer-trusted-ca-file={pki}/ca.pem --snapshot-count=10000 --trusted-ca-file={pki}/ca.pem
---watch-progress-notify-interval=5s
-"""
 
 
 class AsEtcd(LikeEtcd):
@@ -32,9 +22,10 @@ class AsEtcd(LikeEtcd):
 
     def test_the_arguments_of_kubeadm(self):
         certificates = Certificates(self.folder, "apiserver")
-        certificates.issue("server", "IP:127.0.0.1,IP:127.0.0.2")
+        certificates.issue("node", "IP:127.0.0.1,IP:127.0.0.2")
         client, peer, metrics = free_ports(3)
-        member = self.start("node", *KUBEADM.format(client=client, peer=peer, metrics=metrics, pki=self.folder).split())
+        member = self.start("node", *kubeadm_arguments("node", "127.0.0.2", self.folder, (client, peer, metrics)),
+                            f"--initial-cluster=node=https://127.0.0.2:{peer}")
         tls = ["--cacert", certificates.ca, "--cert", certificates.certificate("apiserver"), "--key", certificates.key("apiserver")]
         until_done(f"https://127.0.0.1:{client}", *tls, "put", "k", "v")
         self.assertEqual(until_done(f"https://127.0.0.2:{client}", *tls, "get", "k"), "k\nv\n")

@@ -14,7 +14,7 @@ from .checks import TIMEOUT, CommandFailed, retry, wait_for
 from .disk import Disk
 from .ports import free_ports
 from .processes import Folder, Group, Process
-from .refusals import COPIES_CHANGED, TRANSFER_ABORTED
+from .refusals import TRANSFER_ABORTED
 from .web import http_get
 
 SHORT_ELECTIONS = ["--heartbeat-interval", "20ms", "--election-timeout", "100ms"]
@@ -175,7 +175,7 @@ class MemberGroup(Group[Member]):
         wait_for(f"{to} leads", lambda: any(row.get("name") == to and row.get("role") == "leader" for row in self.statuses()), details=self.statuses)
 
     def recover(self, *words: object, **how: Any) -> str:
-        return str(retry("recover", lambda: self.ctl("recover", "--yes", *words, **how), COPIES_CHANGED).stdout)
+        return str(self.ctl("recover", "--yes", *words, **how).stdout)
 
     def call(self, which: int | str | Member, path: str, body: object = None, timeout: float = 10) -> Any:
         """The response to a JSON request of etcd's API. Raises urllib.error.HTTPError for an error response."""

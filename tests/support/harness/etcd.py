@@ -5,11 +5,23 @@ from typing import Any
 
 from .checks import TIMEOUT, require
 from .ports import free_ports
-from .processes import Group, Process
+from .processes import Folder, Group, Process
 from .web import http_get
 
 # The environment of etcdctl. Its own limits of 2 s and 5 s are too short for a busy machine; it refuses the same flags beside these.
 ETCDCTL = {"ETCDCTL_API": "3", "ETCDCTL_DIAL_TIMEOUT": "30s", "ETCDCTL_COMMAND_TIMEOUT": "30s"}
+
+
+def kubeadm_arguments(name: str, host: str, folder: Folder, ports: Iterable[int] = (2379, 2380, 2381)) -> list[str]:
+    """etcd's arguments in the manifest of kubeadm 1.34, without --initial-cluster. `folder` has the files of `Certificates` for `name`."""
+    client, peer, metrics = ports
+    return f"""
+        --advertise-client-urls=https://{host}:{client} --cert-file={folder}/{name}.pem --client-cert-auth=true --data-dir={folder}/{name}
+        --feature-gates=InitialCorruptCheck=true --initial-advertise-peer-urls=https://{host}:{peer} --key-file={folder}/{name}.key
+        --listen-client-urls=https://127.0.0.1:{client},https://{host}:{client} --listen-metrics-urls=http://127.0.0.1:{metrics}
+        --listen-peer-urls=https://{host}:{peer} --name={name} --peer-cert-file={folder}/{name}.pem --peer-client-cert-auth=true
+        --peer-key-file={folder}/{name}.key --peer-trusted-ca-file={folder}/ca.pem --snapshot-count=10000 --trusted-ca-file={folder}/ca.pem
+        --watch-progress-notify-interval=5s""".split()
 
 
 class EtcdMember(Process):
