@@ -50,7 +50,7 @@ func (a *attempt) run(ctx context.Context, waits *scope, response any) *failure 
 	}
 	f := a.exchange(ctx, response)
 	a.timer.Stop()
-	if f == nil || f.kind != ErrUnavailable && !f.broken {
+	if f == nil || f.outdated || f.kind != ErrUnavailable && !f.broken {
 		return f
 	}
 	if f.broken && ctx.Err() != nil {
@@ -94,11 +94,17 @@ func (a *attempt) exchange(ctx context.Context, response any) *failure {
 	}
 	defer reply.Body.Close()
 	if reply.StatusCode == http.StatusOK && a.receive != nil {
+		if f := a.checkTimeline(reply, nil); f != nil {
+			return f
+		}
 		return a.readStream(json.NewDecoder(reply.Body))
 	}
 	body, err := io.ReadAll(reply.Body)
 	if err != nil {
 		return connectionFailure(err, true)
+	}
+	if f := a.checkTimeline(reply, body); f != nil {
+		return f
 	}
 	if reply.StatusCode != http.StatusOK {
 		var problem apiError
@@ -114,7 +120,23 @@ func (a *attempt) exchange(ctx context.Context, response any) *failure {
 		// A proxy of HTTP/1.0 passes a truncated response on as if it were whole.
 		return connectionFailure(fmt.Errorf("the response is not conclave's JSON: %w", err), true)
 	}
-	a.timeline = a.transport.timelineOf(body)
+	return nil
+}
+
+// checkTimeline discards the response of a cluster that the client does not use.
+func (a *attempt) checkTimeline(reply *http.Response, body []byte) *failure {
+	from := lineageOfHeader(reply.Header.Get(timelineHeader))
+	refused := from.cluster != 0 && reply.StatusCode == http.StatusPreconditionFailed
+	if from.cluster == 0 {
+		from = lineageOfBody(body)
+	}
+	var err error
+	if a.timeline, err = a.transport.admit(a.member, from, reply.StatusCode == http.StatusOK); err != nil {
+		return &failure{kind: ErrUnavailable, text: err.Error(), uncertain: !refused, foreign: true}
+	}
+	if refused {
+		return &failure{kind: ErrUnavailable, text: "the cluster was restored or replaced", outdated: true}
+	}
 	return nil
 }
 
@@ -128,6 +150,7 @@ func (a *attempt) encode(ctx context.Context) (*http.Request, error) {
 		return nil, err
 	}
 	post.Header.Set("Content-Type", "application/json")
+	post.Header.Set(timelineHeader, a.transport.expectedTimeline())
 	if a.token != "" && a.token != anonymous {
 		post.Header.Set("Authorization", a.token)
 	}

@@ -55,6 +55,8 @@ type failure struct {
 	code      int  // 0 unless a member's API refused the request
 	uncertain bool // the request may have been applied
 	broken    bool // the connection failed, or does not lead to a member's API
+	foreign   bool // a cluster that the client does not use has answered
+	outdated  bool // the member is sound, but the request was meant for the timeline that it has replaced
 }
 
 func (f *failure) Error() string {

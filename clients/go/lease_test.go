@@ -82,8 +82,11 @@ func TestARenewalByARestoredClusterEndsTheLease(t *testing.T) {
 	m := newMock(t)
 	c, renewals, revocations := m.connect(Config{}), m.intercept("lease/keepalive"), m.intercept("lease/revoke")
 	held := must(c.Lock(background, "l"))
+	m.restores.Add(1)
 	renewed := renewNow(held.claim.lease)
-	next(renewals).reply(200, `{"result":{"header":{"cluster_id":"8"},"TTL":"200"}}`)
+	for range m.members {
+		next(renewals).reply(200, `{"result":{"header":{"cluster_id":"8"},"TTL":"200"}}`)
+	}
 	next(renewed)
 	m.is(held.Err(), ErrLost)
 	m.equal(next(revocations).body["ID"], 1)

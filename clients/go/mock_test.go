@@ -25,6 +25,7 @@ type mock struct {
 	members     []*httptest.Server
 	intercepted sync.Map // path -> chan *exchange
 	leases      atomic.Int64
+	restores    atomic.Int64
 	over        chan struct{}
 }
 
@@ -88,7 +89,7 @@ func (m *mock) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case "queue/take":
 		io.WriteString(w, anItem)
 	default:
-		io.WriteString(w, `{"header":{"cluster_id":"7"},"token":"first"}`)
+		fmt.Fprintf(w, `{"header":{"cluster_id":"%d"},"token":"first"}`, 7+m.restores.Load())
 	}
 }
 

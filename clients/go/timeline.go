@@ -5,30 +5,147 @@ import (
 	"fmt"
 )
 
-// timelineOf returns the scope of the cluster that sent a response, and ends that of an earlier one.
-// A restored cluster has a new ID but the old leases, with holds that were released since, and without the latest ones.
-func (t *transport) timelineOf(body []byte) *scope {
+// In a request, timelineHeader names the timeline that may apply it. In a response, it has the member's lineage.
+const timelineHeader = "Conclave-Timeline"
+
+// A recovery or restore adds at least a billion to the revision. Half of that allows for the writes that it has lost.
+const revisionJump = 500_000_000
+
+// A lineage identifies one life of a cluster. Zero stands for what is not known.
+type lineage struct {
+	cluster, timeline     uint64
+	parentCluster, parent uint64 // only after a recovery
+	firstRevision         uint64
+	revision              uint64 // only from members up to version 0.4, whose only proof is its jump
+}
+
+func lineageOfHeader(text string) (l lineage) {
+	if _, err := fmt.Sscan(text, &l.cluster, &l.timeline, &l.parentCluster, &l.parent, &l.firstRevision); err != nil {
+		return lineage{}
+	}
+	return l
+}
+
+// lineageOfBody is for members up to version 0.4, which name only their cluster and revision, and only in responses of etcd's API.
+func lineageOfBody(body []byte) lineage {
 	type header struct {
-		ClusterID string `json:"cluster_id"`
+		ClusterID uint64 `json:"cluster_id,string"`
+		Revision  uint64 `json:",string"`
 	}
 	var response struct {
 		Header header
 		Result struct{ Header header } // of a renewal
 	}
 	_ = json.Unmarshal(body, &response) // a response without a header says nothing
-	id := response.Header.ClusterID
-	if id == "" {
-		id = response.Result.Header.ClusterID
+	if response.Header.ClusterID == 0 {
+		response.Header = response.Result.Header
 	}
+	return lineage{cluster: response.Header.ClusterID, revision: response.Header.Revision}
+}
+
+func (l lineage) String() string {
+	return fmt.Sprintf("cluster %d, timeline %d", l.cluster, l.timeline)
+}
+
+func (l lineage) is(other lineage) bool {
+	return l.cluster == other.cluster && (l.timeline == 0 || other.timeline == 0 || l.timeline == other.timeline)
+}
+
+func (l lineage) beginsAfter(other lineage) bool {
+	return other.firstRevision != 0 && l.firstRevision > other.firstRevision
+}
+
+// succeeds relies on a recovered timeline's inheriting the upper half of its parent's ID.
+func (l lineage) succeeds(earlier lineage) bool {
+	sameFamily := l.parent != 0 && earlier.timeline != 0 && l.parent>>32 == earlier.timeline>>32
+	return earlier.is(lineage{cluster: l.parentCluster, timeline: l.parent}) || sameFamily && l.beginsAfter(earlier)
+}
+
+// timelines decides which cluster the client uses, by the rule in docs/concepts/timelines.md.
+type timelines struct {
+	own    lineage
+	left   []lineage
+	failed map[int]lineage // the endpoints that have failed since the last success, with the other cluster that answered there
+}
+
+func (h *timelines) learn(own lineage) {
+	if h.own.timeline == 0 {
+		h.own.cluster, h.own.timeline = own.cluster, own.timeline
+	}
+	if own.revision > h.own.revision {
+		h.own.revision = own.revision
+	}
+	if own.parentCluster != 0 || own.firstRevision != 0 {
+		own.timeline, own.revision = h.own.timeline, h.own.revision
+		h.own = own
+	}
+}
+
+func (h *timelines) isEarlier(other lineage) bool {
+	for _, left := range h.left {
+		if left.is(other) || left.succeeds(other) {
+			return true
+		}
+	}
+	return h.own.succeeds(other)
+}
+
+func (h *timelines) isSuccessor(other lineage) bool {
+	for _, left := range h.left { // which `recover --keep` may continue
+		if other.succeeds(left) && other.beginsAfter(h.own) {
+			return true
+		}
+	}
+	jumped := other.revision > h.own.revision+revisionJump && other.revision > h.own.firstRevision+revisionJump
+	return other.succeeds(h.own) || jumped
+}
+
+func (h *timelines) hasMostEndpoints(other lineage, endpoints int) bool {
+	count := 0
+	for _, found := range h.failed {
+		if found.is(other) {
+			count++
+		}
+	}
+	return len(h.failed) == endpoints && 2*count > endpoints
+}
+
+// admit returns the scope of the timeline that has answered, or why the client does not use that timeline.
+// A replacement ends the previous scope: it has the old leases, with holds that were released since, and without the latest ones.
+func (t *transport) admit(member int, from lineage, succeeded bool) (*scope, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if id == "" {
-		return t.timeline
+	h := &t.timelines
+	if from.cluster == 0 {
+		return t.timeline, nil
 	}
-	if t.clusterID != "" && t.clusterID != id {
-		t.timeline.end(fmt.Errorf("%w: the cluster was restored or replaced (its ID changed from %s to %s)", ErrLost, t.clusterID, id))
-		t.timeline = newScope()
+	if h.own.cluster == 0 || h.own.is(from) {
+		h.learn(from)
+		delete(h.failed, member)
+		if succeeded && len(h.failed) > 0 {
+			h.failed = map[int]lineage{}
+		}
+		return t.timeline, nil
 	}
-	t.clusterID = id
-	return t.timeline
+	h.failed[member] = from
+	if h.isEarlier(from) {
+		return nil, fmt.Errorf("%v was replaced, and a running client never returns to it", from)
+	}
+	if !h.isSuccessor(from) && !h.hasMostEndpoints(from, len(t.members)) {
+		return nil, fmt.Errorf("expected %v, but the member belongs to %v; restart the program if that is the right cluster", h.own, from)
+	}
+	t.timeline.end(fmt.Errorf("%w: the cluster was restored or replaced (it changed from %v to %v)", ErrLost, h.own, from))
+	*h = timelines{own: from, left: append(h.left, h.own), failed: map[int]lineage{}}
+	t.timeline, t.current = newScope(), member
+	for i := range t.waits { // old members may still serve streams
+		t.endWaits(i)
+	}
+	return t.timeline, nil
+}
+
+// expectedTimeline returns the timelineHeader of a request.
+func (t *transport) expectedTimeline() string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return fmt.Sprint(t.timelines.own.cluster, t.timelines.own.timeline)
 }

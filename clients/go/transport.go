@@ -54,8 +54,8 @@ type transport struct {
 	mu        sync.Mutex
 	current   int
 	waits     []*scope // of the waits and streams at each member
-	clusterID string   // of the last response that had one
-	timeline  *scope   // ends when clusterID changes
+	timelines timelines
+	timeline  *scope // ends when the client moves to another timeline
 }
 
 func newTransport(config Config, endpoints string) (*transport, error) {
@@ -67,6 +67,7 @@ func newTransport(config Config, endpoints string) (*transport, error) {
 		MaxIdleConnsPerHost: 32,
 	}}
 	t.token <- ""
+	t.timelines.failed = map[int]lineage{}
 	t.silentAfter = shorter(config.TTL/6, attemptMax)
 	scheme := "http"
 	if config.TLS != nil {
@@ -103,12 +104,20 @@ func (t *transport) leave(member int, silent bool) {
 	if t.current == member {
 		t.current = (member + 1) % len(t.members)
 	}
+	if _, known := t.timelines.failed[member]; !known {
+		t.timelines.failed[member] = lineage{}
+	}
 	if silent {
 		t.silences.Add(1)
 		t.http.CloseIdleConnections() // behind a proxy, they may lead to the same member
-		t.waits[member].end(ErrUnavailable)
-		t.waits[member] = newScope()
+		t.endWaits(member)
 	}
+}
+
+// endWaits makes the waits and streams at a member start again. The caller holds t.mu.
+func (t *transport) endWaits(member int) {
+	t.waits[member].end(ErrUnavailable)
+	t.waits[member] = newScope()
 }
 
 // call returns a member's answer, ErrUnavailable after Config.Timeout, or the error of ctx.
@@ -141,7 +150,7 @@ func (t *transport) repeat(ctx context.Context, r *request, response any) *failu
 		limit = attemptMax // a password's hash is slow on purpose
 	}
 	last := &failure{kind: ErrUnavailable, text: "no member answered in time"}
-	failures, expired, slow := make([]*failure, len(t.members)), "", false
+	failures, expired, foreign, slow := make([]*failure, len(t.members)), "", "", false
 	for attempts := 1; ctx.Err() == nil; attempts++ {
 		token, f := t.login(ctx, r, expired)
 		if f != nil {
@@ -162,6 +171,11 @@ func (t *transport) repeat(ctx context.Context, r *request, response any) *failu
 			return f
 		}
 		last.text, failures[member] = f.text, f
+		if f.foreign {
+			foreign = "; " + f.text
+		} else {
+			last.text += foreign // dead endpoints must not hide the one that answers
+		}
 		if f := hopeless(failures, !t.connected && time.Since(began) > connectGrace); f != nil {
 			return f
 		}

@@ -1,10 +1,12 @@
 #include "channel.hpp"
 
 #include <sys/socket.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <asio/buffer.hpp>
+#include <asio/post.hpp>
 #include <asio/ssl/error.hpp>
 #include <asio/write.hpp>
 #include <cerrno>
@@ -20,6 +22,7 @@ namespace {
 constexpr std::size_t buffer_bytes_kept = 256 * 1024;
 /// Then another endpoint has its turn. The lookup goes on, and who tries this one again shares it.
 constexpr std::chrono::milliseconds lookup_patience(400);
+constexpr std::string_view unix_scheme = "unix://";
 }  // namespace
 
 Result<std::shared_ptr<TlsSetup>> make_tls(const TlsOptions& options, std::function<void(const Result<void>&)> reloaded) {
@@ -37,6 +40,12 @@ Result<std::shared_ptr<TlsSetup>> make_tls(const TlsOptions& options, std::funct
 }
 
 Result<std::pair<std::string, std::string>> split_endpoint(const std::string& endpoint) {
+  if (endpoint.starts_with(unix_scheme)) {
+    const std::size_t path_bytes = endpoint.size() - unix_scheme.size();
+    if (path_bytes == 0 || path_bytes >= sizeof(::sockaddr_un::sun_path))
+      return fail(Errc::invalid_argument, "endpoint '" + endpoint + "' needs a path of 1 to 107 bytes");
+    return std::pair<std::string, std::string>("localhost", "");  // the name that TLS verifies
+  }
   if (const std::size_t scheme = endpoint.find("://"); scheme != std::string::npos) {
     const std::string rest = endpoint.substr(scheme + 3, endpoint.find_first_of("/?#", scheme + 3) - scheme - 3);
     const std::string right = split_endpoint(rest) ? ": write " + rest : "";
@@ -70,7 +79,21 @@ void Channel::connect(const std::string& endpoint) {
   const auto parts = split_endpoint(endpoint);
   if (!parts) return fail_with(parts.error().code, parts.error().context);
   host_ = parts->first;
-  look_up(parts->second);
+  endpoint.starts_with(unix_scheme) ? connect_to_unix_socket() : look_up(parts->second);
+}
+
+/// Such a connection succeeds or fails at once, and is then used like one of TCP.
+void Channel::connect_to_unix_socket() {
+  ::sockaddr_un address{};
+  address.sun_family = AF_UNIX;
+  endpoint_.copy(address.sun_path, sizeof(address.sun_path) - 1, unix_scheme.size());
+  asio::error_code error;
+  const int descriptor = ::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+  if (descriptor < 0 || ::connect(descriptor, reinterpret_cast<const ::sockaddr*>(&address), sizeof(address)) != 0)
+    error.assign(errno, asio::error::get_system_category());
+  if (!error) socket_.assign(asio::ip::tcp::v4(), descriptor, error);
+  if (error && descriptor >= 0) ::close(descriptor);
+  asio::post(socket_.get_executor(), [self = shared_from_this(), error] { self->on_connect(0, error); });
 }
 
 void Channel::look_up(const std::string& port) {

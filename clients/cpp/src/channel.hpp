@@ -50,6 +50,7 @@ class Channel : public std::enable_shared_from_this<Channel> {
   [[nodiscard]] bool is_idle() const { return !ready_ || (queue_.empty() && writing_.empty()); }
 
  private:
+  void connect_to_unix_socket();
   void look_up(const std::string& port);
   void on_found(net::Lookups::Endpoints endpoints);
   void try_address(std::size_t index);

@@ -4,6 +4,7 @@ import { toJson } from "./arguments.js";
 import { AttemptError, ConclaveError, hasCode, hasFault, messageOf } from "./errors.js";
 import { Member } from "./member.js";
 import { Scope } from "./scope.js";
+import { Timelines } from "./timelines.js";
 
 /**
  * @typedef {object} Call
@@ -31,16 +32,14 @@ export class Cluster {
   #scope = new Scope();
   /** @type {Promise<string> | undefined} */
   #token;
-  /** @type {string | undefined} */
-  #id;
-  #timeline = new Scope();
   /** How often a member was found silent. Such a member may still have requests that it applies much later. */
   silences = 0;
 
   /** @param {Settings} settings */
   constructor(settings) {
     this.settings = settings;
-    this.#members = settings.urls.map((url) => new Member(url, settings.tls));
+    this.timelines = new Timelines(settings.urls.length, (url) => this.#moveTo(url));
+    this.#members = settings.urls.map((url) => new Member(url, settings.tls, this.timelines));
   }
 
   /**
@@ -71,6 +70,7 @@ export class Cluster {
     const wrongEndpoints = new Set();
     let uncertain = false;
     let problem = "no response";
+    let foreign = ""; // Dead endpoints must not hide the one that answers.
     scope.expireAfter(timeoutMs, () => `${path}: ${problem}`);
     if (!call.background) scope.keepProcessRunning();
     try {
@@ -86,7 +86,8 @@ export class Cluster {
         } catch (failure) {
           if (!(failure instanceof AttemptError)) throw failure;
           uncertain ||= failure.uncertain;
-          problem = failure.message;
+          if (failure.fault === "foreign") foreign = `; ${failure.message}`;
+          problem = failure.message + (failure.fault === "foreign" ? "" : foreign);
           call.onFailure?.(failure, member);
           // Calls whose timeout is shorter than an attempt's would otherwise stay at a frozen member for ever.
           const timedOut = scope.signal.reason?.name === "TimeoutError" || hasCode(scope.signal.reason, "unavailable");
@@ -110,22 +111,6 @@ export class Cluster {
     } finally {
       scope.end();
     }
-  }
-
-  /**
-   * Returns the signal of the cluster that sent a response, and aborts that of an earlier one. A restored cluster has
-   * a new id but the old leases, with holds that were released since, and without the latest ones.
-   * @param {Message} response
-   */
-  timelineOf(response) {
-    const known = this.#id;
-    this.#id = (response.result ?? response).header?.cluster_id ?? known;
-    if (known && known !== this.#id) {
-      const why = `the cluster was restored or replaced (its id changed from ${known} to ${this.#id})`;
-      this.#timeline.end(new ConclaveError("lost", why));
-      this.#timeline = new Scope();
-    }
-    return this.#timeline.signal;
   }
 
   close() {
@@ -183,9 +168,7 @@ export class Cluster {
       reopen?.refresh();
       if (result) onResult?.(result);
     };
-    const response = await member.send(path, json, { headers, scope, onLine: onResult && onLine }).finally(() => scope.end());
-    this.timelineOf(response);
-    return response;
+    return await member.send(path, json, { headers, scope, onLine: onResult && onLine }).finally(() => scope.end());
   }
 
   /** @param {Call} call @returns {Promise<string>} */
@@ -200,6 +183,12 @@ export class Cluster {
     }
   }
 
+  /** @param {URL} url Of a member of the cluster that has replaced the known one, whose members may still serve streams. */
+  #moveTo(url) {
+    this.#current = this.settings.urls.indexOf(url);
+    for (const member of this.#members) member.abandonConnections("reopen");
+  }
+
   /** @param {Member} member */
   #foundSilent(member) {
     this.silences++;
@@ -212,6 +201,7 @@ export class Cluster {
    * @param {Member} member
    */
   #leave(member) {
+    this.timelines.noteFailure(member.url);
     if (this.#members[this.#current] === member) this.#current = (this.#current + 1) % this.#members.length;
   }
 }

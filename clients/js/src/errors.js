@@ -15,7 +15,7 @@ export class AttemptError extends ConclaveError {
    * @param {ErrorCode} code
    * @param {string} message
    * @param {boolean} uncertain The member may have applied the request, or may still apply it.
-   * @param {"login" | "lease" | "endpoint" | "connection" | "hangup" | "reopen"} [fault] Where it needs special handling.
+   * @param {"login" | "lease" | "endpoint" | "connection" | "hangup" | "reopen" | "foreign"} [fault] Where it needs special handling.
    */
   constructor(code, message, uncertain, fault) {
     super(code, message);

@@ -34,7 +34,7 @@ export class Lease {
   /** @param {Cluster} cluster @param {Message} granted @param {() => number} sinceSent */
   constructor(cluster, granted, sinceSent) {
     this.id = String(granted.ID);
-    this.scope = new Scope(cluster.timelineOf(granted));
+    this.scope = new Scope(cluster.timelines.scope.signal);
     this.#cluster = cluster;
     this.#ttlMs = Math.min(granted.TTL * 1000, RECEIPT_MS);
     this.#sinceRenewal = sinceSent;

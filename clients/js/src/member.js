@@ -1,13 +1,15 @@
 /** @import { ErrorCode } from "../index.js" */
 /** @import { Settings } from "./settings.js" */
+/** @import { Timelines } from "./timelines.js" */
 import http from "node:http";
 import https from "node:https";
-import { AttemptError, messageOf } from "./errors.js";
+import { AttemptError, hasFault, messageOf } from "./errors.js";
 import { Scope } from "./scope.js";
 
 /** @typedef {Record<string, any>} Message A response, as recipes.proto or etcd's API defines it. */
 
 const IDLE_MS = 30_000; // Less than members and common proxies allow.
+const OTHER_TIMELINE = 412; // The status of a request that expects another timeline. It was not applied.
 const NOT_APPLIED = /^etcdserver: (no leader|leader changed|server stopped)$|too many connections/;
 const WRONG_ENDPOINT = /^(HPE_|ERR_SSL_|ERR_TLS_|UNABLE_TO_|INVALID_(CA|PURPOSE)$|EPROTO$)|CERT/;
 const ENDPOINT_HINT = "check the TLS settings, and that this is a member's HTTP port (--listen-http)";
@@ -20,13 +22,15 @@ const REFUSALS = { 3: "invalid", 7: "denied", 8: "exhausted", 9: "invalid", 10: 
 export class Member {
   #protocol;
   #agent;
+  #timelines;
   #hasResponded = false;
   /** Ends, and is replaced, when the member is found silent. */
   responsive = new Scope();
 
-  /** @param {URL} url @param {Settings["tls"]} tls */
-  constructor(url, tls) {
+  /** @param {URL} url @param {Settings["tls"]} tls @param {Timelines} timelines */
+  constructor(url, tls, timelines) {
     this.url = url;
+    this.#timelines = timelines;
     this.#protocol = url.protocol === "https:" ? https : http;
     const resumption = { maxCachedSessions: 0 }; // A resumed TLS session would keep the old certificate.
     // The number of sockets has no limit, so a renewal never queues behind waits.
@@ -49,6 +53,8 @@ export class Member {
     try {
       exchange.signal.throwIfAborted();
       const request = this.#protocol.request(this.url.origin + path, { method: "POST", agent: this.#agent, headers });
+      const { expected } = this.#timelines;
+      request.setHeader("Conclave-Timeline", expected);
       exchange.onEnd(() => request.destroy()); // Does nothing once the connection is back in the pool.
       request.on("socket", (socket) => {
         socket.unref();
@@ -56,9 +62,9 @@ export class Member {
         else socket.once(this.#protocol === https ? "secureConnect" : "connect", () => (connected = true));
       });
       const response = new Promise((resolve, reject) => request.on("response", resolve).on("error", reject).end(json));
-      return await this.#read(await response, onLine);
+      return await this.#read(await response, expected, onLine);
     } catch (error) {
-      if (scope.ended) {
+      if (scope.ended && !hasFault(error, "reopen")) {
         const fault = scope.signal.reason === "reopen" ? "reopen" : undefined;
         throw new AttemptError("unavailable", `${this.url.origin} did not respond`, connected, fault);
       }
@@ -68,10 +74,13 @@ export class Member {
     }
   }
 
-  /** Moves the waits and streams on. Behind a proxy, the idle connections may lead to the same silent member. */
-  abandonConnections() {
+  /**
+   * Moves the waits and streams on. Behind a proxy, the idle connections may lead to the same silent member.
+   * @param {"reopen"} [reason] The member has not failed.
+   */
+  abandonConnections(reason) {
     for (const socket of Object.values(this.#agent.freeSockets).flat()) socket?.destroy();
-    this.responsive.end();
+    this.responsive.end(reason);
     this.responsive = new Scope();
   }
 
@@ -84,11 +93,13 @@ export class Member {
     return new AttemptError("invalid", `${this.url.origin}: ${problem}; ${hint}`, uncertain, "endpoint");
   }
 
-  /** @param {http.IncomingMessage} response @param {(result?: Message) => void} [onLine] */
-  async #read(response, onLine) {
+  /** @param {http.IncomingMessage} response @param {string} expected @param {(result?: Message) => void} [onLine] */
+  async #read(response, expected, onLine) {
     const status = response.statusCode ?? 0;
     let text = "";
     this.#hasResponded = true;
+    const lineage = response.headers["conclave-timeline"];
+    if (onLine && status === 200) this.#checkTimeline(lineage, status);
     for await (const chunk of response.setEncoding("utf8")) {
       text += chunk;
       if (!onLine || status !== 200 || !chunk.includes("\n")) continue;
@@ -97,7 +108,23 @@ export class Member {
       for (const line of lines) onLine(line.trim() ? this.#parse(status, line).result : undefined);
     }
     if (onLine && status === 200) throw new Error("the stream ended");
-    return this.#parse(status, text);
+    this.#checkTimeline(lineage, status);
+    if (status === OTHER_TIMELINE && expected !== this.#timelines.expected)
+      throw new AttemptError("unavailable", "the cluster was restored or replaced", false, "reopen");
+    const body = this.#parse(status, text);
+    // Members up to version 0.4 name only their cluster and revision, and only in responses of etcd's API.
+    const { header } = body.result ?? body;
+    if (!lineage && header) this.#checkTimeline(header.cluster_id, status, Number(header.revision) || 0);
+    return body;
+  }
+
+  /**
+   * Discards the response of a cluster that the client does not use.
+   * @param {unknown} lineage @param {number} status
+   */
+  #checkTimeline(lineage, status, revision = 0) {
+    const problem = this.#timelines.admit(this.url, String(lineage ?? ""), status === 200, revision);
+    if (problem) throw new AttemptError("unavailable", `${this.url.origin}: ${problem}`, status !== OTHER_TIMELINE, "foreign");
   }
 
   /** @param {number} status @param {string} text @returns {Message} */

@@ -101,6 +101,7 @@ std::vector<StateCopy> read_copies(const wire::PeerReport& report) {
     copies.back().parent_cluster = ClusterId(number(0));
     copies.back().branch = {Term(number(1)), Index(number(2)), Revision(number(3))};
     copies.back().successor_revision = Revision(number(4));
+    copies.back().successor_is_unconfirmed = report.successor_is_unconfirmed() && copies.back().kind == StateCopy::Kind::member;
   }
   return copies;
 }
@@ -113,6 +114,7 @@ flatbuffers::Offset<wire::PeerReport> write_report(flatbuffers::FlatBufferBuilde
   const auto obstacle = builder.CreateString(report.obstacle.substr(0, text_bytes_max));
   const auto declared = report.declared.empty() ? 0 : builder.CreateVector(report.declared);
   const auto client_address = report.client_address.empty() ? 0 : builder.CreateString(report.client_address);
+  const auto name = report.name.empty() ? 0 : builder.CreateString(report.name);
   const auto copies = write_copies(builder, report.copies);
   const auto lineages = report.copies.empty() ? 0 : builder.CreateVector(lineages_of(report.copies));
   const auto waits_for = report.waits_for.empty() ? 0 : builder.CreateString(report.waits_for.substr(0, text_bytes_max / 2));
@@ -128,7 +130,8 @@ flatbuffers::Offset<wire::PeerReport> write_report(flatbuffers::FlatBufferBuilde
                                 report.asker_listed, report.asker_connected, report.asker_standby, builder.CreateVector(voters),
                                 report.asker_id.value(), report.asker_replica, declared, client_address, copies, waits_for, report.recovering,
                                 static_cast<std::uint8_t>(report.state),
-                                report.stored ? flatbuffers::Optional<std::uint64_t>(report.stored->value()) : flatbuffers::nullopt, lineages);
+                                report.stored ? flatbuffers::Optional<std::uint64_t>(report.stored->value()) : flatbuffers::nullopt, lineages,
+                                name, report.starting, std::ranges::any_of(report.copies, &StateCopy::successor_is_unconfirmed));
 }
 
 PeerReport read_report(const wire::PeerReport& wire) {
@@ -143,6 +146,8 @@ PeerReport read_report(const wire::PeerReport& wire) {
   report.copies = read_copies(wire);
   report.waits_for = GetString(wire.waits_for());
   report.recovering = wire.recovering();
+  report.name = GetString(wire.name());
+  report.starting = wire.starting();
   if (wire.stored()) report.stored = Index(*wire.stored());
   if (wire.voters() == nullptr) return report;
   for (const wire::Member* voter : *wire.voters()) {
@@ -167,7 +172,8 @@ Bytes encode(const ServerHello& hello) {
   const auto name = builder.CreateString(hello.member_name);
   builder.Finish(wire::CreateServerHello(builder, hello.version, hello.features, hello.cluster.value(), hello.member.value(), name,
                                          hello.leader.value(), hello.frame_bytes_max, hello.request_bytes_max, hello.requests_max,
-                                         hello.machine_version.value(), hello.timeline.value()));
+                                         hello.machine_version.value(), hello.timeline.value(), hello.ancestry.parent_cluster.value(),
+                                         hello.ancestry.parent.value(), hello.ancestry.first_revision.value()));
   return finish(builder, FrameKind::server_hello);
 }
 
@@ -274,6 +280,7 @@ Result<ServerHello> decode_server_hello(const Bytes& payload) {
   hello.requests_max = wire.requests_max();
   hello.machine_version = MachineVersion(wire.machine_version());
   hello.timeline = TimelineId(wire.timeline());
+  hello.ancestry = {ClusterId(wire.parent_cluster()), TimelineId(wire.parent_timeline()), Revision(wire.first_revision())};
   return hello;
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "conclave/base/lineage.hpp"
 #include "conclave/base/member_list.hpp"
 #include "conclave/engine/member_id.hpp"
 #include "mutants.hpp"
@@ -362,6 +363,7 @@ void Stewardship::record_members() {
 raft::Timeline Stewardship::next_timeline() const {
   raft::Timeline timeline = context_.core.membership().timeline;
   if (context_.loss_acknowledged) timeline.loss.clear();
+  if (context_.core.membership().voters.size() >= timeline.former_voters) timeline.former_voters = 0;
   if (!timeline.id.is_zero()) timeline.backup_place = backup_record_.next_place();
   if (!timeline.id.is_zero()) return timeline;
   const auto is_older = [](const auto& peer) {
@@ -372,7 +374,7 @@ raft::Timeline Stewardship::next_timeline() const {
                         std::ranges::none_of(peers_, is_older);
   if (!founding && context_.machine->meta().machine_version < timeline_since) return timeline;
   if (!context_.timeline.id.is_zero()) return context_.timeline;
-  timeline.id = drawn_timeline_;
+  timeline.id = timeline.recovered ? recovered_timeline_id(timeline.parent, drawn_timeline_) : drawn_timeline_;
   timeline.adopted = !founding;
   timeline.login_secret = context_.config.login_secret;
   return timeline;

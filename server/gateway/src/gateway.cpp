@@ -8,6 +8,7 @@
 #include <optional>
 #include <utility>
 
+#include "conclave/engine/ancestry.hpp"
 #include "conclave/engine/forwarding_links.hpp"
 #include "conclave/http/hand_over.hpp"
 #include "http_thread.hpp"
@@ -74,6 +75,7 @@ struct Gateway::Parts {
   std::optional<JoinedLinks> joined;
   http::Router pages;
   engine::RequestLimits requests = common.config.requests;  // as the threads were last told
+  Lineage lineage;                                          // likewise
   AllCounters counters;  // as the loop thread last saw them
 };
 
@@ -144,6 +146,12 @@ void Gateway::follow(const raft::ClusterSettings& settings, const engine::ReplyH
   const auto limits = parts_->common.config.requests.overridden_by(engine::RequestLimits::set_in(settings));
   if (std::exchange(parts_->requests, limits) == limits) return;
   for (HttpThread& thread : parts_->threads) asio::post(thread.io, [&thread, limits] { thread.set_limits(limits); });
+}
+
+void Gateway::set_timeline(const raft::Timeline& timeline) {
+  const Lineage lineage{parts_->common.config.cluster, timeline.id, engine::ancestry_of(timeline)};
+  if (std::exchange(parts_->lineage, lineage) == lineage) return;
+  for (HttpThread& thread : parts_->threads) asio::post(thread.io, [&thread, lineage] { thread.lineage = lineage; });
 }
 
 void Gateway::flush() { parts_->from_loop.flush(); }

@@ -11,6 +11,7 @@
 #include "conclave/gateway_core/message_json.hpp"
 #include "conclave/http_core/grpc_wire.hpp"
 #include "conclave/http_core/origin.hpp"
+#include "timeline_header.hpp"
 #include "v3/json_stream.hpp"
 
 namespace conclave::gateway {
@@ -51,6 +52,7 @@ bool is_dashboard_data(const http::RequestHead& head) { return head.path == "/ui
 
 HttpThread::HttpThread(Common& common, std::size_t number)
     : settings(call_settings(common.config)),
+      lineage{.cluster = common.config.cluster},
       io(*thread.io()),
       link(io, number, common.deliver, settings.limits, common.last_header),
       inbox(io, link),
@@ -117,7 +119,13 @@ void HttpThread::handle(const http::ExchangePtr& exchange) {
   const std::string* const origin = head.fields.find("Origin");
   const bool listed = origin != nullptr && http::is_listed(config_.cors, *origin);
   const bool of_dashboard = head.path.starts_with("/ui");  // which says itself who may read it
-  if (listed && !of_dashboard) exchange->add_fields(cors_fields(*origin));
+  http::Fields fields = listed && !of_dashboard ? cors_fields(*origin) : http::Fields();
+  const std::string* const expected = head.fields.find(timeline_header);
+  const auto mismatch = expected == nullptr ? std::nullopt : timeline_refusal(*expected, lineage);
+  // A member that has yet to learn its timeline may belong to a replaced one, so its refusal must not move the client.
+  const bool awaits_timeline = mismatch && mismatch->code == Code::unavailable;
+  if (expected != nullptr && !awaits_timeline) fields.add(timeline_header, timeline_header_value(lineage));
+  exchange->add_fields(std::move(fields));
   if (listed && !of_dashboard && head.method == "OPTIONS") return exchange->reply({200, "", "", {}});
   // The browser asks nobody before it sends a simple request for a page of whoever: without this it could write.
   if (http::may_change(head.method) && !listed && http::page_of(head) == http::Page::other) {
@@ -125,6 +133,9 @@ void HttpThread::handle(const http::ExchangePtr& exchange) {
                              "cross-origin request from " + (origin == nullptr ? "another site" : *origin) +
                                  " rejected; allow the origin with --cors"});
   }
+  if (mismatch && mismatch->code == Code::failed_precondition)  // no other refusal of a v3 call has the status 412
+    return exchange->reply({412, error_body(*mismatch), "application/json", {}});
+  if (mismatch) return refuse(exchange, *mismatch);
   if (head.path.starts_with("/v2/") && !is_unguarded(request_guards(head.fields, head.parameters)))
     return refuse(exchange, {Code::invalid_argument, "conclave: the v2 API takes no guards"});
   const bool asks_engine = head.path.starts_with("/v2/") || head.path.starts_with("/v3") || head.path.starts_with("/recipes/") ||

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "calls.hpp"
+#include "conclave/base/lineage.hpp"
 #include "conclave/gateway/gateway.hpp"
 #include "drain.hpp"
 #include "link/inbox.hpp"
@@ -43,6 +44,7 @@ class HttpThread {
   void stop();
 
   CallSettings settings;
+  Lineage lineage;
   OwnThread thread;
   asio::io_context& io;
   EngineLink link;

@@ -74,8 +74,6 @@ class Restores(Scenario):
         with self.lost_disks():
             self.saved.rename(self.backup)
             self.cluster.launch()
-            for member in self.cluster.members:
-                member.await_output("waiting to start")
             self.cluster.recover()
 
     def test_restore_from(self) -> None:

@@ -115,8 +115,8 @@ class ListedTest(TestCase):
         self.serve(*nodes)
         for _ in range(3):
             self.fleet.ctl("put", "k", "new")
-        wait_for("the client is refused", lambda: any("expected timeline" in node.log() for node in nodes))
-        self.assertNotIn("new", output.read_text().split())
+        wait_for("the client is refused", lambda: "recreated or restored" in output.read_text())
+        self.assertNotIn("new", output.read_text().splitlines())
 
     def test_a_majority_that_lost_its_disks_founds_nothing(self):
         n1, n2, n3 = self.cluster()

@@ -18,6 +18,7 @@ constexpr Duration same_address_again_after = milliseconds(500);
 constexpr Duration revision_asked_every = milliseconds(50);
 constexpr Duration zone_awaited_for = milliseconds(250);
 constexpr Duration leader_wanted_for = seconds(5);
+constexpr Duration idle_leaderless_max = seconds(3);
 constexpr std::size_t attempts_max = 8;
 
 // When a zone is cut off, its members close no connection. The others elect a leader after a second at the earliest, and the
@@ -119,6 +120,9 @@ std::optional<Instant> Links::silent_from() const {
 /// When to look for a member to replace the serving one, because that is silent or lets requests wait for a leader.
 std::optional<Instant> Links::stalled_from() const {
   if (main_ && !main_->has_leader && main_->waiting_since) return *main_->waiting_since + second_try_after;
+  // A client that only watches waits for no response, and would stay for ever at a member that a recovery has left behind.
+  if (main_ && !main_->has_leader && useless_since_)
+    return std::min(std::max(main_->since, *useless_since_) + idle_leaderless_max, silent_from().value_or(Instant::max()));
   return silent_from();
 }
 
@@ -152,38 +156,59 @@ std::size_t Links::targets() const {
   return count;
 }
 
-void Links::note_failure(const std::string& endpoint, const Error& why) {
-  std::deque<bool>& latest = foreign_[endpoint];
-  latest.push_back(why.code == Errc::wrong_cluster);
+void Links::note_failure(const std::string& endpoint, const Lineage& foreign) {
+  std::deque<Lineage>& latest = foreign_[endpoint];
+  latest.push_back(foreign);
   while (latest.size() > address_count(endpoint)) latest.pop_front();
-  if (why.code == Errc::wrong_cluster) foreign_reason_ = why.context;
-  shared_.replaced = is_replaced();
-  if (shared_.replaced) replacement_ = Error{Errc::wrong_cluster, foreign_reason_};
+  if (superseded_) replacement_ = superseded_;
 }
 
-/// Every known address has failed, and most of the configured ones because another cluster is there. A single wrong endpoint
+/// Every known address has failed, and most of the configured ones because `other` is there. A single wrong endpoint
 /// among several must not end the waits of a program while its own cluster has an outage.
-bool Links::is_replaced() const {
+bool Links::has_most_endpoints(const Lineage& other) const {
+  const auto is_other = [&](const Lineage& found) { return is_same_timeline(found, other); };
   std::size_t foreign = 0;
   for (const std::string& endpoint : shared_.options.endpoints) {
     const auto latest = foreign_.find(endpoint);
     if (latest == foreign_.end() || latest->second.size() < address_count(endpoint)) return false;
-    foreign += static_cast<std::size_t>(std::count(latest->second.begin(), latest->second.end(), true));
+    foreign += static_cast<std::size_t>(std::ranges::count_if(latest->second, is_other));
   }
   const auto has_failed = [this](const auto& member) { return foreign_.contains(member.second); };
   return 2 * foreign > targets() && std::all_of(addresses_.begin(), addresses_.end(), has_failed);
 }
 
-void Links::forget_cluster() {
-  shared_.cluster = ClusterId();
-  shared_.timeline = TimelineId();
-  shared_.replaced = false;
-  foreign_.clear();
-  learn({});
-  leader_ = MemberId();
-  revision_ = Revision();
-  failures_ = 0;
-  next_attempt_ = shared_.now;
+void Links::on_other_cluster(LinkId id, const std::string& endpoint, const Lineage& other) {
+  const Timelines::Relation relation = shared_.timelines.relation_of(other);
+  Error why = shared_.timelines.mismatch(endpoint, other);
+  if (Attempt* const attempt = find_attempt(id)) attempt->foreign = other;
+  cut(id, why);
+  if (relation == Timelines::Relation::earlier || (relation == Timelines::Relation::unproven && !has_most_endpoints(other))) return;
+  if (shared_.options.follow_restore || relation == Timelines::Relation::successor) drop_links();
+  if (shared_.options.follow_restore) {
+    // The learned addresses stay until the new cluster names its members, because it may be at none of the configured ones.
+    shared_.timelines.move_to(other);
+    foreign_.clear();
+    zone_members_.clear();
+    leader_ = MemberId();
+    revision_ = Revision();
+    failures_ = 0;
+    start(endpoint, MemberId());
+  } else {
+    why.context += "; restart the client to use the new cluster";
+    shared_.replaced = true;
+    if (relation == Timelines::Relation::successor) superseded_ = why;
+  }
+  shared_.last_link_error = why.context;
+  replacement_ = std::move(why);
+}
+
+bool Links::expects_members() const {
+  const bool is_recovered = !shared_.timelines.own().ancestry.parent_cluster.is_zero();
+  return is_outside_zone() || (is_recovered && addresses_.size() < std::max<std::size_t>(3, targets()));
+}
+
+void Links::drop_links() {
+  note_use(false);
   drop_attempts();
   for (std::optional<Link>* link : {&main_, &retired_}) {  // they lead to members that were left behind, or named those
     if (!*link) continue;
@@ -294,9 +319,10 @@ void Links::on_closed(LinkId id, const Error& why) {
   if (link == nullptr) return;
   const bool lasted = shared_.now - (*link)->since >= shared_.options.backoff_max;
   const std::string endpoint = (*link)->endpoint;
+  const bool has_served = link == &main_ && main_->has_leader;  // then only the next attempt shows whether its member is gone
   link->reset();
   if (link == &main_) note_use(false);
-  if (useless_since_) note_failure(endpoint, why);
+  if (useless_since_ && !has_served) note_failure(endpoint, {});
   if (link == &main_) fail_attempt(why, lasted);
   if (link == &main_ && attempts_.empty()) failure_ = why;
   news_.push_back({LinkNews::Kind::lost, id, why.message()});
@@ -304,7 +330,7 @@ void Links::on_closed(LinkId id, const Error& why) {
 
 void Links::on_attempt_failed(const Attempt& attempt, const Error& why) {
   if (!main_) note_use(false);  // a link that was retired, as when its member shuts down, has not begun an outage
-  if (useless_since_) note_failure(attempt.endpoint, why);
+  if (useless_since_) note_failure(attempt.endpoint, attempt.foreign);
   if (!attempt.target.is_zero()) avoid(attempt.target, failed_avoided_for);
   if (!main_)
     fail_attempt(why, false);
@@ -317,6 +343,10 @@ void Links::on_attempt_failed(const Attempt& attempt, const Error& why) {
 /// works.
 void Links::fail_attempt(const Error& why, bool lasted) {
   shared_.last_link_error = why.context.empty() ? why.message() : why.context;
+  // After a disaster most endpoints are dead, and their errors must not hide the one that answers.
+  const auto other = std::ranges::find_if(foreign_, [](const auto& item) { return !item.second.back().cluster.is_zero(); });
+  if (other != foreign_.end() && why.code != Errc::wrong_cluster)
+    shared_.last_link_error += "; " + shared_.timelines.mismatch(other->first, other->second.back()).context;
   tls_failed_last_ = why.code == Errc::unauthenticated;
   // Waiting does not help with a refused certificate, so a report of a closed connection must not be the last word.
   if (outage_told_ && tls_failed_last_ && !std::exchange(tls_failure_told_, true))
@@ -378,9 +408,8 @@ bool Links::looks_for_zone() {
 
 void Links::on_connected(LinkId id) {
   if (find_attempt(id) == nullptr) return;
+  // It names no expected cluster, so that members of every version say who they are instead of refusing.
   protocol::ClientHello hello;
-  hello.cluster = shared_.cluster;
-  hello.timeline = shared_.timeline;
   hello.name = shared_.options.owner;
   shared_.act(Send{id, protocol::encode(hello)});
 }
@@ -412,16 +441,14 @@ void Links::on_hello(LinkId id, const protocol::Frame& frame) {
   const std::string endpoint = attempt != nullptr ? attempt->endpoint : (*find(id))->endpoint;
   const auto hello = protocol::decode_server_hello(frame.payload);
   if (!hello) return cut(id, hello.error());
-  if (!shared_.cluster.is_zero() && hello->cluster != shared_.cluster)
-    return cut(id, {Errc::wrong_cluster, endpoint + " belongs to cluster " + to_string(hello->cluster)});
-  // The timeline may have been learned on another link after this one's hello was sent.
-  if (!shared_.timeline.is_zero() && !hello->timeline.is_zero() && hello->timeline != shared_.timeline) {
-    return cut(id, {Errc::wrong_cluster, endpoint + " has timeline " + to_string(hello->timeline) + ", not " +
-                                             to_string(shared_.timeline) +
-                                             ": the cluster was recreated or restored; restart the client to use it"});
-  }
-  shared_.cluster = hello->cluster;
-  if (shared_.timeline.is_zero()) shared_.timeline = hello->timeline;
+  if (superseded_) return cut(id, *superseded_);
+  // Such a member may turn out to have any timeline, even a replaced one, so it neither serves the client nor moves it.
+  const bool awaits_timeline = hello->timeline.is_zero() && (hello->features & protocol::feature_late_timeline) != 0;
+  if (awaits_timeline && !shared_.timelines.own().timeline.is_zero())
+    return cut(id, {Errc::no_leader, endpoint + " has not learned its timeline from a leader yet"});
+  const Lineage lineage{hello->cluster, hello->timeline, hello->ancestry};
+  if (shared_.timelines.relation_of(lineage) != Timelines::Relation::own) return on_other_cluster(id, endpoint, lineage);
+  shared_.timelines.learn(lineage);
   if (hello->request_bytes_max != 0) shared_.request_bytes_max = hello->request_bytes_max;
   if (attempt == nullptr) return;  // a hello is repeated only to name the timeline or a new limit
   if (!is_better(*attempt, *hello)) return cut(id, {Errc::no_leader, endpoint + " is no better than the member that serves"});

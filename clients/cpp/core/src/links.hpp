@@ -60,6 +60,8 @@ class Links {
   [[nodiscard]] bool looks_for_zone();
   /// A zone is preferred, but the serving member is in another one.
   [[nodiscard]] bool is_outside_zone() const { return main_ && !shared_.options.zone.empty() && !is_in_zone(main_->member); }
+  /// The member list is worth reading often: the preferred zone does not serve, or a recovery has left too few members.
+  [[nodiscard]] bool expects_members() const;
 
   /// The link that requests go over; nothing while there is none.
   [[nodiscard]] std::optional<LinkId> serving() const;
@@ -71,8 +73,6 @@ class Links {
   [[nodiscard]] std::optional<Error> take_failure() { return std::exchange(failure_, std::nullopt); }
   /// Why the cluster counts as replaced, if a connection has failed since the last call and it does.
   [[nodiscard]] std::optional<Error> take_replacement() { return std::exchange(replacement_, std::nullopt); }
-  /// Accepts the next cluster that answers.
-  void forget_cluster();
   /// No member with a leader has been heard since the last failure.
   [[nodiscard]] bool is_in_outage() const { return useless_since_.has_value(); }
   /// Adds the serving member.
@@ -92,6 +92,7 @@ class Links {
     Revision needed;                                ///< a member of the zone takes over only when it has reached this
     std::optional<protocol::ServerHello> hello{};  ///< set while it is asked for its revision
     std::optional<Instant> ask_at{};
+    Lineage foreign{};  ///< the other cluster that has answered, if any
   };
   struct Link {
     LinkId id;
@@ -144,8 +145,10 @@ class Links {
   void tell_outage();
   [[nodiscard]] std::size_t address_count(const std::string& endpoint) const;
   [[nodiscard]] std::size_t targets() const;
-  void note_failure(const std::string& endpoint, const Error& why);
-  [[nodiscard]] bool is_replaced() const;
+  void note_failure(const std::string& endpoint, const Lineage& foreign);
+  [[nodiscard]] bool has_most_endpoints(const Lineage& other) const;
+  void on_other_cluster(LinkId id, const std::string& endpoint, const Lineage& other);
+  void drop_links();
 
   Shared& shared_;
   std::optional<Link> main_;
@@ -173,9 +176,10 @@ class Links {
   std::vector<LinkNews> news_;
   std::optional<Error> failure_;
   std::map<std::string, std::size_t> address_counts_;
-  /// Of each endpoint, since a leader was last known: whether its latest connections, one for each address, met another cluster.
-  std::map<std::string, std::deque<bool>> foreign_;
-  std::string foreign_reason_;
+  /// Of each endpoint, since a leader was last known: the other clusters that its latest connections met, one for each address.
+  /// A connection that failed in another way has a zero entry.
+  std::map<std::string, std::deque<Lineage>> foreign_;
+  std::optional<Error> superseded_;  ///< a successor has answered, and the client does not follow: no member serves it again
   std::optional<Error> replacement_;
   std::uint64_t connections_ = 0;
   bool closed_ = false;

@@ -215,7 +215,7 @@ Operations::After Operations::on_reply(LinkId link, std::uint64_t wire_id, WireR
   if (std::ranges::any_of(reply.lease_ages, [&](Duration age) { return operation.sent - age < operation.submitted; }))
     return on_refused(id, operation, {{Errc::unknown_outcome, "the renewal has not committed yet"}, {}});
   if (auto* body = std::get_if<Reply>(&reply.body)) {
-    body->header.cluster = shared_.cluster;
+    body->header.cluster = shared_.timelines.own().cluster;
     complete(id, std::move(*body));
     return After::done;
   }

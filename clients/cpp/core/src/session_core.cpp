@@ -162,7 +162,7 @@ ClientStats SessionCore::stats() const {
   parts_->links.describe(stats);
   return stats;
 }
-ClusterId SessionCore::cluster() const { return parts_->shared.cluster; }
+ClusterId SessionCore::cluster() const { return parts_->shared.timelines.own().cluster; }
 const std::string& SessionCore::last_link_error() const { return parts_->shared.last_link_error; }
 
 }  // namespace conclave::client

@@ -7,7 +7,7 @@
 namespace conclave::client {
 namespace {
 constexpr Duration members_refresh_interval = std::chrono::minutes(1);  // members are added, removed and moved
-constexpr Duration zone_refresh_interval = seconds(10);                 // while no member of the preferred zone serves
+constexpr Duration short_refresh_interval = seconds(10);                // while the client expects further members
 constexpr std::size_t renewed_at_once_max = 10'000;
 }  // namespace
 
@@ -38,7 +38,7 @@ void SessionCore::Parts::work() {
   renew_leases(link);
   report_lease_changes();
   if (!link) return;
-  const Duration refresh_interval = links.is_outside_zone() ? zone_refresh_interval : members_refresh_interval;
+  const Duration refresh_interval = links.expects_members() ? short_refresh_interval : members_refresh_interval;
   const bool members_old = members_requested != *link || shared.now - members_requested_at >= refresh_interval;
   // Only responses name the leader, and a client that just watches gets none.
   const bool probes = links.is_in_outage() && shared.now - members_requested_at >= shared.options.ping_interval;
@@ -84,8 +84,7 @@ void SessionCore::Parts::on_replaced(const Error& why) {
     report_lease_changes();
     operations.fail_sent(why);
     watches.end_begun({Errc::compacted, "the cluster was restored or recreated; read the keys again"});
-    links.forget_cluster();
-    return follow_link_news();
+    return;
   }
   // Waits end before their leases, so that they give this reason.
   operations.fail_all(why);

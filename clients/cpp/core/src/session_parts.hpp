@@ -27,14 +27,12 @@ struct InternalRequest {
 
 struct SessionCore::Parts {
   Parts(SessionOptions options, Prng prng, Instant now)
-      : shared{std::move(options), std::move(prng), now, {}, {}, {}, {}, {}, 0, 0, {}},
+      : shared{std::move(options), std::move(prng), now, {}, {}},
         links(shared),
         login(shared),
         watches(shared),
         operations(shared, watches),
-        leases(shared.options.drift_ppm) {
-    shared.cluster = shared.options.cluster;
-  }
+        leases(shared.options.drift_ppm) {}
 
   void settle();
   void work();

@@ -8,6 +8,7 @@
 #include "conclave/client/session_core.hpp"
 #include "conclave/protocol/limits.hpp"
 #include "home.hpp"
+#include "timelines.hpp"
 #include "wire.hpp"
 
 namespace conclave::client {
@@ -25,9 +26,8 @@ struct Shared {
   Instant now;
   std::vector<Action> actions;
   Encoder encoder;
-  ClusterId cluster;
-  TimelineId timeline;  ///< the first one that a member named; members of another one refuse this client
-  std::string last_link_error;
+  Timelines timelines{options.cluster};
+  std::string last_link_error{};
   std::uint64_t features = 0;  ///< of the serving link
   std::uint64_t wire_ids = 0;
   Home home{};  ///< of the user

@@ -82,9 +82,9 @@ struct ClientOptions {
   std::string password_file{};  ///< holds it instead, in one line; read for each login, so that a new password needs no restart
   /// True: when a connection fails, calls fail with its error instead of waiting for the next attempt. For probing one endpoint.
   bool fail_fast = false;
-  /// True: go on with the cluster that has replaced the known one on the same endpoints, be it restored or empty. Everything held is
+  /// True: go on with the cluster that has replaced the known one (docs/concepts/timelines.md). Everything held is
   /// lost, writes under way end with an unknown outcome, and watches end with `compacted`. Waits and views go on by themselves.
-  /// Revisions and fencing tokens keep growing only if the new cluster was restored from the old one.
+  /// Revisions and fencing tokens keep growing only if the new cluster was restored or recovered from the old one.
   bool follow_restore = false;
   /// Prefer a member of this zone (conclaved --zone) to the leader. It serves reads and watches, and passes writes on. While no
   /// member of the zone works, any other serves. Empty: no preference. Needs follow_leader, which learns the members' addresses.

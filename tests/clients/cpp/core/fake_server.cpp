@@ -151,7 +151,9 @@ void Bench::hello(std::uint64_t member, std::uint64_t leads, std::uint64_t featu
   core.on_connected(link, now);
   pump();
   protocol::ServerHello hello;
-  hello.cluster = cluster;
+  hello.cluster = lineage.cluster;
+  hello.timeline = lineage.timeline;
+  hello.ancestry = lineage.ancestry;
   hello.member = MemberId(member);
   hello.leader = MemberId(leads);
   hello.features = features;

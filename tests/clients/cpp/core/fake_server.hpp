@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "conclave/base/lineage.hpp"
 #include "conclave/client/session_core.hpp"
 #include "conclave/protocol/version.hpp"
 
@@ -73,7 +74,7 @@ class Bench {
 
   Instant now{seconds(50)};
   std::uint64_t leader = 1;  ///< as every answer says
-  ClusterId cluster{77};     ///< as every hello says
+  Lineage lineage{ClusterId(77)};  ///< as every hello says
   bool answers_pings = false;  ///< while time passes: members are slow, but not silent
   SessionCore core;
   std::vector<Sent> sent;

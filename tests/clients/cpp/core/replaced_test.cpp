@@ -8,7 +8,7 @@ namespace {
 
 /// For two seconds each connection meets another cluster if its endpoint is among `foreign`, and is refused otherwise.
 void meet_another_cluster(Bench& bench, const std::vector<std::string>& foreign) {
-  bench.cluster = ClusterId(78);
+  bench.lineage.cluster = ClusterId(78);
   bench.lose_link();
   for (int step = 0; step < 200 && !bench.core.connected(); ++step) {
     bench.run(milliseconds(10));

@@ -7,6 +7,7 @@
 
 #include "conclave/base/bytes.hpp"
 #include "conclave/base/ids.hpp"
+#include "conclave/base/lineage.hpp"
 #include "conclave/base/peer_report.hpp"
 #include "conclave/base/result.hpp"
 #include "conclave/protocol/limits.hpp"
@@ -38,6 +39,7 @@ struct ServerHello {
   std::uint32_t requests_max = requests_in_flight_max;
   MachineVersion machine_version;
   TimelineId timeline{};  ///< zero: none yet
+  Ancestry ancestry{};
   bool operator==(const ServerHello&) const = default;
 };
 struct PeerHello {

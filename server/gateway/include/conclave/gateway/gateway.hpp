@@ -51,6 +51,8 @@ class Gateway {
   [[nodiscard]] engine::ClientLinks& clients(engine::ClientLinks& others);
   /// After each pass of the engine: requests are admitted by the limits of these settings, and by whether there is a leader.
   void follow(const raft::ClusterSettings& settings, const engine::ReplyHeader& now);
+  /// After each pass of the engine: requests that expect another timeline are refused.
+  void set_timeline(const raft::Timeline& timeline);
   /// After each pass of the engine: hands its output to the threads.
   void flush();
   /// Further paths, for what else the member serves on this port: their handlers run on the engine's thread, with an exchange that

@@ -1,0 +1,60 @@
+#include "timelines.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "mutants.hpp"
+
+namespace conclave::client {
+namespace {
+
+bool begins_later(const Lineage& one, const Lineage& other) {
+  return !other.ancestry.first_revision.is_zero() && one.ancestry.first_revision > other.ancestry.first_revision;
+}
+
+/// Whether `later` was recovered from `earlier`, or is a later recovery of the same family (decision 0303).
+bool succeeds(const Lineage& later, const Lineage& earlier) {
+  const Ancestry& from = later.ancestry;
+  return is_same_timeline({from.parent_cluster, from.parent}, earlier) ||
+         (is_same_family(from.parent, earlier.timeline) && begins_later(later, earlier));
+}
+
+std::string lineage_text(const Lineage& lineage) {
+  return "cluster " + to_string(lineage.cluster) + (lineage.timeline.is_zero() ? "" : ", timeline " + to_string(lineage.timeline));
+}
+
+}  // namespace
+
+bool is_same_timeline(const Lineage& one, const Lineage& other) {
+  return one.cluster == other.cluster && (one.timeline.is_zero() || other.timeline.is_zero() || one.timeline == other.timeline);
+}
+
+void Timelines::learn(const Lineage& own) {
+  own_.cluster = own.cluster;
+  if (own_.timeline.is_zero()) own_.timeline = own.timeline;
+  if (own.ancestry != Ancestry{}) own_.ancestry = own.ancestry;
+}
+
+void Timelines::move_to(const Lineage& next) { left_.push_back(std::exchange(own_, next)); }
+
+Timelines::Relation Timelines::relation_of(const Lineage& other) const {
+  if (own_.cluster.is_zero() || is_same_timeline(own_, other)) return Relation::own;
+  const auto rules_out = [&](const Lineage& known) { return is_same_timeline(known, other) || succeeds(known, other); };
+  if (rules_out(own_) || std::ranges::any_of(left_, rules_out))
+    return mutants::return_to_old_timeline ? Relation::unproven : Relation::earlier;
+  // `recover --keep` may continue a timeline that the client has left for a restored or empty cluster.
+  const auto is_continued = [&](const Lineage& left) { return succeeds(other, left) && begins_later(other, own_); };
+  const bool is_proven = succeeds(other, own_) || std::ranges::any_of(left_, is_continued);
+  return is_proven && !mutants::follow_only_majority ? Relation::successor : Relation::unproven;
+}
+
+Error Timelines::mismatch(const std::string& endpoint, const Lineage& other) const {
+  const std::string text = "expected " + lineage_text(own_) + ", but " + endpoint + " belongs to " + lineage_text(other);
+  const Relation relation = relation_of(other);
+  if (relation == Relation::successor) return {Errc::wrong_cluster, text + ": a recovery has replaced the cluster"};
+  if (relation == Relation::earlier)
+    return {Errc::wrong_cluster, text + ": that cluster was replaced, and a running client never returns to it"};
+  return {Errc::wrong_cluster, text + ": the cluster was recreated or restored, or the address is wrong"};
+}
+
+}  // namespace conclave::client

@@ -1,0 +1,116 @@
+import { ConclaveError } from "./errors.js";
+import { Scope } from "./scope.js";
+
+/** A recovery or restore adds at least a billion to the revision. Half of that allows for the writes that it has lost. */
+const REVISION_JUMP = 500_000_000;
+
+/** One life of a cluster. Zero stands for what is not known, and only a recovery sets the parent. */
+class Lineage {
+  /** @param {bigint[]} numbers As in the header Conclave-Timeline. */
+  constructor([cluster = 0n, timeline = 0n, parentCluster = 0n, parent = 0n, firstRevision = 0n] = []) {
+    this.cluster = cluster;
+    this.timeline = timeline;
+    this.parentCluster = parentCluster;
+    this.parent = parent;
+    this.firstRevision = firstRevision;
+  }
+
+  /** @param {Lineage} other */
+  is(other) {
+    return this.cluster === other.cluster && (!this.timeline || !other.timeline || this.timeline === other.timeline);
+  }
+
+  /** @param {Lineage} other */
+  beginsAfter(other) {
+    return other.firstRevision > 0n && this.firstRevision > other.firstRevision;
+  }
+
+  /**
+   * A recovered timeline inherits the upper half of its parent's id.
+   * @param {Lineage} earlier
+   */
+  succeeds(earlier) {
+    const sameFamily = this.parent > 0n && earlier.timeline > 0n && this.parent >> 32n === earlier.timeline >> 32n;
+    return earlier.is(new Lineage([this.parentCluster, this.parent])) || (sameFamily && this.beginsAfter(earlier));
+  }
+
+  toString() {
+    return `cluster ${this.cluster}, timeline ${this.timeline}`;
+  }
+}
+
+/** Decides which cluster the client uses, by the rule in docs/concepts/timelines.md. */
+export class Timelines {
+  #endpoints;
+  #onMove;
+  #own = new Lineage();
+  #highestRevision = 0;
+  /** @type {Lineage[]} */
+  #left = [];
+  /** @type {Map<URL, Lineage>} The endpoints that have failed since the last success, with the other cluster that answered there. */
+  #failed = new Map();
+  /** Ends with the timeline. Its replacement has the old leases, with holds that were released since, and without the latest ones. */
+  scope = new Scope();
+
+  /** @param {number} endpoints @param {(endpoint: URL) => void} onMove Gets the endpoint at which a replacement has answered. */
+  constructor(endpoints, onMove) {
+    this.#endpoints = endpoints;
+    this.#onMove = onMove;
+  }
+
+  /** The header Conclave-Timeline of a request. Members of other timelines refuse the request. */
+  get expected() {
+    return `${this.#own.cluster} ${this.#own.timeline}`;
+  }
+
+  /** @param {URL} endpoint */
+  noteFailure(endpoint) {
+    if (!this.#failed.has(endpoint)) this.#failed.set(endpoint, new Lineage());
+  }
+
+  /**
+   * Returns why the client does not use the timeline that has answered, if it does not.
+   * @param {URL} endpoint @param {string} header @param {boolean} succeeded
+   * @param {number} revision Only from members up to version 0.4, whose only proof is its jump.
+   */
+  admit(endpoint, header, succeeded, revision) {
+    if (!/^[1-9]\d*( \d+)*$/.test(header)) return undefined;
+    const [own, from] = [this.#own, new Lineage(header.split(" ").map(BigInt))];
+    if (!own.cluster || own.is(from)) {
+      this.#learn(from, revision);
+      this.#failed.delete(endpoint);
+      if (succeeded) this.#failed.clear();
+      return undefined;
+    }
+    this.#failed.set(endpoint, from);
+    if ([own, ...this.#left].some((known) => known.is(from) || known.succeeds(from)))
+      return `${from} was replaced, and a running client never returns to it`;
+    // `recover --keep` may continue a timeline that the client has left.
+    const isSuccessor = from.succeeds(own) || this.#left.some((left) => from.succeeds(left) && from.beginsAfter(own));
+    const hasJumped = revision > this.#highestRevision + REVISION_JUMP;
+    if (!isSuccessor && !hasJumped && !this.#hasMostEndpoints(from))
+      return `expected ${own}, but the member belongs to ${from}; restart the program if that is the right cluster`;
+    this.#left.push(own);
+    this.#own = from;
+    this.#highestRevision = Math.max(revision, Number(from.firstRevision));
+    this.#failed.clear();
+    this.scope.end(new ConclaveError("lost", `the cluster was restored or replaced (it changed from ${own} to ${from})`));
+    this.scope = new Scope();
+    this.#onMove(endpoint);
+    return undefined;
+  }
+
+  /** @param {Lineage} own @param {number} revision */
+  #learn(own, revision) {
+    this.#highestRevision = Math.max(this.#highestRevision, revision, Number(own.firstRevision));
+    const timeline = this.#own.timeline || own.timeline;
+    if (!this.#own.cluster || own.parentCluster || own.firstRevision) this.#own = own;
+    this.#own.timeline = timeline;
+  }
+
+  /** @param {Lineage} other */
+  #hasMostEndpoints(other) {
+    const count = [...this.#failed.values()].filter((found) => found.is(other)).length;
+    return this.#failed.size === this.#endpoints && 2 * count > this.#endpoints;
+  }
+}
