@@ -108,9 +108,10 @@ void Live::take(const RowChange& change, Touched& touched) {
 void Live::apply(Revision revision, std::span<const RowChange> changes) {
   Touched touched;
   for (const RowChange& change : changes) take(change, touched);
-  const bool is_first = !is_filled_;
+  // Only a cluster that has replaced the known one changes keys without a higher revision.
+  const bool is_first = !is_filled_ || revision < revision_ || (revision == revision_ && !changes.empty());
   is_filled_ = true;
-  if (!is_first && revision <= revision_) return;
+  if (!is_first && revision == revision_) return;
   revision_ = revision;
   const bool is_seen =
       !touched.jobs.empty() || !touched.agents.empty() || !touched.schedules.empty() || touched.freeze || touched.scheduler;

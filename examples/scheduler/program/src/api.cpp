@@ -83,6 +83,7 @@ Result<Client> open_callers_client(const GlobalFlags& global, const api::Credent
   connection.password_file.clear();
   auto options = program::client_options(connection, "scheduler api");
   if (!options) return fail(options.error());
+  options->follow_restore = true;
   options->user = credentials.user;
   options->password = credentials.password;
   return Client::open(std::move(*options));
@@ -94,12 +95,7 @@ int run_api(const GlobalFlags& global, const ApiFlags& flags) {
   StderrLog log;
   asio::io_context io(1);
   asio::signal_set signals(io, SIGTERM, SIGINT);
-  int exit_code = exit_ok;
-  const auto on_replaced = [&] {
-    exit_code = exit_error;
-    signals.cancel();
-  };
-  auto session = Session::open(global, "scheduler api", Session::Kind::daemon, [&io, on_replaced] { asio::post(io, on_replaced); });
+  auto session = Session::open(global, "scheduler api", Session::Kind::daemon);
   if (!session) return report(session.error());
   const auto on_refusal = [&log](const std::string& why) { log.warning(why); };
   const api::LoginPolicy login{flags.requires_login, !global.connection.user.empty()};
@@ -114,7 +110,7 @@ int run_api(const GlobalFlags& global, const ApiFlags& flags) {
   service.show_server(**server);
   publish_page_address(*session, page_host(options->host, flags.doors.hosts), (*server)->port(), options->tls.enabled());
   signals.async_wait([&](std::error_code failed, int) {
-    if (failed && exit_code == exit_ok) return;
+    if (failed) return;
     service.stop();
     (*server)->stop(stop_patience, [&io] { io.stop(); });
   });
@@ -127,7 +123,7 @@ int run_api(const GlobalFlags& global, const ApiFlags& flags) {
   log.info("listening", {{"host", options->host}, {"port", static_cast<std::uint64_t>((*server)->port())}});
   static_cast<void>(sd_notify(0, "READY=1"));
   io.run();
-  return exit_code;
+  return exit_ok;
 }
 
 }  // namespace

@@ -185,14 +185,6 @@ bool end_agent(const Session& session, const std::shared_ptr<Agent>& agent, Exec
   std::_Exit(aside && *aside ? exit_ok : exit_error);
 }
 
-void stop_runs(const Session& session, Executor& executor) {
-  const auto stop_all = [&] {
-    for (const RunId& run : executor.runs()) executor.stop(run);
-    return true;
-  };
-  there<bool>(session, stop_all, true);
-}
-
 int run_agent(const GlobalFlags& global, const AgentFlags& flags) {
   const Supervisor supervisor;
   std::signal(SIGCHLD, SIG_IGN);  // keepers are reaped by the kernel: what came of them stands in files
@@ -201,7 +193,10 @@ int run_agent(const GlobalFlags& global, const AgentFlags& flags) {
   auto groups = groups_of(flags);
   if (!groups) return report(groups.error());
   std::unique_ptr<http::MetricsPort> metrics;
-  auto session = supervisor.open_session(global, "agent " + flags.name);
+  const auto started = std::make_shared<std::weak_ptr<Agent>>();  // of the client's thread
+  auto session = Session::open(global, "agent " + flags.name, Session::Kind::daemon, [started] {
+    if (const auto running = started->lock()) running->on_cluster_replaced();
+  });
   if (!session) return report(session.error());
   options->env = {{"CONCLAVE_ENDPOINTS", global.connection.endpoints}, {"CONCLAVE_SCHEDULER", global.scheduler}};
   const auto keep = std::chrono::duration_cast<std::chrono::seconds>(flags.keep);
@@ -219,10 +214,12 @@ int run_agent(const GlobalFlags& global, const AgentFlags& flags) {
     return there<bool>(
         *session, [&] { return agent->was_replaced(); }, true);
   };
-  const Supervisor::End end = supervisor.run(
-      *session, ttls_per_rights_check * flags.ttl, [agent] { agent->start(); }, has_lost_name);
-  if (end == Supervisor::End::cluster_replaced) stop_runs(*session, **executor);
-  if (end == Supervisor::End::cluster_replaced || end == Supervisor::End::permission_denied) {
+  const auto start = [agent, started] {
+    *started = agent;
+    agent->start();
+  };
+  const Supervisor::End end = supervisor.run(*session, ttls_per_rights_check * flags.ttl, start, has_lost_name);
+  if (end == Supervisor::End::permission_denied) {
     // Closing the client would revoke the lease, which must outlast the runs. Their keepers kill them before it expires.
     std::fflush(nullptr);
     std::_Exit(exit_error);
@@ -280,7 +277,7 @@ void show(const Scheduler& scheduler, const http::LatencyHistogram& latency, htt
 int run_scheduler(const GlobalFlags& global, const LeaderFlags& flags) {
   const Supervisor supervisor;
   std::unique_ptr<http::MetricsPort> metrics;
-  auto session = supervisor.open_session(global, "scheduler");
+  auto session = Session::open(global, "scheduler", Session::Kind::daemon);
   if (!session) return report(session.error());
   LeaderOptions options = flags.options;
   options.keeper = {flags.ttl, recipes::default_owner()};

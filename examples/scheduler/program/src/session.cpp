@@ -26,11 +26,11 @@ Result<Session> Session::open(const GlobalFlags& flags, const std::string& name,
     return fail(good.error().code, "--name: " + good.error().context);
   auto options = program::client_options(flags.connection, name);
   if (!options) return fail(options.error());
+  options->follow_restore = kind == Kind::daemon;
   if (kind == Kind::daemon)
     options->on_news = [on_replaced = std::move(on_replaced)](const ConnectionEvent& event) {
-      const bool exits = event.kind == ConnectionEvent::Kind::replaced && on_replaced;
-      program::print_error("conclave-scheduler", (exits ? "exiting: " : "") + program::connection_event_text(event));
-      if (exits) on_replaced();
+      program::print_error("conclave-scheduler", program::connection_event_text(event));
+      if (event.kind == ConnectionEvent::Kind::replaced && on_replaced) on_replaced();
     };
   auto client = Client::open(std::move(*options));
   if (!client) return fail(client.error());

@@ -32,7 +32,7 @@ class Session {
  public:
   /// A daemon retries for ever, so it logs why it cannot connect; a command reports that as the error of its request.
   enum class Kind : std::uint8_t { command, daemon };
-  /// A daemon must exit when `on_replaced` is called, on the client's thread: its client never works with a restored cluster.
+  /// A daemon goes on with a cluster that has replaced the known one. `on_replaced` is then called on the client's thread.
   [[nodiscard]] static Result<Session> open(const GlobalFlags& flags, const std::string& name, Kind kind = Kind::command,
                                             std::function<void()> on_replaced = {});
   Session(Session&&) = default;

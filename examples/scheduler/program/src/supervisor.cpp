@@ -38,8 +38,7 @@ bool is_denied(const Result<Reply>& reply) { return !reply && reply.error().code
 
 /// True if the request did not get as far as the check of its rights.
 bool is_inconclusive(const Error& error) {
-  return recipes::core::may_pass(error.code) || error.code == Errc::deadline_exceeded || error.code == Errc::unauthenticated ||
-         error.code == Errc::wrong_cluster;
+  return recipes::core::may_pass(error.code) || error.code == Errc::deadline_exceeded || error.code == Errc::unauthenticated;
 }
 
 std::string denial_text(const Session& session, const Error& error) {
@@ -57,14 +56,10 @@ Supervisor::Supervisor() {
   pthread_sigmask(SIG_BLOCK, &signals_, nullptr);
 }
 
-Result<Session> Supervisor::open_session(const GlobalFlags& flags, const std::string& name) const {
-  return Session::open(flags, name, Session::Kind::daemon, [is_replaced = is_replaced_] { *is_replaced = true; });
-}
-
 std::optional<Supervisor::End> Supervisor::await_end(milliseconds patience) const {
   const timespec span{patience.count() / 1000, patience.count() % 1000 * 1'000'000};
   if (const int signal = sigtimedwait(&signals_, nullptr, &span); signal >= 0) return signal == SIGINT ? End::stop : End::restart;
-  return *is_replaced_ ? std::optional(End::cluster_replaced) : std::nullopt;
+  return std::nullopt;
 }
 
 std::optional<Supervisor::End> Supervisor::await_rights(const Session& session) const {

@@ -1,9 +1,7 @@
 #pragma once
 
-#include <atomic>
 #include <csignal>
 #include <functional>
-#include <memory>
 
 #include "session.hpp"
 
@@ -14,15 +12,12 @@ namespace conclave::scheduler {
 class Supervisor {
  public:
   /// `restart` is SIGTERM and `stop` is SIGINT, as the units send them.
-  enum class End : std::uint8_t { restart, stop, finished, cluster_replaced, permission_denied };
+  enum class End : std::uint8_t { restart, stop, finished, permission_denied };
 
   /// Blocks SIGTERM and SIGINT, in this thread and in all that it starts afterwards.
   Supervisor();
-  /// Opens the daemon's session. The supervisor learns from it when the cluster is replaced.
-  [[nodiscard]] Result<Session> open_session(const GlobalFlags& flags, const std::string& name) const;
   /// Tells systemd that the settings are valid, and waits until the user has the rights that the daemon needs. Then calls `start`
-  /// on the client's thread, and waits for a reason to end. The rights are checked again every `check_every`. A refusal and a
-  /// replaced cluster are logged.
+  /// on the client's thread, and waits for a reason to end. The rights are checked again every `check_every`. A refusal is logged.
   [[nodiscard]] End run(const Session& session, milliseconds check_every, std::function<void()> start,
                         const std::function<bool()>& is_finished) const;
 
@@ -31,7 +26,6 @@ class Supervisor {
   [[nodiscard]] std::optional<End> await_rights(const Session& session) const;
 
   sigset_t signals_{};
-  std::shared_ptr<std::atomic<bool>> is_replaced_ = std::make_shared<std::atomic<bool>>(false);
 };
 
 }  // namespace conclave::scheduler

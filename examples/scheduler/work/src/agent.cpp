@@ -62,6 +62,13 @@ void Agent::stop() {
   if (asks_) asks_->stop();
 }
 
+void Agent::on_cluster_replaced() {
+  // The new cluster may have the key of an earlier process of this name, and assignments that were reported since.
+  first_ = true;
+  ended_.clear();
+  for (const RunId& run : executor_.runs()) executor_.stop(run);
+}
+
 AgentRecord Agent::wanted() const {
   AgentRecord record = options_.record;
   record.leaving = leaving_ || reboots_;

@@ -38,7 +38,7 @@ def overruns_and_failed_hooks_are_shown(park, browser):
     assert "exit code 1; its --on-failure job mute-" in park.verb("schedule", "show", "mute")
 
 
-def services_exit_when_the_cluster_is_replaced(park, browser):
+def services_go_on_when_the_cluster_is_replaced(park, browser):
     park.submit("long", f"trap 'touch {park.path('stopped')}; exit' TERM; touch {park.path('started')}; sleep 600 & wait")
     wait_for("the job has started", (park.directory / "started").exists)
     park.cluster.kill(0)
@@ -46,9 +46,14 @@ def services_exit_when_the_cluster_is_replaced(park, browser):
     park.cluster.start()
     park.cluster.await_ready()
     for name in ("scheduler", "a0", "api"):
-        park[name].await_output("exiting: the cluster was replaced")
-        assert park[name].process.wait(TIMEOUT) == 1, park[name].log()
+        park[name].await_output("the cluster was replaced")
     wait_for("the job is stopped", (park.directory / "stopped").exists)
+    park.submit("afterwards", "true")
+    park.await_phase("afterwards", "succeeded")
+    browser.until("the page shows the new cluster", lambda: "afterwards" in browser.text("body"))
+    for name in ("a0", "scheduler", "api"):
+        park[name].process.terminate()
+        assert park[name].process.wait(TIMEOUT) == 0, park[name].log()
     browser.until("the page is not live", lambda: "Connection lost" in browser.text("#link") and browser.text("#leader") == "")
 
 
@@ -95,7 +100,7 @@ def missing_rights_are_reported(park, browser):
 def main(arguments):
     with Park(arguments[0]) as park, Browser() as browser:
         park.await_leader()
-        for part in (overruns_and_failed_hooks_are_shown, services_exit_when_the_cluster_is_replaced, missing_rights_are_reported):
+        for part in (overruns_and_failed_hooks_are_shown, services_go_on_when_the_cluster_is_replaced, missing_rights_are_reported):
             part(park, browser)
             print(part.__name__)
     return 0

@@ -54,6 +54,8 @@ class Agent : public std::enable_shared_from_this<Agent> {
   void set_needs_reboot(bool needs);
   /// The same, but they also prefer agents that need a reboot to this one.
   void set_unhealthy(bool is_unhealthy);
+  /// The client has moved to a cluster that replaced the known one. Stops all runs, because that cluster may not know of them.
+  void on_cluster_replaced();
   /// Lets go of everything at once and tells nobody; what runs goes on until its time is over.
   void stop();
 
