@@ -73,7 +73,9 @@ void Context::complete(OwnView& view) const {
 /// behind a broken link, and the two must meet.
 void Context::follow(const raft::Membership& membership) {
   const std::vector<ListedMember> earlier = std::exchange(peers, addresses_in(membership));
-  if (peers_note.empty() || membership.voters.size() >= membership.timeline.former_voters) return;
+  // Until its log arrives, a joining member knows only the voters that admitted it, and those may yield to another history.
+  const bool is_joining = std::ranges::count(peers, self.name, &ListedMember::name) == 0;
+  if (peers_note.empty() || (!is_joining && membership.voters.size() >= membership.timeline.former_voters)) return;
   for (const ListedMember& peer : earlier)
     if (std::ranges::count(peers, peer.name, &ListedMember::name) == 0) peers.push_back(peer);
 }
