@@ -73,14 +73,14 @@ TEST_CASE("the founding world really founds, loses directories, rejoins and rest
   CHECK(report.directories_lost >= 200);
   CHECK(report.interrupted_starts >= 50);
   CHECK(report.writes >= 5'000);
-  CHECK(report.clients_refused >= 50);
+  CHECK(report.clients_moved >= 50);
   CHECK(report.self_repairs >= 20);
   // Only a few seeds in a hundred get there, and which ones changes with any change to the timing of a member.
-  for (std::uint64_t seed = 201; seed <= 500 && report.timelines_refused < 5; ++seed) {
+  for (std::uint64_t seed = 201; seed <= 500 && report.moves_within_id < 5; ++seed) {
     CAPTURE(seed);
     REQUIRE(run_once(counted, seed, RunOptions{}).violation.value_or("") == "");
   }
-  CHECK(report.timelines_refused >= 5);
+  CHECK(report.moves_within_id >= 5);
 }
 
 TEST_CASE("the schedules world keeps its rules, and really replaces, pauses, resumes and misses", "[long]") {
@@ -174,8 +174,11 @@ TEST_CASE("the disasters world keeps its rules, and really recovers, refuses, yi
   }
   for (const std::uint64_t count :
        {report.from_members, report.from_backups, report.unattended, report.refusals, report.yields, report.contests, report.evictions,
-        report.choices, report.repairs})
+        report.choices, report.repairs, report.machine_losses, report.clients_moved})
     CHECK(count >= 20);
+  for (const std::uint64_t count : {report.forced, report.drills, report.restores_recovered}) CHECK(count >= 5);
+  CHECK(report.given_up_by_mode.size() == 8);
+  CHECK(report.clients_stranded * 10 <= report.clients_moved);
 }
 
 TEST_CASE("the rollbacks world keeps its rules, and members really find their loss", "[long]") {

@@ -5,8 +5,8 @@
 
 namespace conclave::sim {
 
-/// Whole members with --members, whose disks are lost, unmounted, damaged, cloned, full or hung, on a broken network and with wrong
-/// clocks, and an operator who does whatever the doctor advises. Adds to `report`. Throws Violation.
+/// Whole members in all start modes, whose disks are lost, unmounted, damaged, cloned, full or hung, on a broken network and with
+/// wrong clocks, and an operator who does whatever the doctor advises. Adds to `report`. Throws Violation.
 void run_disasters(World& world, const RunOptions& options, SiteReport& report);
 void run_disasters_world(World& world, const RunOptions& options);
 

@@ -4,7 +4,7 @@
 
 namespace conclave::sim {
 
-using Advice = lifecycle::Diagnosis::Step;
+using Advice = advice::Step;
 
 std::optional<lifecycle::Findings> ObedientOperator::diagnose(ListedMachine& machine) {
   const auto found = std::make_shared<std::optional<lifecycle::Findings>>();
@@ -32,31 +32,79 @@ bool ObedientOperator::submit(ListedMachine& target, const std::string& plan) {
   return true;
 }
 
-std::string ObedientOperator::consult(ListedMachine& machine) {
-  auto findings = diagnose(machine);
-  if (findings && !findings->diagnosis.choices.empty() && prng_.chance(1, 3) && site_.report.choices != choices_max_) {
-    const std::string& chosen = findings->diagnosis.choices.front().member;
-    keep_ = std::ranges::find(findings->diagnosis.copies, chosen, &StateCopy::holder)->cluster;
-    ++site_.report.choices;
-    findings = diagnose(machine);
+ListedMachine* ObedientOperator::reach(const ListedMachine& from, const std::string& address) const {
+  for (const auto& machine : site_.machines) {
+    if (machine->config().client_address != address || !machine->driver().view()) continue;
+    const bool is_cut =
+        site_.network.is_cut(from.endpoint(), machine->endpoint()) || site_.network.is_cut(machine->endpoint(), from.endpoint());
+    if (reaches_all || !is_cut) return machine.get();
   }
-  if (findings && findings->diagnosis.step == Advice::recover)
-    findings = diagnose(site_.machine_named(findings->diagnosis.targets.front()));
-  if (!findings) return "the doctor does not respond";
-  const lifecycle::Diagnosis& diagnosis = findings->diagnosis;
-  const auto recovers = [](const peering::PeerAnswer& answer) { return answer.report && answer.report->recovering; };
-  if (std::ranges::any_of(findings->survey.answers, recovers)) return keep_ = {}, "a recovery is under way";
+  return nullptr;
+}
+
+Result<advice::Report> ObedientOperator::run_doctor(const ListedMachine& from) {
+  constexpr int requests_max = 40;
+  std::vector endpoints{from.config().client_address};
+  for (const auto& machine : site_.machines)
+    if (machine.get() != &from) endpoints.push_back(machine->config().client_address);
+  advice::Evidence evidence{endpoints};
+  for (int request = 0; request < requests_max; ++request) {
+    const advice::Word word = advice::last_word(evidence);
+    if (const auto* report = std::get_if<advice::Report>(&word)) return *report;
+    if (const auto* error = std::get_if<Error>(&word)) return fail(*error);
+    if (const auto* again = std::get_if<advice::LookAgain>(&word)) {
+      site_.world.run_until(site_.world.now() + advice::second_look_delay);
+      evidence = {endpoints, again->unconfirmed};
+    } else if (const auto* wanted = std::get_if<advice::Diagnose>(&word)) {
+      ListedMachine* const machine = reach(from, wanted->address);
+      const auto findings = machine != nullptr ? diagnose(*machine) : std::nullopt;
+      evidence.diagnosed.emplace(wanted->address,
+                                 findings ? Result<advice::Report>(lifecycle::report_of(*findings)) : fail(Errc::not_sent));
+    } else {
+      for (const std::string& address : std::get<advice::Describe>(word).addresses) {
+        ListedMachine* const machine = reach(from, address);
+        evidence.described.emplace(
+            address, machine != nullptr ? Result<PeerReport>(machine->driver().view()->report) : fail(Errc::not_sent));
+      }
+    }
+  }
+  return fail(Errc::timeout, "the members keep changing");
+}
+
+void ObedientOperator::discard_drill(ListedMachine& machine) {
+  const auto findings = diagnose(machine);
+  if (!findings || !findings->diagnosis.newest || !suspect_drill(findings->survey, findings->diagnosis).forbids_recovery) return;
+  if (findings->survey.backup_is_forked) return site_.backup->revoke(findings->survey.stored.back().cluster);
+  for (const StateCopy& copy : findings->diagnosis.copies)
+    if (copy.kind == StateCopy::Kind::member) keep_ = copy.cluster;
+}
+
+std::string ObedientOperator::consult(ListedMachine& machine) {
+  auto report = run_doctor(machine);
+  if (report && !report->choices.empty() && prng_.chance(1, 3) && site_.report.choices != choices_max_) {
+    keep_ = report->data_of(report->choices.front().member)->cluster;
+    ++site_.report.choices;
+    report = run_doctor(machine);
+  }
+  if (!report) return "the doctor fails: " + report.error().message();
+  machine.note("runs the doctor: " + report->problem);
+  // `conclavectl recover` returns only when the recovery has ended, so the operator types nothing meanwhile.
+  using Listed = advice::Report::Member;
+  if (std::ranges::count(report->members, Listed::State::recovering, &Listed::state) != 0)
+    return keep_ = {}, "a recovery is under way";
   bool is_accepted = false;
-  for (const std::string& name : diagnosis.targets) {
-    if (diagnosis.step == Advice::start) site_.machine_named(name).boot();
-    if (diagnosis.step >= Advice::recover && submit(site_.machine_named(name), plan_of(findings->survey, diagnosis)))
-      is_accepted = true;
+  for (const std::string& name : report->targets) {
+    ListedMachine& target = site_.machine_named(name);
+    if (report->step == Advice::configure) target.lose_disk();  // it is told to move the data directory away
+    if (report->step == Advice::start || report->step == Advice::configure) target.boot();
+    if (advice::is_for_recover(report->step) && submit(target, report->plan)) is_accepted = true;
   }
   commands_ += is_accepted && keep_.is_zero() ? 1 : 0;
-  if (diagnosis.step != Advice::evict || !diagnosis.leader.empty()) keep_ = {};
+  if (report->step != Advice::evict || !report->leader.empty()) keep_ = {};
+  if (report->step == Advice::wait && report->leader.empty() && site_.backup) discard_drill(machine);
   // conclavectl waits until the members have acted.
   if (is_accepted) site_.world.run_until(site_.world.now() + seconds(3));
-  return diagnosis.problem;
+  return report->problem;
 }
 
 }  // namespace conclave::sim

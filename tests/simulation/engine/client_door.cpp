@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "conclave/engine/ancestry.hpp"
 #include "engine/sim_client.hpp"
 
 namespace conclave::sim {
@@ -71,6 +72,7 @@ void ClientDoor::send_hello(engine::ConnectionId id) {
   welcome.leader = node_.engine()->core().leader().value_or(MemberId());
   welcome.machine_version = mvcc::machine_version_max;
   welcome.timeline = node_.engine()->timeline().id;
+  welcome.ancestry = engine::ancestry_of(node_.engine()->timeline());
   (void)send(id, std::string(protocol::encode(welcome).view()), false);
 }
 

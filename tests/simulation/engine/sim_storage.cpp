@@ -130,4 +130,11 @@ LogDisk& SimStorage::log_disk() { return parts_->shared.disk; }
 const LogDisk& SimStorage::log_disk() const { return parts_->shared.disk; }
 const StateImage& SimStorage::image() const { return parts_->shared.image; }
 
+const raft::Membership& SimStorage::newest_membership() const {
+  const LogImage& log = log_disk().image();
+  for (auto entry = log.entries.rbegin(); entry != log.entries.rend(); ++entry)
+    if (const auto* membership = std::get_if<raft::Membership>(&(*entry)->body)) return *membership;
+  return log.base_membership;
+}
+
 }  // namespace conclave::sim

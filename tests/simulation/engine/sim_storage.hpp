@@ -61,6 +61,8 @@ class SimStorage {
   [[nodiscard]] LogDisk& log_disk();
   [[nodiscard]] const LogDisk& log_disk() const;
   [[nodiscard]] const StateImage& image() const;
+  /// In the flushed log.
+  [[nodiscard]] const raft::Membership& newest_membership() const;
 
  private:
   struct Parts;

@@ -12,13 +12,12 @@ bool has_key(const mvcc::Machine& machine, const KeptKey& kept) {
   return found != nullptr && found->value() == kept.key && found->create_revision() <= kept.revision;
 }
 
+const ClusterLife& before_recoveries(const ClusterLife& life) { return life.recovered ? before_recoveries(*life.parent) : life; }
+
 }  // namespace
 
-const raft::Membership& DataDirectory::newest_membership() const {
-  const LogImage& log = storage->log_disk().image();
-  for (auto entry = log.entries.rbegin(); entry != log.entries.rend(); ++entry)
-    if (const auto* membership = std::get_if<raft::Membership>(&(*entry)->body)) return *membership;
-  return log.base_membership;
+bool ClusterLife::replaces(const ClusterLife& other) const {
+  return &before_recoveries(*this) == &before_recoveries(other) && first_revision > other.first_revision;
 }
 
 SavedState save_state(const DataDirectory& directory, const mvcc::Machine& machine, const raft::Membership& membership) {
@@ -97,14 +96,15 @@ void FoundingOracle::check_commit(ClusterLife& life, Index committed) {
   serving_ = &life;
 }
 
-const ClusterLife* FoundingOracle::saw_acknowledgement(const ClusterLife* before, engine::ConnectionId connection,
-                                                       KeptKey written) {
+const ClusterLife& FoundingOracle::saw_acknowledgement(engine::ConnectionId connection, KeptKey written) {
   ClusterLife& life = *connections_.at(connection)->life;
-  require(before == nullptr || before == &life, [&] {
-    return "one client has writes acknowledged by " + life_text(*before) + " and, with " + written.key + ", by " + life_text(life);
-  });
   life.acknowledged.push_back(std::move(written));
-  return &life;
+  return life;
+}
+
+ClusterLife* FoundingOracle::find(ClusterId cluster) {
+  const auto found = std::ranges::find(lives_.rbegin(), lives_.rend(), cluster, &ClusterLife::cluster);
+  return found == lives_.rend() ? nullptr : &*found;
 }
 
 }  // namespace conclave::sim

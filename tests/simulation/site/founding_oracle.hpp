@@ -41,6 +41,10 @@ struct ClusterLife {
   ClusterId cluster;
   bool recovered = false;
   bool follows_true_time = false;  ///< its revisions began at a correct clock
+  Revision first_revision;
+
+  /// Whether recoveries connect the two histories, and have put this one in the place of `other`.
+  [[nodiscard]] bool replaces(const ClusterLife& other) const;
 };
 
 /// A data directory that belongs to a cluster.
@@ -56,7 +60,7 @@ struct DataDirectory {
   bool is_clone = false;        ///< Raft's rules are about the original
   bool knows_replaced = false;  ///< its member has had the time to record that
 
-  [[nodiscard]] const raft::Membership& newest_membership() const;
+  [[nodiscard]] const raft::Membership& newest_membership() const { return storage->newest_membership(); }
 };
 [[nodiscard]] SavedState save_state(const DataDirectory& directory, const mvcc::Machine& machine,
                                     const raft::Membership& membership);
@@ -77,9 +81,11 @@ class FoundingOracle {
   /// After each pass of an engine.
   void saw_member(ClusterLife& life, const engine::Config& config, const engine::Engine& engine, Progress& progress);
   void saw_connection(engine::ConnectionId connection, const DataDirectory& at) { connections_[connection] = &at; }
-  /// A client process that has had writes acknowledged by `before` (null: none yet) gets another one. Returns by whom.
-  const ClusterLife* saw_acknowledgement(const ClusterLife* before, engine::ConnectionId connection, KeptKey written);
+  /// Returns the history that has acknowledged the write.
+  const ClusterLife& saw_acknowledgement(engine::ConnectionId connection, KeptKey written);
 
+  /// The latest history with this id; null: there is none.
+  [[nodiscard]] ClusterLife* find(ClusterId cluster);
   /// The history that committed last; null: none has.
   [[nodiscard]] const ClusterLife* serving() const { return serving_; }
   [[nodiscard]] const std::deque<ClusterLife>& lives() const { return lives_; }

@@ -44,6 +44,7 @@ ListedMachine::ListedMachine(Site& site, Endpoint endpoint, ListedMember listed)
       driver_(site, *this) {}
 
 std::vector<ListedMember> ListedMachine::members() const {
+  if (volume_.options.mode != StartMode::members) return {};
   std::vector<ListedMember> members = site_.members;
   const auto own = std::ranges::find(members, listed_.name, &ListedMember::name);
   if (own == members.end()) return {listed_};
@@ -80,7 +81,7 @@ Incarnation ListedMachine::reserve_incarnation() {
 }
 
 void ListedMachine::boot() {
-  if (std::exchange(up_, true)) return;
+  if (is_dead || std::exchange(up_, true)) return;
   note("boots");
   driver_.begin();
 }
@@ -91,6 +92,20 @@ void ListedMachine::crash() {
   ++process_;
   driver_.end();
   if (engine_ != nullptr) close_engine();
+}
+
+void ListedMachine::restart_with(StartOptions options) {
+  crash();
+  note("gets start mode " + std::to_string(static_cast<int>(options.mode)) + (options.force_new_cluster ? ", forced" : ""));
+  volume_.options = std::move(options);
+  boot();
+}
+
+void ListedMachine::request(engine::ClientBody body) {
+  const engine::ConnectionId connection(++site_.connections);
+  deliver(engine::ClientConnected{connection, {}});
+  deliver(engine::ClientAsked{connection, engine::RequestId(1), std::move(body)});
+  deliver(engine::ClientClosed{connection});
 }
 
 void ListedMachine::close_engine() {
@@ -154,6 +169,7 @@ DataDirectory& ListedMachine::restore(const restore::NewCluster& cluster, const 
   require(read.has_value(), [&] { return "a saved state cannot be read: " + read.error().message(); });
   DataDirectory& made = create(cluster.id, site_.oracle.begin(&saved), cluster.membership);
   made.life->recovered = cluster.membership.timeline.recovered;
+  made.life->first_revision = cluster.state.meta.revision;
   made.storage->restore(std::move(rows), {cluster.state.meta.applied_term, cluster.state.meta.applied});
   return made;
 }
@@ -161,7 +177,12 @@ DataDirectory& ListedMachine::restore(const restore::NewCluster& cluster, const 
 void ListedMachine::give_up(bool keeps_files, std::optional<StateCopy> summary) {
   if (summary) summary = decode_copy(encode_copy(*summary));
   if (summary) summary->kind = StateCopy::Kind::set_aside;
-  volume_ = keeps_files ? Volume{nullptr, volume_.data, summary} : Volume{nullptr, volume_.set_aside, volume_.summary};
+  if (keeps_files) {
+    volume_.set_aside = volume_.data;
+    volume_.summary = std::move(summary);
+  }
+  volume_.data = nullptr;
+  volume_.incarnation = {};
 }
 
 void ListedMachine::upload_later() {
@@ -252,7 +273,8 @@ bool ListedMachine::has_all_keys() const {
 }
 
 std::string ListedMachine::describe() const {
-  std::string text = listed().name + " (" + to_string(incarnation()) + "): ";
+  std::string text = listed().name + " (" + to_string(incarnation()) + ", start mode " +
+                     std::to_string(static_cast<int>(volume_.options.mode)) + "): ";
   if (volume_.data != nullptr) text += "history " + std::to_string(volume_.data->life->number) + ", ";
   if (engine_ == nullptr) return text + (up_ ? "" : "down; ") + driver_.last_words();
   const raft::Core& core = engine_->core();

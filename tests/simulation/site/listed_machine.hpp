@@ -12,15 +12,26 @@
 
 namespace conclave::sim {
 
-/// The disk that holds a data directory.
+using lifecycle::StartMode;
+
+struct StartOptions {
+  StartMode mode = StartMode::members;
+  std::vector<ListedMember> list{};  ///< --initial-cluster, or what discovery finds; nobody updates it
+  bool force_new_cluster = false;
+};
+
+/// The disk that holds a data directory and the member's options. A new one has --members.
 struct Volume {
   DataDirectory* data = nullptr;
   const DataDirectory* set_aside = nullptr;
   std::optional<StateCopy> summary{};  ///< of `set_aside`
   Incarnation incarnation{};           ///< of `data`, or reserved for it; zero: neither
+  StartOptions options{};
+  std::string peers_note{};
+  bool is_force_used = false;
 };
 
-/// A machine that runs `conclaved --members`, with the real life cycle, handshake and engine.
+/// A machine that runs conclaved, with the real life cycle, handshake and engine.
 class ListedMachine final : public DoorOwner {
  public:
   /// For the oracle: whose message this is.
@@ -34,13 +45,15 @@ class ListedMachine final : public DoorOwner {
 
   Duration clock_error{};  ///< of its wall clock
   bool reaches_backup = true;
+  bool is_dead = false;  ///< nobody can boot it
 
   [[nodiscard]] Endpoint endpoint() const { return endpoint_; }
   [[nodiscard]] const engine::InitialMember& listed() const { return listed_; }
-  /// Its --members: the site's with its own address, or only itself if the site does not have its name.
+  /// Its --members: the site's with its own address, or only itself if the site does not have its name. Empty in other modes.
   [[nodiscard]] std::vector<ListedMember> members() const;
   [[nodiscard]] std::int64_t wall_clock() const;
   [[nodiscard]] const Volume& volume() const { return volume_; }
+  [[nodiscard]] Volume& volume() { return volume_; }
   /// When it got its present directory.
   [[nodiscard]] Instant changed() const { return changed_; }
   [[nodiscard]] bool is_up() const { return up_; }
@@ -57,6 +70,9 @@ class ListedMachine final : public DoorOwner {
 
   void boot();
   void crash();
+  void restart_with(StartOptions options);
+  /// As from a client that does not wait for the response.
+  void request(engine::ClientBody body);
   /// The process ends, and the disk is replaced by an empty one.
   void lose_disk();
   /// The process ends, and the disks are swapped.

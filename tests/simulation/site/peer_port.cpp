@@ -155,6 +155,7 @@ peering::Greeting PeerPort::answer(const protocol::PeerHello& hello) {
     return std::ranges::any_of(accepted_, [&](const LinkPtr& link) { return link->hello.member == peer; });
   };
   peering::Greeting greeting = rules_->greet(hello, {.is_connected = is_connected}, now());
+  if (greeting.shows_visitor) machine_.driver().on_visit(hello);
   if (greeting.rejection) machine_.driver().stop_engine(greeting.rejection->why, greeting.rejection->how);
   link_to_members();
   return greeting;

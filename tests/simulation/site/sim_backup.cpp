@@ -12,7 +12,7 @@ void SimBackup::upload(SavedState saved) {
     if (copy.index > own.copy.index) own = {copy, std::move(saved), &own != &timelines_.back(), own.confirmed, own.outdated};
     return;
   }
-  if (timelines_.empty() || lifecycle::is_child_of(copy, timelines_.back().copy)) {
+  if (timelines_.empty() || lifecycle::may_continue(ranked(), copy)) {
     timelines_.push_back({copy, std::move(saved)});
   } else {
     timelines_.back().outdated = true;
@@ -40,11 +40,22 @@ void SimBackup::reclaim(ClusterId cluster) {
   timelines_.back().outdated = false;
 }
 
+std::vector<lifecycle::BackupTimeline> SimBackup::ranked() const {
+  std::vector<lifecycle::BackupTimeline> all;
+  bool overlaps = false;
+  for (const Timeline& timeline : timelines_) {
+    all.push_back({timeline.copy, overlaps});
+    overlaps = timeline.overran && !timeline.confirmed;
+  }
+  lifecycle::rank_timelines(all);
+  return all;
+}
+
 lifecycle::Survey SimBackup::listing() const {
   lifecycle::Survey survey;
-  for (const Timeline& timeline : timelines_) {
+  for (const lifecycle::BackupTimeline& timeline : ranked()) {
     survey.stored.push_back(timeline.copy);
-    survey.backup_is_forked = survey.backup_is_forked || (timeline.overran && !timeline.confirmed);
+    survey.backup_is_forked = survey.backup_is_forked || timeline.overlaps;
   }
   if (timelines_.empty() || timelines_.back().outdated) survey.backup_problem = "it is empty or outdated";
   if (survey.backup_is_forked) survey.backup_problem = "two clusters have written side by side";

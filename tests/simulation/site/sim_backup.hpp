@@ -2,6 +2,7 @@
 
 #include <memory>
 #include <vector>
+#include "conclave/lifecycle_core/backup_choice.hpp"
 #include "conclave/lifecycle_core/survey_plan.hpp"
 #include "site/founding_oracle.hpp"
 
@@ -30,6 +31,8 @@ class SimBackup {
   [[nodiscard]] const std::vector<Timeline>& timelines() const { return timelines_; }
 
  private:
+  [[nodiscard]] std::vector<lifecycle::BackupTimeline> ranked() const;
+
   std::vector<Timeline> timelines_;  // oldest first
 };
 

@@ -32,12 +32,16 @@ void SimDriver::write(LogLevel, std::string_view event, std::initializer_list<Lo
 
 void SimDriver::begin() {
   restore_from_ = site_.restore_from;
-  config_ = {.name = machine_.listed().name,
+  const StartOptions& options = machine_.volume().options;
+  const bool discovers = options.mode == StartMode::discovery_url || options.mode == StartMode::discovery_srv;
+  config_ = {.mode = options.mode,
+             .name = machine_.listed().name,
              .token = site_token,
              .peer_address = machine_.listed().peer_address,
              .client_address = machine_.config().client_address,
-             .members = machine_.members(),
+             .members = options.mode == StartMode::members || discovers ? machine_.members() : options.list,
              .restore_from = restore_from_ ? "snapshot" : "",
+             .recovery_id = options.force_new_cluster ? lifecycle::forced_recovery_id : "",
              .recover_after = site_.recover_after,
              .election_timeout = machine_.config().election_timeout};
   LogSink& log = *this;
@@ -49,12 +53,14 @@ void SimDriver::end() {
   if (std::exchange(in_step_, false)) ++site_.report.interrupted_starts;
   lifecycle_.reset();
   ordered_away_ = {};
+  has_command_ = false;
   saw_successor_of_ = nullptr;
   client().stop();
 }
 
 void SimDriver::take(const lifecycle::Order& order) {
   ordered_away_ = order.given_up;
+  has_command_ = true;
   lifecycle_->take(order);
 }
 
@@ -84,7 +90,10 @@ void SimDriver::execute(const action::Pause& request) {
 
 void SimDriver::execute(const action::Inspect&) {
   finish<action::Inspect>(file_operation_max, [this] {
-    action::Inspect::Contents contents{.set_aside = machine_.volume().summary};
+    Volume& volume = machine_.volume();
+    if (config_.recovery_id.empty()) volume.is_force_used = false;
+    action::Inspect::Contents contents{
+        .set_aside = volume.summary, .is_recovery_id_used = volume.is_force_used, .peers_note = volume.peers_note};
     if (const DataDirectory* data = machine_.directory()) {
       contents.owner = {config_.name, site_token, data->cluster, data->member};
       contents.rival_note = data->rival_note;
@@ -104,10 +113,38 @@ void SimDriver::execute(const action::Remember& request) {
     DataDirectory& data = *machine_.directory();
     PeerReport report{.copies = {{.cluster = data.cluster}}};
     lifecycle_->complete(report);
-    data.knows_replaced = data.knows_replaced || !report.copies.front().successor_revision.is_zero();
+    const StateCopy& own = report.copies.front();
+    data.knows_replaced = data.knows_replaced || (!own.successor_revision.is_zero() && !own.successor_is_unconfirmed);
     data.rival_note = request.rival_note;
     site_.report.contests += request.rival_note.empty() ? 0U : 1U;
     return Result<void>();
+  });
+}
+
+void SimDriver::execute(const action::UseRecoveryId&) {
+  finish<action::UseRecoveryId>(file_operation_max, [this] {
+    machine_.volume().is_force_used = true;
+    return Result<void>();
+  });
+}
+
+void SimDriver::execute(const action::RecordPeers& request) {
+  finish<action::RecordPeers>(file_operation_max, [this, request] {
+    machine_.volume().peers_note = request.peers_note;
+    return Result<void>();
+  });
+}
+
+void SimDriver::execute(const action::Load&) {
+  finish<action::Load>(prng_.chance(1, 4) ? directory_operation_max : file_operation_max, [this]() -> action::Load::Outcome {
+    if (machine_.directory()->damaged) return damaged_data();
+    return machine_.directory()->newest_membership();
+  });
+}
+
+void SimDriver::execute(const action::Discover&) {
+  finish<action::Discover>(seconds(1), [this] {
+    return lifecycle::Identity{config_.name, site_token, machine_.volume().options.list};
   });
 }
 
@@ -126,6 +163,7 @@ void SimDriver::execute(const action::InspectDamage&) {
 }
 
 void SimDriver::execute(const action::GiveUp& request) {
+  ++site_.report.given_up_by_mode[config_.mode];
   if (!request.copy) {
     ++site_.report.repairs;
   } else if (request.copy->cluster == ordered_away_) {
@@ -184,12 +222,17 @@ void SimDriver::execute(const action::Recover& request) {
           : read_state(kind == StateCopy::Kind::member ? *machine_.directory() : *machine_.volume().set_aside, site_.batches);
   const restore::NewCluster cluster = restore::plan_recovery(source.data.state, request.succession, machine_.wall_clock()).value();
   const bool is_unattended = !request.succession.loss.empty();
+  const bool is_forced = !is_unattended && !has_command_;
+  require(!is_forced || (!config_.recovery_id.empty() && !machine_.volume().is_force_used),
+          [&] { return config_.name + " recovers the cluster without an order, or for an option that has acted before"; });
   check_recovery(site_, machine_, findings_, source, is_unattended, cluster.state.meta.revision);
   for (const StateCopy& later : request.revoked) site_.backup->revoke(later.cluster);
   begin_step();
   finish<action::Recover>(directory_operation_max, [=, this] {
     ++(kind == StateCopy::Kind::backup ? site_.report.from_backups : site_.report.from_members);
     site_.report.unattended += is_unattended ? 1U : 0U;
+    site_.report.forced += is_forced ? 1U : 0U;
+    machine_.volume().is_force_used = !config_.recovery_id.empty();
     if (machine_.directory() != nullptr) machine_.give_up(true, request.view.report.copies.at(0));
     // A first recovery has no margins of others to add.
     const bool is_first =
@@ -201,11 +244,11 @@ void SimDriver::execute(const action::Recover& request) {
 
 void SimDriver::create_directory(const action::Serve& request) {
   const lifecycle::Identity& self = lifecycle_->identity();
-  const bool founds = self.cluster == engine::drawn_cluster_id(site_token, self.incarnation);
-  site_.report.foundings += founds ? 1U : 0U;
   // Of two histories with one cluster id the directory may get the wrong one here; ListedMachine::receive corrects that.
-  DataDirectory& data =
-      machine_.create(self.cluster, founds ? site_.oracle.begin(nullptr) : *lives_.at(self.cluster), request.bootstrap);
+  ClusterLife* const life = lives_.contains(self.cluster) ? lives_.at(self.cluster) : site_.oracle.find(self.cluster);
+  const bool founds = life == nullptr;
+  site_.report.foundings += founds ? 1U : 0U;
+  DataDirectory& data = machine_.create(self.cluster, founds ? site_.oracle.begin(nullptr) : *life, request.bootstrap);
   data.member = self.id();
   data.rejoining = !founds && std::ranges::count(answers_, self.incarnation, &peering::PeerAnswer::known_incarnation) == 0;
 }
@@ -214,8 +257,7 @@ void SimDriver::execute(const action::Serve& request) {
   const DataDirectory* data = machine_.directory();
   require(data == nullptr || !(data->knows_replaced || data == saw_successor_of_),
           [&] { return config_.name + " serves a timeline that it knows to be replaced"; });
-  if (data == nullptr && lifecycle_->identity().cluster == engine::drawn_cluster_id(site_token, machine_.incarnation()))
-    check_founding();
+  if (data == nullptr && site_.oracle.find(lifecycle_->identity().cluster) == nullptr) check_founding();
   if (data == nullptr) begin_step();
   finish<action::Serve>(data == nullptr ? directory_operation_max : file_operation_max,
                         [this, request]() -> action::Serve::Outcome {

@@ -25,7 +25,11 @@ class SimDriver final : private LogSink {
   void stop_engine(const Error& why, std::optional<peering::Disowned> how = {});
   /// A member with data has dialled this one while its engine does not run.
   void on_called(const protocol::PeerHello& hello);
+  /// A member has called this one's engine, and gets no link.
+  void on_visit(const protocol::PeerHello& hello) { lifecycle_->note_visitor({hello.name, hello.address}, site_.world.now()); }
 
+  /// What it tells an operator of itself. Nothing: its ports are closed.
+  [[nodiscard]] std::optional<lifecycle::OwnView> view() const;
   /// As for `conclavectl doctor`. There is no call if the ports are closed, or if the process ends.
   void diagnose(ClusterId keep, OnFindings done);
   void take(const lifecycle::Order& order);
@@ -53,10 +57,15 @@ class SimDriver final : private LogSink {
   void execute(const action::Inspect& request);
   void execute(const action::ReserveIncarnation& request);
   void execute(const action::Remember& request);
+  void execute(const action::UseRecoveryId& request);
+  void execute(const action::RecordPeers& request);
+  void execute(const action::Load& request);
   void execute(const action::ReadData& request);
   void execute(const action::InspectDamage& request);
   void execute(const action::GiveUp& request);
   void execute(const action::Probe& request);
+  void execute(const action::Discover& request);
+  void execute(const action::ListMembers& request);
   void execute(const action::ChangeMembers& request);
   void execute(const action::CheckBackup& request);
   void execute(const action::FindSuccessors& request);
@@ -67,11 +76,11 @@ class SimDriver final : private LogSink {
   void execute(const action::Observe& request);
   void execute(const action::Stop& request);
   void execute(const action::Exit& request);
-  static void execute(const auto&) {
-    require(false, [] { return "a member with only --members asks for the action of another option"; });
-  }
 
   // sim_driver_peers.cpp
+  /// Without endpoints it connects to those of --join, which are all the other machines.
+  void connect_client(std::vector<std::string> endpoints);
+  void close_client(lifecycle::Event outcome);
   void probe(const action::Probe& request, OnAnswers done);
   [[nodiscard]] peering::Greeting greet(const protocol::PeerHello& hello);
   [[nodiscard]] lifecycle::Survey list_backup() const;
@@ -96,6 +105,7 @@ class SimDriver final : private LogSink {
   std::map<ClusterId, ClusterLife*> lives_;  // of those that have answered
   lifecycle::Findings findings_;
   ClusterId ordered_away_;
+  bool has_command_ = false;
   const DataDirectory* saw_successor_of_ = nullptr;
   bool in_step_ = false;
 };

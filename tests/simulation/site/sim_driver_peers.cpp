@@ -4,6 +4,22 @@
 #include "site/listed_machine.hpp"
 
 namespace conclave::sim {
+namespace {
+
+action::ListMembers::List list_for(const std::string& name, const MemberList& list, const Status& status) {
+  peering::PeerAnswer answer{.name = status.name, .cluster = status.cluster, .membership_index = status.committed};
+  PeerReport& report = answer.report.emplace();
+  for (const conclave::Member& member : list.members) {
+    if (member.voter) report.voters.push_back({Incarnation(), member.name, member.peer_address, member.client_address, member.id});
+    if (member.name != name) continue;
+    report.asker_listed = true;
+    report.asker_id = member.id;
+    answer.known_address = member.peer_address;
+  }
+  return {std::move(answer), list.cluster_token};
+}
+
+}  // namespace
 
 peering::Greeting SimDriver::greet(const protocol::PeerHello& hello) {
   const std::optional<lifecycle::OwnView> waiting = lifecycle_ ? lifecycle_->waiting() : std::nullopt;
@@ -83,22 +99,46 @@ void SimDriver::execute(const action::Probe& request) {
   });
 }
 
-void SimDriver::execute(const action::ChangeMembers& request) {
-  begin_step();
+void SimDriver::connect_client(std::vector<std::string> endpoints) {
   client::SessionOptions options;
-  options.endpoints = request.endpoints;
+  for (const auto& other : site_.machines)
+    if (other.get() != &machine_) options.endpoints.push_back(other->config().client_address);
+  if (!endpoints.empty()) options.endpoints = std::move(endpoints);
   client().restart_with(options);
-  const auto end = [this](const SimClient::Outcome& outcome) {
-    machine_.after(Duration(0), "request ends", [this, result = outcome ? Result<void>() : fail(outcome.error())] {
-      client().stop();
-      next(lifecycle::Done<action::ChangeMembers>{result});
+}
+
+void SimDriver::close_client(lifecycle::Event outcome) {
+  machine_.after(Duration(0), "request ends", [this, outcome = std::move(outcome)] {
+    client().stop();
+    next(outcome);
+  });
+}
+
+void SimDriver::execute(const action::ListMembers&) {
+  using Listed = lifecycle::Done<action::ListMembers>;
+  connect_client({});
+  client().submit(Ask{Ask::MemberList{}}, seconds(5), [this](const SimClient::Outcome& list) {
+    if (!list) return close_client(Listed{fail(list.error())});
+    client().submit(Ask{Ask::Status{}}, seconds(5), [this, list](const SimClient::Outcome& status) {
+      if (!status) return close_client(Listed{fail(status.error())});
+      close_client(Listed{list_for(config_.name, std::get<MemberList>(list->body), std::get<Status>(status->body))});
     });
+  });
+}
+
+void SimDriver::execute(const action::ChangeMembers& request) {
+  using Verb = action::ChangeMembers::Verb;
+  begin_step();
+  connect_client(request.endpoints);
+  const auto end = [this](const SimClient::Outcome& outcome) {
+    close_client(lifecycle::Done<action::ChangeMembers>{outcome ? Result<void>() : fail(outcome.error())});
   };
   client().submit(Ask{Ask::Status{}}, seconds(5), [this, request, end](const SimClient::Outcome& status) {
     if (!status) return end(status);
     if (std::get<Status>(status->body).cluster != request.cluster) return end(fail(Errc::wrong_cluster));
-    client().submit(request.verb == action::ChangeMembers::Verb::remove_self
-                        ? Ask{Ask::MemberRemove{config_.name}}
+    client().submit(request.verb == Verb::remove_self ? Ask{Ask::MemberRemove{config_.name}}
+                    : request.verb == Verb::move_self
+                        ? Ask{Ask::MemberUpdate{config_.name, config_.peer_address}}
                         : Ask{Ask::MemberAdd{config_.name, config_.peer_address, request.standby, request.replica}},
                     seconds(5), end);
   });
@@ -127,6 +167,7 @@ void SimDriver::continue_survey(const std::shared_ptr<lifecycle::SurveyPlan>& pl
     Result<lifecycle::StoredContent> content = fail(Errc::io_error, "it has vanished");
     if (stored != nullptr) content = lifecycle::StoredContent{stored->copy, backup::members_of(stored->saved.data.membership)};
     if (content) content->copy.holder = config_.name;
+    if (content) content->copy.standing = std::get<Plan::Read>(step).copy.standing;
     plan->read(content);
   }
   if (const auto* findings = std::get_if<lifecycle::Findings>(&step)) return done(*findings);
@@ -142,12 +183,15 @@ void SimDriver::execute(const action::TakeSurvey& request) {
   });
 }
 
+std::optional<lifecycle::OwnView> SimDriver::view() const {
+  if (!lifecycle_) return std::nullopt;
+  auto own = machine_.engine() != nullptr ? lifecycle::view_of(lifecycle_->identity(), *machine_.engine()) : lifecycle_->waiting();
+  if (own) lifecycle_->complete(*own);
+  return own;
+}
+
 void SimDriver::diagnose(ClusterId keep, OnFindings done) {
-  if (!lifecycle_) return;
-  auto view = machine_.engine() != nullptr ? lifecycle::view_of(lifecycle_->identity(), *machine_.engine()) : lifecycle_->waiting();
-  if (!view) return;
-  lifecycle_->complete(view->report);
-  survey(*view, keep, std::move(done));
+  if (const auto own = view()) survey(*own, keep, std::move(done));
 }
 
 }  // namespace conclave::sim

@@ -21,7 +21,7 @@ class ListedMachine;
 
 inline constexpr const char* site_token = "site";
 
-/// What the machines of one --members list share.
+/// What the machines of one cluster share.
 struct Site : ClientWorld {
   const Swarm& swarm;
   SiteReport& report;

@@ -16,8 +16,10 @@ SiteWorld::SiteWorld(World& world, const RunOptions& options, SiteReport& report
     site_.machines.push_back(std::make_unique<ListedMachine>(site_, endpoint, site_.members.back()));
   }
   for (const Endpoint endpoint : SiteWorld::clients()) {
-    site_.clients[endpoint] = std::make_unique<SimClient>(site_, endpoint, draw_options(swarm_, draws_), 0);
-    writers_.emplace_back(site_, *site_.clients[endpoint], write_pause_max);
+    client::SessionOptions session = draw_options(swarm_, draws_);
+    session.follow_restore = endpoint != client_endpoint_first;
+    site_.clients[endpoint] = std::make_unique<SimClient>(site_, endpoint, session, 0);
+    writers_.emplace_back(site_, *site_.clients[endpoint], write_pause_max, session.follow_restore);
   }
 }
 
@@ -55,7 +57,7 @@ void SiteWorld::await(const std::function<std::string()>& trouble) {
   const Instant bound = world_.now() + seconds(90);
   while (!trouble().empty()) {
     require(world_.now() < bound, [&] {
-      std::string text = "liveness: the cluster does not become whole: " + trouble();
+      std::string text = "liveness: " + trouble();
       for (const auto& machine : site_.machines) text += "\n  " + machine->describe();
       return text;
     });
@@ -72,9 +74,20 @@ void SiteWorld::heal() {
   for (const auto& machine : site_.machines) machine->boot();
 }
 
+void SiteWorld::await_writes(bool are_last) {
+  for (KeyWriter& writer : writers_) writer.expect_write(are_last);
+  await([&]() -> std::string {
+    for (const KeyWriter& writer : writers_)
+      if (!writer.has_written() && writer.must_reach(*site_.oracle.serving()))
+        return "a client cannot write: " + writer.last_error();
+    return "";
+  });
+}
+
 void SiteWorld::await_last_writes() {
-  for (KeyWriter& writer : writers_) writer.finish();
-  await([&] { return std::ranges::all_of(writers_, &KeyWriter::finished) ? trouble() : "a client cannot write"; });
+  await_writes(true);
+  await([&] { return trouble(); });
+  for (const KeyWriter& writer : writers_) site_.report.clients_stranded += writer.follows() && !writer.has_written() ? 1U : 0U;
 }
 
 }  // namespace conclave::sim

@@ -10,7 +10,7 @@
 
 namespace conclave::sim {
 
-/// The machines of one --members list and three clients that write, as a target for a Nemesis.
+/// The machines of one cluster and four clients that write, as a target for a Nemesis.
 class SiteWorld : public Target {
  public:
   // Target
@@ -20,7 +20,7 @@ class SiteWorld : public Target {
     return all;
   }
   [[nodiscard]] std::vector<Endpoint> clients() const override {
-    return {client_endpoint_first, client_endpoint_first + 1, client_endpoint_first + 2};
+    return {client_endpoint_first, client_endpoint_first + 1, client_endpoint_first + 2, client_endpoint_first + 3};
   }
   [[nodiscard]] bool is_up(Endpoint node) const override { return at(node).is_up(); }
   [[nodiscard]] std::optional<Endpoint> leader() const override {
@@ -33,12 +33,7 @@ class SiteWorld : public Target {
   void slow_disk(Endpoint node, Duration span) override {
     if (const DataDirectory* directory = at(node).directory()) directory->storage->log_disk().slow_until(world_.now() + span);
   }
-  void transfer(Endpoint from, Endpoint to) override {
-    const engine::ConnectionId connection(++site_.connections);
-    at(from).deliver(engine::ClientConnected{connection, {}});
-    at(from).deliver(engine::ClientAsked{connection, engine::RequestId(1), engine::MoveLeaderRequest{at(to).config().self}});
-    at(from).deliver(engine::ClientClosed{connection});
-  }
+  void transfer(Endpoint from, Endpoint to) override { at(from).request(engine::MoveLeaderRequest{at(to).config().self}); }
   void close_link(Endpoint one, Endpoint) override { at(one).peers().drop_link(); }
   // The other worlds cover these; draw() gives them no weight.
   void pause(Endpoint, Duration, bool) override {}
@@ -57,7 +52,9 @@ class SiteWorld : public Target {
   void await(const std::function<std::string()>& trouble);
   /// Mends the network and the disks, and starts all machines.
   void heal();
-  /// Every client must get one more write acknowledged by a whole cluster.
+  /// Every client that may use the serving history must get one more write acknowledged.
+  void await_writes(bool are_last = false);
+  /// The same, and the cluster must be whole.
   void await_last_writes();
 
   World& world_;

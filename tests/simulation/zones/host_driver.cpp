@@ -64,6 +64,11 @@ void HostDriver::execute(const action::ReserveIncarnation&) {
   finish(Done<action::ReserveIncarnation>{node_.config().incarnation.next()});
 }
 
+/// The note is dropped, because --members lists every host.
+void HostDriver::execute(const action::RecordPeers&) { finish(Done<action::RecordPeers>{}, Duration(0)); }
+
+void HostDriver::execute(const action::Load&) { finish(Done<action::Load>{node_.storage().newest_membership()}, Duration(0)); }
+
 void HostDriver::execute(const action::GiveUp&) {
   node_.leave();
   finish(Done<action::GiveUp>{});

@@ -24,6 +24,8 @@ class HostDriver {
   void execute(const lifecycle::action::Pause& request);
   void execute(const lifecycle::action::Inspect& request);
   void execute(const lifecycle::action::ReserveIncarnation& request);
+  void execute(const lifecycle::action::RecordPeers& request);
+  void execute(const lifecycle::action::Load& request);
   void execute(const lifecycle::action::GiveUp& request);
   void execute(const lifecycle::action::Probe& request);
   void execute(const lifecycle::action::ChangeMembers& request);
