@@ -307,6 +307,8 @@ struct Storage::Parts {
   Completions completions;
   InstallSlot slot;
   Progress progress;
+  Index loaded;
+  std::chrono::steady_clock::time_point loaded_at = std::chrono::steady_clock::now();
   std::unique_ptr<LogIndex> index;
   StateThread thread;
   std::optional<WtStateStore> state;
@@ -341,6 +343,7 @@ Result<void> Storage::Parts::build(const Options& options, Found& found, LogSink
                                            found.next_generation, std::move(memberships), [this] { return scrubber->lacks_history(); },
                                            options.release_free_memory},
                     connection, *state, slot, thread, completions, log_sink);
+  loaded = state->writer().handed().applied;
   index = std::move(found.index);
   auto writer = LogWriter::open({*ground.segments, *index, ground.mark, slot, progress}, found.log);
   if (!writer.has_value()) return fail(writer.error());
@@ -361,7 +364,8 @@ Result<void> Storage::Parts::build(const Options& options, Found& found, LogSink
 Result<void> Storage::Parts::tick() {
   if (state->room().low) ground.segments->drop_extra_spares();
   if (auto done = snapshots->tick(); !done.has_value()) return done;
-  state->note_time();
+  // A member may load its data only to find its timeline replaced. Its last writes must not get the time of that start.
+  if (state->writer().handed().applied != loaded || std::chrono::steady_clock::now() >= loaded_at + seconds(10)) state->note_time();
   state->write_if_due();  // an engine that waits for the backlog to shrink hands over nothing that would start it
   return ground.mark.sync();
 }
