@@ -29,6 +29,7 @@ Result<protocol::OperatorReply> call_endpoint(const Session& session, const std:
 
 /// One look at the cluster. The result is a request only if the limit has passed during that request.
 advice::Word look_at_cluster(const Session& session, advice::Evidence evidence, const Inquiry& inquiry, const Deadline& limit) {
+  evidence.orders_recovery = inquiry.orders_recovery;
   for (;;) {
     advice::Word word = advice::last_word(evidence);
     if (const auto* describe = std::get_if<advice::Describe>(&word)) {

@@ -30,6 +30,7 @@ struct Inquiry {
   std::string choice{};                  ///< the plan by which an operator chooses a history
   bool needs_advice = true;              ///< false: the caller ignores the step, so silence needs no second look
   bool (*may_pass)(const advice::Report&) = nullptr;  ///< what else is worth waiting for, beside the step `wait`
+  bool orders_recovery = false;                       ///< as in advice::Evidence
 };
 [[nodiscard]] Result<advice::Report> get_diagnosis(const Session& session, const Inquiry& inquiry);
 

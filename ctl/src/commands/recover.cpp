@@ -192,7 +192,7 @@ int keep_history(const Session& session, const RecoverFlags& flags, const advice
 }
 
 int run_recover(const Session& session, const RecoverFlags& flags, int attempt = 1) {
-  auto diagnosis = get_diagnosis(session, {.wait = session.timeout(), .needs_advice = !flags.clear_alarm});
+  auto diagnosis = get_diagnosis(session, {.wait = session.timeout(), .needs_advice = !flags.clear_alarm, .orders_recovery = true});
   if (!diagnosis) return report(diagnosis.error());
   if (flags.clear_alarm) return clear_loss_alarm(session, std::move(diagnosis));
   const auto& members = diagnosis->members;

@@ -84,6 +84,11 @@ TEST_CASE_METHOD(Operator, "a survivor is not taken for a dead member that had t
   CHECK(second_look().step == Step::recover);
 }
 
+TEST_CASE_METHOD(Operator, "no recovery is advised while a member recovers or restores the cluster") {
+  report.members[0].state = Seen::recovering;
+  CHECK(second_look().step == Step::wait);
+}
+
 TEST_CASE_METHOD(Operator, "a leader counts only while a quorum of its voters runs") {
   report.leader = "n1";
   report.step = Step::start;
@@ -110,6 +115,8 @@ TEST_CASE_METHOD(Operator, "two timelines at the endpoints are never healthy") {
     report.step = Step::evict;
     report.targets = {"s1"};
     report.members.push_back(others["s1"].members[0]);
+    report.choices = {{"s1", "all"}};
+    CHECK(second_look().choices.empty());
   }
   CHECK(second_look().step == Step::configure);
 }

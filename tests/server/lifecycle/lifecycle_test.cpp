@@ -62,6 +62,13 @@ TEST_CASE("a member with data asks its stored peers, however it was started") {
     member.finish<action::ReadData>({});
     CHECK(decode_rival(member.wants<action::Remember>().rival_note).value().value().replaces());
   }
+  SECTION("it keeps its earlier peers until the log has brought a membership with itself") {
+    const std::vector<ListedMember> earlier{{"n2", "b:1"}, {"n3", "c:1"}};
+    contents.peers_note = encode_peers({"n1", "conclave", earlier});
+    member.finish<action::Inspect>(contents);
+    member.finish<action::Load>(engine::founding_membership("conclave", only_n2()));
+    CHECK(member.wants<action::Probe>().peers == earlier);
+  }
   SECTION("it finds them although its data is damaged") {
     contents.peers_note = note_of_n1();
     member.finish<action::Inspect>(contents);

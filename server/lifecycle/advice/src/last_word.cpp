@@ -42,9 +42,10 @@ class Consultation {
   explicit Consultation(const Evidence& evidence) : evidence_(evidence) {}
 
   Word run() {
-    for (const auto rule : {&Consultation::find_members, &Consultation::take_first, &Consultation::take_widest,
-                            &Consultation::take_best, &Consultation::check_leader, &Consultation::check_eviction,
-                            &Consultation::check_links, &Consultation::check_timelines, &Consultation::confirm_silence}) {
+    for (const auto rule :
+         {&Consultation::find_members, &Consultation::take_first, &Consultation::take_widest, &Consultation::take_best,
+          &Consultation::check_recovering, &Consultation::check_leader, &Consultation::check_eviction, &Consultation::check_links,
+          &Consultation::check_timelines, &Consultation::confirm_silence}) {
       if (End end = (this->*rule)()) return std::move(*end);
     }
     return report_;
@@ -142,6 +143,12 @@ class Consultation {
     return {};
   }
 
+  End check_recovering() {
+    const auto busy = std::ranges::find(report_.members, State::recovering, &Report::Member::state);
+    if (evidence_.orders_recovery || busy == report_.members.end() || !report_.leader.empty()) return {};
+    return withhold(busy->name + " is recovering or restoring the cluster: " + busy->detail);
+  }
+
   /// A leader that has lost its quorum notices that only after an election timeout or two.
   End check_leader() {
     if (report_.leader.empty() || is_for_recover(report_.step)) return {};
@@ -173,6 +180,11 @@ class Consultation {
                          " does not know the other members: stop it, move its data directory away, start it with the same options "
                          "as the others, and run the doctor again";
       report_.step = Step::configure;
+      if (report_.member(target)->is_member) continue;
+      report_.problem +=
+          "; but if it is another cluster at the address of a retired member, take that address out of your endpoints and of "
+          "--members";
+      std::erase_if(report_.choices, [&](const Choice& choice) { return choice.member == target; });
     }
     return {};
   }

@@ -195,6 +195,14 @@ void Examination::without_copy() {
   const std::string backup = survey_.backup_problem.empty() ? "" : "; " + survey_.backup_problem;
   if (!silent.empty())
     return conclude(Step::start, "no copy of the state was found, but no response from " + listing(silent) + backup, silent);
+  const auto agrees = [](const PeerAnswer& answer) {
+    return answer.report && (answer.report->state == MemberState::empty || runs_engine(answer.report->state));
+  };
+  if (std::ranges::all_of(survey_.answers, agrees)) {
+    const std::string& reason = survey_.answers.back().report->waits_for;
+    return conclude(Step::wait,
+                    "no member has data yet: " + (reason.empty() ? "the members are bootstrapping a new cluster" : reason));
+  }
   conclude(
       Step::wait,
       "no member has data" + backup +

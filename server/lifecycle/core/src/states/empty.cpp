@@ -87,6 +87,13 @@ std::string Empty::obstacle(const Context& member) const {
 
 void Empty::announce(Context& member, const std::string& reason) const {
   member.waiting.value().report = plan_->report(obstacle(member), backup_ ? backup_->restorable : Index());
+  // The doctor must not advise a recovery during the seconds in which the members listen before they restore.
+  const auto is_idle = [](const PeerAnswer& peer) {
+    return peer.report && lacks_data(peer.report->state) && !peer.report->recovering;
+  };
+  member.waiting->report.recovering = is_founder_ && !member.config.restore_from.empty() &&
+                                      member.now - began_ < callers_remembered && member.callers.empty() && !member.set_aside &&
+                                      backup_ && backup_->obstacle.empty() && std::ranges::all_of(answers_, is_idle);
   member.announce(reason);
 }
 

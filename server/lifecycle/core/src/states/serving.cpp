@@ -65,14 +65,17 @@ std::vector<ListedMember> Serving::unheard_peers(const Context& member) const {
   return peers;
 }
 
-/// Silence does not end it. The member with the other history must respond without it, or be taken out of the cluster and the list.
+/// Silence does not end it. The member with the other history must respond without it, or be retired.
 bool Serving::is_split_over(const Context& member) const {
   if (!member.rival || member.is_replaced() || find_rival(view_.report.copies.front(), copies_in(answers_))) return false;
   const std::string& witness = member.rival->witness;
   const auto has_left_it = [&](const PeerAnswer& answer) {
     return answer.name == witness && answer.report && (lacks_data(answer.report->state) || answer.cluster == member.self.cluster);
   };
-  return std::ranges::any_of(answers_, has_left_it) || std::ranges::count(unheard_peers(member), witness, &ListedMember::name) == 0;
+  const bool is_retired = std::ranges::count(member.peers, witness, &ListedMember::name) == 0 &&
+                          view_.membership.voters.size() >= view_.membership.timeline.former_voters;
+  return is_retired || std::ranges::any_of(answers_, has_left_it) ||
+         std::ranges::count(unheard_peers(member), witness, &ListedMember::name) == 0;
 }
 
 /// The answers are judged by what the member knows now, which may be more than when it probed.

@@ -23,6 +23,7 @@ struct Evidence {
   std::optional<Report> earlier{};  ///< LookAgain::unconfirmed of the previous look
   Descriptions described{};
   std::map<std::string, Result<Report>> diagnosed{};  ///< likewise for `diagnose`
+  bool orders_recovery = false;  ///< the operator may overrule a recovery that waits, and so needs the plan beside it
 };
 
 /// Add an entry to Evidence::described for each address, and call again.
