@@ -57,7 +57,7 @@ TEST_CASE("the state of a member that sends none follows from its sentences") {
 
 TEST_CASE("a copy survives its line in a file, whose shorter form of version 0.3 is still read") {
   StateCopy copy = report_with_copies().copies.front();
-  copy.open = copy.serves = false;
+  copy.open = copy.serves = copy.successor_is_unconfirmed = false;
   CHECK(decode_copy(encode_copy(copy)) == copy);
   CHECK(decode_copy("1 2 3 4 1 5 6 7 8 end\n").value().millis == 8);
   for (const char* line : {"", "end", "1 2 3 4 1 5 6 7 8", "1 2 3 4 1 5 6 7 8 end 9"}) CHECK_FALSE(decode_copy(line).has_value());
