@@ -10,6 +10,7 @@
 #include "catch_up.hpp"
 #include "completions.hpp"
 #include "conclave/base/assert.hpp"
+#include "conclave/storage/check.hpp"
 #include "conclave/codec/batch_codec.hpp"
 #include "conclave/storage/first_state.hpp"
 #include "disk_watch.hpp"
@@ -307,7 +308,7 @@ struct Storage::Parts {
   Completions completions;
   InstallSlot slot;
   Progress progress;
-  Index loaded;
+  std::optional<Index> loaded;  // nothing in a new directory, whose first note marks the beginning of its history
   std::chrono::steady_clock::time_point loaded_at = std::chrono::steady_clock::now();
   std::unique_ptr<LogIndex> index;
   StateThread thread;
@@ -343,7 +344,7 @@ Result<void> Storage::Parts::build(const Options& options, Found& found, LogSink
                                            found.next_generation, std::move(memberships), [this] { return scrubber->lacks_history(); },
                                            options.release_free_memory},
                     connection, *state, slot, thread, completions, log_sink);
-  loaded = state->writer().handed().applied;
+  if (last_write_millis(ground.directory.root)) loaded = state->writer().handed().applied;
   index = std::move(found.index);
   auto writer = LogWriter::open({*ground.segments, *index, ground.mark, slot, progress}, found.log);
   if (!writer.has_value()) return fail(writer.error());

@@ -61,10 +61,12 @@ class GrownByJoin(ThreeMembers):
             self.group.recover(endpoints=self.n3.endpoint, timeout=3 * TIMEOUT)
         self.n3.start()
         self.put("new", self.n3)
+        times = (self.n1.directory / "TIMES").read_bytes()
         self.group.launch(self.n1, self.n2)
         for member in self.n1, self.n2:
             member.await_output("keeps its data but does not serve it")
             self.assertNotIn("conclaved ready", member.output())
+        self.assertEqual((self.n1.directory / "TIMES").read_bytes(), times, "the doctor would show this start as the last write")
         wait_for("the alarm", lambda: "split-cluster" in self.group.ctl("status", endpoints=self.n3.endpoint, code=None).stdout)
         self.assertIn("1 in all", self.group.recover(endpoints=self.n3.endpoint))
         self.await_all_vote_with("new")
