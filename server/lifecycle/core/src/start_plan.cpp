@@ -272,6 +272,7 @@ start::Step StartPlan::among_empty(std::span<const PeerAnswer> answers, const st
   for (const PeerAnswer& answer : answers) {
     now.push_back(answer.incarnation);
     if (!answer.report) continue;
+    if (answer.report->starting) return start::Wait{answer.name + " is starting"};
     if (answer.report->plan != plan_ && lacks_data(answer.report->state) && !answer.report->recovering)
       return start::Wait{answer.name +
                          " was started with different --members or --restore-from; use the same values on every member"};
