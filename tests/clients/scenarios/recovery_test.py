@@ -69,7 +69,8 @@ class Recoveries(Scenario):
         self.group.spawn("second", [*ctl, "register", "web", "web-2", "--address", "127.0.0.1:81"])
         signs = {"register": "web-1 registered", "discover": "web-2", "elect": "boss", "listen": "boss", "pop": "later", "partition": "0"}
         for name, process in running.items():
-            wait_for(f"{name} goes on", lambda: signs[name] in process.log().partition("has replaced the cluster")[2], details=process.log)
+            wait_for(f"{name} goes on", lambda: signs[name] in process.log().partition("has replaced the cluster")[2].partition("\n")[2],
+                     details=process.log)
 
     def test_a_member_applies_no_request_that_is_meant_for_another_timeline(self) -> None:
         self.start_cluster(FAST)

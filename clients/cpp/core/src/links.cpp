@@ -346,7 +346,7 @@ void Links::fail_attempt(const Error& why, bool lasted) {
   // After a disaster most endpoints are dead, and their errors must not hide the one that answers.
   const auto other = std::ranges::find_if(foreign_, [](const auto& item) { return !item.second.back().cluster.is_zero(); });
   if (other != foreign_.end() && why.code != Errc::wrong_cluster)
-    shared_.last_link_error += "; " + shared_.timelines.mismatch(other->first, other->second.back()).context;
+    shared_.last_link_error.insert(0, shared_.timelines.mismatch(other->first, other->second.back()).context + "; ");
   tls_failed_last_ = why.code == Errc::unauthenticated;
   // Waiting does not help with a refused certificate, so a report of a closed connection must not be the last word.
   if (outage_told_ && tls_failed_last_ && !std::exchange(tls_failure_told_, true))

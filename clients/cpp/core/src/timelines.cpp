@@ -48,13 +48,14 @@ Timelines::Relation Timelines::relation_of(const Lineage& other) const {
   return is_proven && !mutants::follow_only_majority ? Relation::successor : Relation::unproven;
 }
 
+/// The cause comes first, because the C API cuts long messages.
 Error Timelines::mismatch(const std::string& endpoint, const Lineage& other) const {
-  const std::string text = "expected " + lineage_text(own_) + ", but " + endpoint + " belongs to " + lineage_text(other);
   const Relation relation = relation_of(other);
-  if (relation == Relation::successor) return {Errc::wrong_cluster, text + ": a recovery has replaced the cluster"};
-  if (relation == Relation::earlier)
-    return {Errc::wrong_cluster, text + ": that cluster was replaced, and a running client never returns to it"};
-  return {Errc::wrong_cluster, text + ": the cluster was recreated or restored, or the address is wrong"};
+  const std::string cause = relation == Relation::successor ? "a recovery has replaced the cluster"
+                            : relation == Relation::earlier ? "a running client never returns to a cluster that was replaced"
+                                                            : "the cluster was recreated or restored, or the address is wrong";
+  return {Errc::wrong_cluster,
+          cause + ": expected " + lineage_text(own_) + ", but " + endpoint + " belongs to " + lineage_text(other)};
 }
 
 }  // namespace conclave::client
