@@ -119,10 +119,14 @@ class SuddenlyFullDisk(TestCase):
     def count(self):
         return int(self.cluster.ctl("get", "--prefix", "o/", "--count-only").stdout)
 
+    def unused_bytes(self):
+        """The member takes its ballast back out of the freed space."""
+        return (self.member.directory / "BALLAST").stat().st_size + shutil.disk_usage(self.member.directory).free
+
     def check_remedy(self):
         self.assertEqual(self.count(), self.keys)
         self.cluster.ctl("compact", self.cluster.json("del", "--prefix", "o/")["header"]["revision"])
-        wait_for("the space is free", lambda: shutil.disk_usage(self.member.directory).free > 20 * MIB, details=self.member.output)
+        wait_for("the space is free", lambda: self.unused_bytes() > 20 * MIB, details=self.member.output, ignore=FileNotFoundError)
         self.assertTrue(self.member.check_runs())
         self.cluster.kill()
         self.cluster.start()
