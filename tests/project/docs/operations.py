@@ -97,7 +97,7 @@ def run_page(site):
     wait_for("two followers", lambda: site.shell("conclavectl status || true").count("follower") == 2)
     assert site.run("conclavectl --endpoints 10.0.0.1:7400,10.0.0.2:7400,10.0.0.3:7400 status").count("follower") == 2
     site.run("conclavectl status")
-    assert "://" in site.run("conclavectl discovery new --size 3")
+    assert "://" in site.shell("conclavectl discovery new --size 3")
     site.shell("conclavectl put old/1 unused")
     assert site.run("conclavectl del --prefix", PREFIX="old/") == "1\n"
     assert site.run("conclavectl compact") == "compacted revision 2\n"
@@ -111,7 +111,7 @@ def run_page(site):
     site.await_kinds(n1="voter", n2="voter", n3="voter")
     site.run("conclavectl member list")
 
-    site.boot("n4", site.take("conclaved --join 10.0.0.1:7400 --name n4"))
+    site.boot("n4", site.take("conclaved --name n4"))
     site.await_kinds(n4="voter")
     site.run("conclavectl --endpoints 10.0.0.1:7400,10.0.0.2:7400,10.0.0.3:7400 member update n2")
     site.shut_down("n2")
@@ -125,7 +125,7 @@ def run_page(site):
     wait_for("n4 ends", lambda: not site["n4"].runs())
     site.run("conclavectl move-leader")
 
-    site.boot("s1", site.take("conclaved --join 10.0.0.1:7400 --standby"))
+    site.boot("s1", site.take("conclaved --standby"))
     site.await_kinds(s1="spare")
     site.run("conclavectl cluster show")
     site.run("conclavectl cluster apply cluster.toml --dry-run")
