@@ -107,6 +107,10 @@ class Driver {
 
 int main() {
   Driver driver;
-  for (std::string line; std::getline(std::cin, line);) std::thread([&driver, line] { driver.serve(json::parse(line)); }).detach();
+  for (std::string line; std::getline(std::cin, line);) {
+    std::thread call([&driver, line] { driver.serve(json::parse(line)); });
+    // The join orders what `connect` writes before the threads that read it.
+    json::parse(line)["op"] == "connect" ? call.join() : call.detach();
+  }
   std::_Exit(0);  // threads may still wait for locks
 }
