@@ -4,7 +4,9 @@
 No call may fail, and no lock, wait or watch may end. Each exception is an argument of `finish`, with its reason beside it.
 """
 import concurrent.futures
+import os
 import time
+import unittest
 
 import conclave
 from drivers import NATIVE
@@ -12,6 +14,8 @@ from harness import TIMEOUT, hanging, main, wait_for
 from participant import Participant
 from stage import ETCD, LONG_TTL, THIN, Scenario, report_missing_etcd_client
 
+# ./dev asan and ./dev tsan both set this variable.
+needs_full_speed = unittest.skipIf("TSAN_OPTIONS" in os.environ, "it writes hundreds of megabytes within its timeouts, and a sanitizer is too slow for that")
 # These send a put without an id, so they cannot repeat one whose outcome the member does not learn or cannot deliver.
 WITHOUT_WRITE_IDS = ("etcd", *THIN)
 SLOW_FLUSH = 3  # seconds
@@ -85,6 +89,7 @@ class Drill(Scenario):
             self.run_until(time.monotonic() + ttl)
             self.finish(unknown_at=WITHOUT_WRITE_IDS)  # the member never sees the entry of a write that it had forwarded
 
+    @needs_full_speed
     def test_snapshot_that_loads(self):
         def has_dropped_entry(member):
             metrics = member.metrics()
@@ -108,6 +113,7 @@ class Drill(Scenario):
         self.member.await_output("snapshot installed")
         self.finish(unknown_at=WITHOUT_WRITE_IDS)  # a snapshot does not have the results of the entries that it replaces
 
+    @needs_full_speed
     def test_overload(self):
         self.begin()
         # Each connection sends 4 MiB ahead, and the member queues 64 MiB.
