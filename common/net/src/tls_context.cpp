@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <openssl/err.h>
+#include <openssl/pem.h>
 #include <openssl/sha.h>
 #include <openssl/x509v3.h>
 #include <sys/stat.h>
@@ -12,6 +13,8 @@
 #include <cerrno>
 #include <cstring>
 #include <fstream>
+#include <map>
+#include <mutex>
 #include <new>
 #include <sstream>
 #include <system_error>
@@ -98,6 +101,34 @@ std::string digest_of(const std::string& file) {
 }
 
 int no_pass_phrase(char*, int, int, void*) { return 0; }
+
+int known_or_typed_pass_phrase(char* buffer, int size, int, void* known) {
+  std::string& phrase = *static_cast<std::string*>(known);
+  const int length = PEM_def_callback(buffer, size, 0, phrase.empty() ? nullptr : phrase.data());
+  if (length > 0) phrase.assign(buffer, static_cast<std::size_t>(length));
+  return length;
+}
+
+/// A member loads its keys several times while it starts. The process remembers each pass phrase that has worked, so that the
+/// operator, or a pipe, gives it only once.
+bool use_key(SSL_CTX* context, const std::string& path) {
+  const auto load = [&] { return SSL_CTX_use_PrivateKey_file(context, path.c_str(), SSL_FILETYPE_PEM) == 1; };
+  if (SSL_CTX_get_default_passwd_cb(context) == no_pass_phrase) return load();
+  static std::mutex mutex;
+  static std::map<std::string, std::string> phrases;
+  std::unique_lock lock(mutex);
+  std::string phrase = phrases.contains(path) ? phrases.at(path) : "";
+  lock.unlock();
+  SSL_CTX_set_default_passwd_cb(context, known_or_typed_pass_phrase);
+  SSL_CTX_set_default_passwd_cb_userdata(context, &phrase);
+  const bool is_loaded = load();
+  SSL_CTX_set_default_passwd_cb(context, nullptr);
+  SSL_CTX_set_default_passwd_cb_userdata(context, nullptr);
+  lock.lock();
+  phrases.erase(path);
+  if (is_loaded && !phrase.empty()) phrases.emplace(path, std::move(phrase));
+  return is_loaded;
+}
 
 SslPtr connection_of(SSL_CTX* context) {
   SslPtr ssl(SSL_new(context));
@@ -337,8 +368,7 @@ Result<void> TlsContext::read_files(SSL_CTX* context) const {
   }
   if (!key.empty()) {
     if (auto readable = check_readable("key file", key); !readable) return readable;
-    if (SSL_CTX_use_PrivateKey_file(context, key.c_str(), SSL_FILETYPE_PEM) != 1)
-      return cannot_use("key file", key, reason_of_file());
+    if (!use_key(context, key)) return cannot_use("key file", key, reason_of_file());
   }
   if (!cert.empty() && !key.empty() && SSL_CTX_check_private_key(context) != 1)
     return cannot_use("key file", key, reason_of_file());

@@ -141,6 +141,21 @@ class ClientUrl(LikeEtcd):
             self.ctl(url, *self.login(certificates, "server"), "put", "k", "v")
             member.stop()
 
+    def test_the_pass_phrase_of_a_key_is_read_once(self) -> None:
+        certificates = Certificates(self.folder, "server")
+        url, peer = (url.replace("http", "https") for url in local_urls(2))
+        key, phrase = self.folder / "encrypted", self.folder / "phrase"
+        phrase.write_text("secret\n")
+        subprocess.run(["openssl", "pkey", "-in", certificates.key("server"), "-aes128", "-passout", f"file:{phrase}", "-out", key],
+                       check=True, timeout=TIMEOUT)
+        for _ in ("first start", "restart"):
+            with phrase.open() as typed:
+                self.group.start_options.update(stdin=typed, start_new_session=True)  # OpenSSL would prefer a terminal
+                member = self.start("a", "--listen-client-urls", url, "--listen-peer-urls", peer, *certificates.member_flags("server"),
+                                    "--key-file", key, "--peer-key-file", key)
+            self.ctl(url, *self.login(certificates, "server"), "put", "k", "v")
+            member.stop()
+
     def test_ports_that_the_system_chose_are_recorded(self) -> None:
         ways = {"etcd": ["--as-etcd", "--listen-client-urls=http://127.0.0.1:0", "--listen-peer-urls=http://127.0.0.1:0"],
                 "own": ["--listen-client=127.0.0.1:0", "--listen-peer=127.0.0.1:0", "--listen-http=127.0.0.1:0"]}
