@@ -62,6 +62,10 @@ class Links {
   [[nodiscard]] bool is_outside_zone() const { return main_ && !shared_.options.zone.empty() && !is_in_zone(main_->member); }
   /// The member list is worth reading often: the preferred zone does not serve, or a recovery has left too few members.
   [[nodiscard]] bool expects_members() const;
+  /// Another member leads, and the last member list had no address for it. A new member publishes its address only after it has joined.
+  [[nodiscard]] bool lacks_leader_address() const {
+    return main_ && !leader_.is_zero() && leader_ != main_->member && !addresses_.contains(leader_);
+  }
 
   /// The link that requests go over; nothing while there is none.
   [[nodiscard]] std::optional<LinkId> serving() const;

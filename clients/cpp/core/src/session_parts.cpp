@@ -8,6 +8,7 @@ namespace conclave::client {
 namespace {
 constexpr Duration members_refresh_interval = std::chrono::minutes(1);  // members are added, removed and moved
 constexpr Duration short_refresh_interval = seconds(10);                // while the client expects further members
+constexpr Duration first_refresh_interval = seconds(2);                 // while it lacks the leader's address
 constexpr std::size_t renewed_at_once_max = 10'000;
 }  // namespace
 
@@ -38,8 +39,7 @@ void SessionCore::Parts::work() {
   renew_leases(link);
   report_lease_changes();
   if (!link) return;
-  const Duration refresh_interval = links.expects_members() ? short_refresh_interval : members_refresh_interval;
-  const bool members_old = members_requested != *link || shared.now - members_requested_at >= refresh_interval;
+  const bool members_old = members_requested != *link || shared.now - members_requested_at >= next_members_interval();
   // Only responses name the leader, and a client that just watches gets none.
   const bool probes = links.is_in_outage() && shared.now - members_requested_at >= shared.options.ping_interval;
   if ((shared.options.follow_leader && members_old) || probes) request_members(*link);
@@ -51,6 +51,17 @@ void SessionCore::Parts::work() {
       std::min<std::uint32_t>(links.requests_max() / 2 + 1, static_cast<std::uint32_t>(shared.options.requests_in_flight_max)),
       session);
   watches.flush(*link);
+}
+
+/// While the leader's address is missing, the interval starts short and doubles, because a leader need not have one.
+Duration SessionCore::Parts::next_members_interval() {
+  const Duration usual = links.expects_members() ? short_refresh_interval : members_refresh_interval;
+  if (!links.lacks_leader_address()) {
+    leader_address_missing_since.reset();
+    return usual;
+  }
+  if (!leader_address_missing_since) leader_address_missing_since = shared.now;
+  return std::clamp<Duration>(members_requested_at - *leader_address_missing_since, first_refresh_interval, usual);
 }
 
 void SessionCore::Parts::follow_link_news() {

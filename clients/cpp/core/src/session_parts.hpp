@@ -46,6 +46,7 @@ struct SessionCore::Parts {
   void renew_leases(std::optional<LinkId> link);
   void request_members(LinkId link);
   void report_lease_changes();
+  Duration next_members_interval();
   void follow_link_news();
   void forget_internal_requests(LinkId link);
   [[nodiscard]] bool awaits(LinkId link) const;
@@ -71,6 +72,7 @@ struct SessionCore::Parts {
   std::map<std::uint64_t, InternalRequest> internal_requests;
   LinkId members_requested;  ///< the link over which the member list was requested
   Instant members_requested_at{};
+  std::optional<Instant> leader_address_missing_since;
   bool replacement_reported = false;
   bool refusal_reported = false;  ///< of a login
   bool closing = false;           ///< new requests and watches are refused

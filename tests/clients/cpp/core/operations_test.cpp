@@ -237,6 +237,28 @@ TEST_CASE("a client that reached a follower moves to the leader's address") {
   CHECK(bench.core.connected());
 }
 
+TEST_CASE("a client soon asks again for the address of a leader that had not published it") {
+  Bench bench;
+  bench.answers_pings = true;
+  bench.hello(1, 2);
+  bench.answer_members(bench.last("members").id, {{1, "a:1"}, {2, ""}});
+  bench.run(seconds(3));
+  REQUIRE(bench.count("members") == 2);
+  bench.answer_members(bench.last("members").id, {{1, "a:1"}, {2, "leader:9"}});
+  bench.run(milliseconds(50));
+  CHECK(bench.connects.back() == "leader:9");
+}
+
+TEST_CASE("a client asks ever less often for the address of a leader that has none") {
+  Bench bench;
+  bench.answers_pings = true;
+  bench.hello(1, 2);
+  bench.answer_members(bench.last("members").id, {{1, "a:1"}, {2, ""}});
+  bench.run(seconds(120));
+  REQUIRE(bench.connects.size() == 1);
+  CHECK(bench.count("members") <= 7);
+}
+
 TEST_CASE("a link of another cluster is refused") {
   Bench bench;
   bench.hello();
