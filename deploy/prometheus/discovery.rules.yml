@@ -44,7 +44,7 @@ groups:
           description: "Their instances still get traffic, unchecked, until --outage-grace ends. Check the agents' network, user and certificates."
 
       - alert: ConclaveDiscoveryNeverPassed
-        expr: conclave_discovery_agent_never_passed == 1
+        expr: conclave_discovery_agent_never_passed == 1 unless conclave_discovery_agent_idle_role == 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -52,7 +52,7 @@ groups:
           description: "Its deployment has probably failed. Run conclave-discovery show for the failing checks and their output."
 
       - alert: ConclaveDiscoveryInstanceUnhealthy
-        expr: conclave_discovery_agent_healthy == 0 unless conclave_discovery_agent_never_passed == 1 unless conclave_discovery_agent_draining == 1
+        expr: conclave_discovery_agent_healthy == 0 unless conclave_discovery_agent_never_passed == 1 unless conclave_discovery_agent_draining == 1 unless conclave_discovery_agent_idle_role == 1
         for: 5m
         labels: {severity: warning}
         annotations:

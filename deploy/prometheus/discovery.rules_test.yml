@@ -83,6 +83,8 @@ tests:
   - name: ConclaveDiscoveryNeverPassed
     interval: 1m
     input_series:
+      - {series: 'conclave_discovery_agent_never_passed{job="conclave-discovery",instance="c",service="db",id="primary"}', values: "1x19"}
+      - {series: 'conclave_discovery_agent_idle_role{job="conclave-discovery",instance="c",service="db",id="primary"}', values: "1x19"}
       - {series: 'conclave_discovery_agent_never_passed{job="conclave-discovery",instance="a",service="web",id="web-1"}', values: "1x9 0x9"}
       - {series: 'conclave_discovery_agent_never_passed{job="conclave-discovery",instance="b",service="web",id="web-2"}', values: "0x19"}
     alert_rule_test:
@@ -97,6 +99,8 @@ tests:
   - name: ConclaveDiscoveryInstanceUnhealthy
     interval: 1m
     input_series:
+      - {series: 'conclave_discovery_agent_healthy{job="conclave-discovery",instance="c",service="db",id="primary"}', values: "0x19"}
+      - {series: 'conclave_discovery_agent_idle_role{job="conclave-discovery",instance="c",service="db",id="primary"}', values: "1x19"}
       - {series: 'conclave_discovery_agent_healthy{job="conclave-discovery",instance="a",service="web",id="web-1"}', values: "0x9 1x9"}
       - {series: 'conclave_discovery_agent_healthy{job="conclave-discovery",instance="b",service="web",id="web-2"}', values: "0x19"}
       - {series: 'conclave_discovery_agent_draining{job="conclave-discovery",instance="b",service="web",id="web-2"}', values: "1x19"}

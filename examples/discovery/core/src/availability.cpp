@@ -1,6 +1,8 @@
 #include "conclave/discovery_core/availability.hpp"
 
 #include <algorithm>
+#include <tuple>
+#include <utility>
 
 #include "conclave/base/assert.hpp"
 #include "conclave/discovery_core/maintenance.hpp"
@@ -13,15 +15,17 @@ using recipes::core::ServiceRecord;
 
 constexpr std::size_t causes_listed_max = 3;
 
-/// The instances of one service, as the machine that asks sees them.
+/// The instances of one service, as the machine that asks sees them. The roles of one server count as one instance.
 struct Tally {
   std::set<std::string> local;           ///< ids that go down with the machine
   std::vector<std::string> serving;      ///< ids elsewhere that take traffic
   std::vector<std::string> causes;       ///< why each other instance elsewhere takes none
   std::optional<std::string> missing{};  ///< a machine that is absent without a reboot
+  std::size_t long_absent = 0;           ///< of `causes`
+  std::set<std::string> present{};       ///< the machines that have a record or are rebooting
 
   [[nodiscard]] std::size_t elsewhere() const { return serving.size() + causes.size(); }
-  [[nodiscard]] std::size_t total() const { return local.size() + elsewhere(); }
+  [[nodiscard]] std::size_t total() const { return local.size() + elsewhere() - long_absent; }
 };
 
 struct Requirement {
@@ -49,11 +53,31 @@ std::map<std::string, std::string> absent_instances(const ServiceCensus& service
   return absent;
 }
 
-Tally count_instances(const std::string& machine, const RosterEntry& own, const ServiceCensus& service, const Census& census) {
+/// The id of one record for each server: of its roles, one that takes traffic if there is any.
+std::set<std::string> one_role_of_each_server(const Instances& records) {
+  std::set<std::string> ids;
+  std::map<std::tuple<std::string, std::string, std::uint16_t>, std::string> servers;
+  for (const auto& [id, record] : records) {
+    if (record.port == 0) {
+      ids.insert(id);
+      continue;
+    }
+    std::string& chosen = servers[{machine_of(record), record.address, record.port}];
+    if (chosen.empty() || accepts_traffic(record)) chosen = id;
+  }
+  for (const auto& [server, id] : servers) ids.insert(id);
+  return ids;
+}
+
+Tally count_instances(const std::string& machine, const RosterEntry& own, const std::string& name, const Census& census) {
+  const ServiceCensus& service = census.services.at(name);
   Tally tally;
+  tally.present = census.claims;
   for (const std::string& id : own.ids)
     if (!service.records.contains(id)) tally.local.insert(id);
-  for (const auto& [id, record] : service.records) {
+  for (const std::string& id : one_role_of_each_server(service.records)) {
+    const ServiceRecord& record = service.records.at(id);
+    tally.present.insert(machine_of(record));
     if (machine_of(record) == machine)
       tally.local.insert(id);
     else if (const std::string cause = why_not_serving(record, census); !cause.empty())
@@ -66,11 +90,13 @@ Tally count_instances(const std::string& machine, const RosterEntry& own, const 
     const bool is_rebooting = census.claims.contains(host);
     tally.causes.push_back(id + (is_rebooting ? " is rebooting" : " is absent"));
     if (!is_rebooting) tally.missing = host;
+    if (census.long_absent.contains({name, id})) ++tally.long_absent;
   }
   return tally;
 }
 
-/// The strictest file wins, so that a machine with an outdated file cannot break what the others ask for.
+/// The strictest file wins, so that a machine with an outdated file cannot break what the others ask for. Nobody can
+/// change the file of an absent machine, so it has no say.
 Requirement requirement_of(const std::string& machine, const RosterEntry& own, const ServiceCensus& service, const Tally& tally) {
   std::optional<Requirement> strictest;
   const auto consider = [&](const std::string& host, const RosterEntry& entry) {
@@ -80,9 +106,16 @@ Requirement requirement_of(const std::string& machine, const RosterEntry& own, c
   };
   consider(machine, own);
   for (const auto& [host, entry] : service.roster)
-    if (host != machine) consider(host, entry);
+    if (host != machine && tally.present.contains(host)) consider(host, entry);
   // No wait can help a service that runs on this machine alone.
   return strictest.value_or(Requirement{tally.elsewhere() > 0 ? 1U : 0U});
+}
+
+/// A record counts too: it may lag behind the checks, and other machines rely on it.
+bool serves_here(const std::string& machine, const std::set<std::string>& able, const Instances& records) {
+  const auto holds_id = [&](const std::string& id) { return !records.contains(id) || machine_of(records.at(id)) == machine; };
+  const auto is_up_here = [&](const auto& one) { return accepts_traffic(one.second) && machine_of(one.second) == machine; };
+  return std::ranges::any_of(able, holds_id) || std::ranges::any_of(records, is_up_here);
 }
 
 std::string refusal_text(const std::string& service, const Requirement& required, const Tally& tally) {
@@ -103,33 +136,43 @@ std::string refusal_text(const std::string& service, const Requirement& required
 
 RosterEntries roster_of(const std::vector<LocalInstance>& instances) {
   RosterEntries entries;
+  std::set<std::pair<std::string, std::string>> servers;
   for (const LocalInstance& instance : instances) {
     RosterEntry& entry = entries[instance.name.service];
-    entry.ids.insert(instance.name.id);
+    if (instance.endpoint.empty() || servers.emplace(instance.name.service, instance.endpoint).second)
+      entry.ids.insert(instance.name.id);
     if (instance.minimum) entry.minimums.insert(*instance.minimum);
   }
   return entries;
 }
 
+std::set<InstanceName> absent_from_shares(const Census& census) {
+  const auto sets_share = [](const auto& entry) { return std::ranges::any_of(entry.second.minimums, &Minimum::is_percent); };
+  std::set<InstanceName> absent;
+  for (const auto& [name, service] : census.services) {
+    if (std::ranges::none_of(service.roster, sets_share)) continue;
+    for (const auto& [id, host] : absent_instances(service))
+      if (!census.claims.contains(host)) absent.insert({name, id});
+  }
+  return absent;
+}
+
 Assessment assess_reboot(const std::string& machine, const std::vector<LocalInstance>& instances, const Census& census) {
-  std::set<InstanceName> able;
+  std::map<std::string, std::set<std::string>> able;
   for (const LocalInstance& instance : instances)
-    if (instance.can_serve) able.insert(instance.name);
+    if (instance.can_serve) able[instance.name.service].insert(instance.name.id);
   Assessment assessment;
   for (const auto& own : roster_of(instances)) {
     const std::string& name = own.first;
     CONCLAVE_ASSERT(census.services.contains(name));
     const ServiceCensus& service = census.services.at(name);
-    const Tally tally = count_instances(machine, own.second, service, census);
-    // The record counts too: it may lag behind the checks, and other machines rely on it.
-    const bool serves = std::ranges::any_of(tally.local, [&](const std::string& id) {
-      return able.contains({name, id}) || (service.records.contains(id) && accepts_traffic(service.records.at(id)));
-    });
-    if (!serves) {
+    if (!serves_here(machine, able[name], service.records)) {
       // The service loses nothing, unless an instance recovers first and another machine drains on the strength of that.
-      for (const std::string& id : own.second.ids) assessment.relied_records.push_back({name, id});
+      for (const LocalInstance& instance : instances)
+        if (instance.name.service == name) assessment.relied_records.push_back(instance.name);
       continue;
     }
+    const Tally tally = count_instances(machine, own.second, name, census);
     const Requirement required = requirement_of(machine, own.second, service, tally);
     if (tally.serving.size() < required.instances) return {refusal_text(name, required, tally)};
     for (std::size_t i = 0; i < required.instances; ++i) {

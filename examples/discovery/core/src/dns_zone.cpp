@@ -69,6 +69,17 @@ void draw(std::vector<const Instance*>& instances, Prng& random) {
   for (std::size_t i = 0; i < instances.size(); ++i) instances[i] = keyed[i].second;
 }
 
+/// Kept instances may be dead, so a name with a live instance gives them only to reach the service's minimum. That minimum says
+/// nothing about a part of the service, such as the tag of its one primary.
+template <class Instance>
+void prefer_live(std::vector<const Instance*>& instances, bool is_whole_service) {
+  const auto serves_live = [](const Instance* one) { return one->standing == Standing::live && one->accepts_traffic; };
+  if (std::none_of(instances.begin(), instances.end(), serves_live)) return;
+  std::erase_if(instances, [is_whole_service](const Instance* one) {
+    return one->standing == Standing::spare || (one->standing == Standing::needed && !is_whole_service);
+  });
+}
+
 /// An RRset must not contain duplicates (RFC 2181, section 5).
 template <class Data>
 void add_if_new(std::vector<DnsRecord>& records, RecordType type, const Data& data) {
@@ -177,6 +188,7 @@ DnsZone::Selection DnsZone::select(Words words) const {
         const bool has_tag = tag.empty() || std::find(one.tags.begin(), one.tags.end(), tag) != one.tags.end();
         if (has_tag && (data_center.empty() || one.data_center == data_center)) found.push_back(&one);
       }
+      prefer_live(found, tag.empty() && data_center.empty());
       if (!found.empty()) return found;
     }
   }

@@ -76,7 +76,7 @@ void DnsZone::erase(const std::string& service, const std::string& key) {
   if (endpoints->second.empty()) services_.erase(endpoints);
 }
 
-std::string DnsZone::apply(std::string_view key_view, const std::string* value) {
+std::string DnsZone::apply(std::string_view key_view, const std::string* value, Standing standing) {
   const auto name = instance_name(key_view);
   if (!name) return {};
   const std::string key(key_view), service = lower_case(name->service);
@@ -92,7 +92,8 @@ std::string DnsZone::apply(std::string_view key_view, const std::string* value) 
     return {};
   }
   std::string problems;
-  const Endpoint& endpoint = services_[service][key] = endpoint_of(service, *record, problems);
+  Endpoint& endpoint = services_[service][key] = endpoint_of(service, *record, problems);
+  endpoint.standing = standing;
   if (!problems.empty()) problems_[key] = std::move(problems);
   ++count_;
   for (const std::string& served : names_of(service, endpoint)) names_.add(served);

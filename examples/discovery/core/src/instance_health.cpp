@@ -38,6 +38,10 @@ void InstanceHealth::note(std::size_t number, const std::string& failure, Instan
   refresh_at_ = now + refresh_pause_;
 }
 
+bool InstanceHealth::has_passed() const {
+  return verdict(states_) == true && std::ranges::all_of(failures_, [](const std::string& failure) { return failure.empty(); });
+}
+
 void InstanceHealth::report_healthy() {
   report_.is_healthy = true;
   report_.failing.clear();

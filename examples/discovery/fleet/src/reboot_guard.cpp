@@ -102,15 +102,16 @@ void RebootGuard::update(const Ptr& self, LocalMachine local) {
   if (!std::exchange(self->has_started_, true))
     maintain(self);
   else if (before.wants_claim != now.wants_claim || before.has_invalid_files != now.has_invalid_files ||
-           roster_of(before.instances) != roster_of(now.instances))
+           before.missing != now.missing || roster_of(before.instances) != roster_of(now.instances))
     self->wake();
 }
 
 Task<Result<RebootGuard::Finding>> RebootGuard::assess(Ptr self, Revision at, Call call) {
   const std::vector<LocalInstance> instances = self->local_.instances;
   auto reading = read_census(self->store_, roster_of(instances), at, call);
-  const auto stored = co_await std::move(reading);
+  auto stored = co_await std::move(reading);
   if (!stored) co_return fail(stored.error());
+  self->time_absences(stored->census);
   const auto unlisted = unlisted_rebooting_machines(stored->census);
   for (const auto& machine : unlisted) {
     auto adding = update_roster(self->store_, {machine.first, machine.second, true}, call);
@@ -173,7 +174,17 @@ Task<Result<Refusal>> RebootGuard::claim(Ptr self, Call call) {
   }
 }
 
-RosterUpdate RebootGuard::roster_update() const { return {machine_, roster_of(local_.instances), local_.has_invalid_files}; }
+RosterUpdate RebootGuard::roster_update() const {
+  return {machine_, roster_of(local_.instances), local_.has_invalid_files, local_.missing};
+}
+
+void RebootGuard::time_absences(Census& census) {
+  const std::set<InstanceName> absent = absent_from_shares(census);
+  std::erase_if(absent_since_, [&absent](const auto& known) { return !absent.contains(known.first); });
+  const Instant now = store_.now();
+  for (const InstanceName& name : absent)
+    if (now - absent_since_.try_emplace(name, now).first->second >= absence_counted_for) census.long_absent.insert(name);
+}
 
 void RebootGuard::wake() {
   is_dirty_ = true;
@@ -198,6 +209,14 @@ Task<Result<Revision>> RebootGuard::reconcile(Ptr self) {
   auto updating = update_roster(store, self->roster_update(), call);
   const auto updated = co_await std::move(updating);
   if (!updated) co_return fail(updated.error());
+  // Weeks may pass between two checks, and an instance that was back meanwhile has not been absent all that time.
+  const auto absences = self->absent_since_;
+  for (const auto& absence : absences) {
+    auto looking = core::execute<RangeResult>(store, Read{RangeOp{Keys::one(key_of(absence.first))}}, call);
+    const auto record = co_await std::move(looking);
+    if (!record) break;
+    if (!record->kvs.empty()) self->absent_since_.erase(absence.first);
+  }
   co_return stored->header.revision;
 }
 

@@ -1,6 +1,5 @@
 #include "conclave/discovery_fleet/roster.hpp"
 
-#include <algorithm>
 #include <nlohmann/json.hpp>
 
 #include "listing.hpp"
@@ -31,10 +30,9 @@ RosterEntries roster_changes(const RosterUpdate& update, const PrefixListing& st
   for (const KeyValue& row : stored.rows) {
     const RosterEntry old = roster_entry_from(row.value);
     RosterEntry& wanted = changes[row.key];
-    if (update.only_adds && !std::ranges::includes(wanted.ids, old.ids)) {
-      wanted.ids.insert(old.ids.begin(), old.ids.end());
-      wanted.minimums.insert(old.minimums.begin(), old.minimums.end());
-    }
+    for (const std::string& id : old.ids)
+      if ((update.only_adds || update.kept.contains({row.key, id})) && wanted.ids.insert(id).second)
+        wanted.minimums.insert(old.minimums.begin(), old.minimums.end());
     if (wanted == old && !wanted.ids.empty()) changes.erase(row.key);
   }
   return changes;
@@ -99,6 +97,14 @@ Task<Result<std::size_t>> forget_machine(Store& store, std::string machine, Call
   if (*removed == 0 && recipes::core::txn_succeeded(*released) != true)
     co_return fail(Errc::key_not_found, "no service has an instance on machine '" + machine + "'; see `conclave-discovery ls`");
   co_return *removed;
+}
+
+Task<Result<std::string>> forget_if_known(Store& store, std::string machine, Call call) {
+  auto forgetting = forget_machine(store, machine, call);
+  const auto forgotten = co_await std::move(forgetting);
+  if (forgotten) co_return "forgot the service instances of " + machine;
+  if (forgotten.error().code == Errc::key_not_found) co_return "no service has an instance on " + machine;
+  co_return fail(forgotten.error());
 }
 
 }  // namespace conclave::discovery

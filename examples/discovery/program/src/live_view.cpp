@@ -5,6 +5,7 @@
 
 #include "command_line.hpp"
 #include "conclave/client/store.hpp"
+#include "conclave/discovery_fleet/roster.hpp"
 
 namespace conclave::discovery {
 namespace {
@@ -35,7 +36,9 @@ LiveView::LiveView(asio::io_context& io, Client& client, const Replacements& rep
                      log_line("cannot read " + options_.subject + " (" + options_.prefix +
                               "), so changes have no effect: " + error.message());
                    });
-                 }}) {}
+                 }}) {
+  if (options_.prefix == services_prefix && options_.grace.outage.count() > 0) follow_roster(client);
+}
 
 void LiveView::ready(std::function<void(const Result<void>&)> done) {
   view_.ready([&io = io_, done = std::move(done)](const Result<void>& read) { asio::post(io, [done, read] { done(read); }); });
@@ -66,14 +69,56 @@ void LiveView::apply(recipes::ViewStep step) {
 void LiveView::filter_outages(recipes::ViewStep& step, bool is_restored) {
   OutageFilter::Changes kept;
   for (const recipes::ViewChange& change : step.changes) {
-    if (change.before && (change.after || is_restored)) outages_.remove(*change.before);
-    if (change.before && !change.after && !is_restored) outages_.lose(*change.before, time_now(), kept);
-    if (!change.after) continue;
-    outages_.add(*change.after);
-    kept.erase(change.key);
+    if (change.before && change.after)
+      outages_.change(*change.before, *change.after, kept);
+    else if (change.after)
+      outages_.add(*change.after);
+    else if (change.before && is_restored)
+      outages_.remove(*change.before);
+    else if (change.before)
+      outages_.lose(*change.before, time_now(), kept);
+    if (change.after) kept.erase(change.key);
   }
+  outages_.settle(kept);
   std::erase_if(step.changes, [&kept](const recipes::ViewChange& change) { return kept.contains(change.key); });
   for (auto& [key, record] : kept) step.changes.push_back({key, std::nullopt, std::move(record)});
+  follow_outage();
+}
+
+void LiveView::follow_roster(Client& client) {
+  recipes::CachedViewOptions options;
+  options.on_change = [this](const recipes::ViewStep& step) { asio::post(io_, [this, step] { apply_roster(step); }); };
+  options.on_error = [](const Error& error) {
+    log_line("min_available and `forget` have no effect on kept instances without " + std::string(roster_prefix) + ": " +
+             error.message());
+  };
+  roster_.emplace(client, std::string(roster_prefix), std::move(options));
+}
+
+/// An entry that a restore removes was not forgotten.
+void LiveView::apply_roster(const recipes::ViewStep& step) {
+  const bool is_restored = std::exchange(roster_replacements_seen_, replacements_.count()) != replacements_.count();
+  OutageFilter::Changes changes;
+  for (const recipes::ViewChange& change : step.changes) {
+    const auto entry = instance_name(change.key, roster_prefix);
+    if (!entry) continue;
+    if (change.after)
+      outages_.set_minimums(*entry, roster_entry_from(change.after->value).minimums);
+    else if (is_restored)
+      outages_.set_minimums(*entry, {});
+    else
+      outages_.retire(*entry, time_now(), changes);
+  }
+  report_kept(std::move(changes), "whose machines were forgotten");
+}
+
+void LiveView::report_kept(OutageFilter::Changes changes, const char* why_dropped) {
+  if (!changes.empty())
+    log_line(options_.subject + ": dropping " + std::to_string(changes.size()) + " of the kept instances, " + why_dropped);
+  outages_.settle(changes);
+  recipes::ViewStep step{revision_, {}};
+  for (auto& [key, record] : changes) step.changes.push_back({key, std::nullopt, std::move(record)});
+  if (!step.changes.empty()) options_.on_change(step);
   follow_outage();
 }
 
@@ -87,14 +132,7 @@ void LiveView::follow_outage() {
   outage_timer_.async_wait([this](std::error_code cancelled) {
     if (cancelled) return;
     is_outage_timer_set_ = false;
-    recipes::ViewStep step{revision_, {}};
-    for (const auto& [key, record] : outages_.expire(time_now())) step.changes.push_back({key, std::nullopt, record});
-    if (!step.changes.empty()) {
-      log_line(options_.subject + ": dropping " + std::to_string(step.changes.size()) +
-               " of the kept instances, whose agents have not returned");
-      options_.on_change(step);
-    }
-    follow_outage();
+    report_kept(outages_.expire(time_now()), "whose agents have not returned");
   });
 }
 

@@ -46,10 +46,15 @@ class LiveView {
   [[nodiscard]] bool is_stale() const;
   /// The number of instances that are kept through an outage of their agents.
   [[nodiscard]] std::size_t kept_instances() const { return outages_.kept(); }
+  /// A kept record is reported again when its standing changes.
+  [[nodiscard]] Standing standing_of(const std::string& key) const { return outages_.standing_of(key); }
 
  private:
   void apply(recipes::ViewStep step);
   void filter_outages(recipes::ViewStep& step, bool is_restored);
+  void follow_roster(Client& client);
+  void apply_roster(const recipes::ViewStep& step);
+  void report_kept(OutageFilter::Changes changes, const char* why_dropped);
   void follow_outage();
   void begin_grace();
   void end_grace();
@@ -69,6 +74,8 @@ class LiveView {
   bool is_outage_timer_set_ = false;
   bool is_outage_logged_ = false;
   recipes::CachedView view_;
+  std::size_t roster_replacements_seen_ = 0;
+  std::optional<recipes::CachedView> roster_;  ///< tells `outages_` of minimums and of `forget`
 };
 
 }  // namespace conclave::discovery

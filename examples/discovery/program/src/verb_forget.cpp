@@ -19,7 +19,7 @@ int run_forget(const GlobalFlags& flags, const std::string& machine) {
 }  // namespace
 
 void add_forget(CLI::App& app, Verb& verb) {
-  auto* const command = app.add_subcommand("forget", "Stop counting the absent instances of a machine that is gone for good");
+  auto* const command = app.add_subcommand("forget", "Stop counting and serving the instances of a machine that is gone for good");
   command->group("Operators")->footer("Examples:\n  conclave-discovery forget web-2");
   const auto machine = std::make_shared<std::string>();
   command->add_option("machine", *machine, "The --host of the machine's agent, as listed by `ls`")->required();

@@ -89,14 +89,18 @@ TEST_CASE("a drained machine is called back only if it could serve") {
   CHECK(fleet.answer() == "yes");
 }
 
-TEST_CASE("a share counts absent instances, and the strictest file wins") {
+TEST_CASE("a share counts absent instances for a time, and the strictest file wins") {
   WebFleet fleet("abcde");
   fleet.own[0].minimum = Minimum{0};
-  fleet.web().roster.at("e").minimums.insert({50, true});
+  fleet.web().roster.at("b").minimums.insert({50, true});
   fleet.web().records.erase("e");
   CHECK(fleet.assess().relied_machines == std::set<std::string>{"b", "c", "d"});
   fleet.web().records.erase("d");
-  CHECK(fleet.answer().starts_with("service web needs 3 instances taking traffic (min_available = 50% on e), and would have 2"));
+  CHECK(fleet.answer().starts_with("service web needs 3 instances taking traffic (min_available = 50% on b), and would have 2"));
+  fleet.census.long_absent = absent_from_shares(fleet.census);
+  CHECK(fleet.answer() == "yes");
+  fleet.census.claims.insert("d");
+  CHECK(absent_from_shares(fleet.census) == std::set<InstanceName>{{"web", "e"}});
 }
 
 TEST_CASE("any one service holds the machine back") {
@@ -110,6 +114,41 @@ TEST_CASE("an id that has moved to this machine is not absent from its former on
   WebFleet fleet("a");
   fleet.web().roster["old"].ids.insert("a");
   CHECK(fleet.answer() == "yes");
+}
+
+TEST_CASE("a machine sets a minimum while it reboots, but not while it is absent") {
+  WebFleet fleet("abc");
+  fleet.web().roster.at("c").minimums.insert(Minimum{2});
+  fleet.web().records.erase("c");
+  CHECK(fleet.answer() == "yes");
+  fleet.census.claims.insert("c");
+  CHECK(fleet.answer() != "yes");
+}
+
+TEST_CASE("no absence is long enough to let the last instance reboot") {
+  WebFleet fleet("ab");
+  fleet.web().records.erase("b");
+  fleet.census.long_absent.insert({"web", "b"});
+  CHECK(fleet.answer() != "yes");
+  fleet.own[0].minimum = Minimum{50, true};
+  CHECK(fleet.answer() != "yes");
+}
+
+TEST_CASE("the roles of one server count as one instance") {
+  WebFleet fleet("");
+  for (const char* const id : {"a:primary", "a:replica", "b:primary", "b:replica"}) {
+    fleet.add(std::string(1, id[0]), id);
+    fleet.web().records.at(id).port = 5432;
+  }
+  for (LocalInstance& role : fleet.own) role.endpoint = "192.0.2.1:5432";
+  CHECK(roster_of(fleet.own).at("web").ids.size() == 1);
+  fleet.own[0].minimum = Minimum{2};
+  CHECK(fleet.answer() != "yes");
+  fleet.own[0].minimum = Minimum{50, true};
+  fleet.web().records.at("b:primary").state = ServiceState::unhealthy;
+  CHECK(fleet.assess().relied_records == std::vector<InstanceName>{{"web", "b:replica"}});
+  fleet.web().records.at("b:replica").state = ServiceState::unhealthy;
+  CHECK(fleet.answer() != "yes");
 }
 
 }  // namespace conclave::discovery

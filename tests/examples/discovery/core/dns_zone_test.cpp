@@ -51,6 +51,20 @@ TEST_CASE("a name resolves to the instances that accept traffic") {
   CHECK(test.addresses("db.service.example.org") == bytes({"10.0.0.2"}));
 }
 
+TEST_CASE("a name gives kept instances only while it has no live one, or its service has too few") {
+  const Standing standing = GENERATE(Standing::needed, Standing::spare);
+  ZoneUnderTest test;
+  const std::string old = R"({"address":"10.0.0.1","port":5432,"tags":["primary"],"meta":{"dc":"fra"}})";
+  test.zone.apply(key_of({"db", "a"}), &old, standing);
+  test.put("db", "b", R"({"address":"10.0.0.2","port":5432,"tags":["primary"],"state":"unhealthy"})");
+  CHECK(test.addresses("primary.db.service.example.org") == bytes({"10.0.0.1"}));
+  test.put("db", "b", R"({"address":"10.0.0.2","port":5432,"tags":["primary"]})");
+  CHECK(test.addresses("primary.db.service.example.org") == bytes({"10.0.0.2"}));
+  CHECK(test.ask("_sql._tcp.primary.db.service.example.org", type_srv).answers.size() == 1);
+  CHECK(test.addresses("db.service.fra.example.org") == bytes({"10.0.0.1"}));
+  CHECK(test.addresses("db.service.example.org").size() == (standing == Standing::needed ? 2U : 1U));
+}
+
 TEST_CASE("a negative answer has the right code and the zone's SOA") {
   ZoneUnderTest test;
   test.put("db", "c", R"({"address":"10.0.0.3","port":5432,"state":"draining"})");

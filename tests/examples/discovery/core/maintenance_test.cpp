@@ -13,6 +13,15 @@ InstanceStatus checked_instance(const std::string& service, bool passes) {
 
 AgentStatus agent_with(std::vector<InstanceStatus> instances) { return {.has_started = true, .instances = std::move(instances)}; }
 
+AgentStatus database_as(const std::string& current) {
+  AgentStatus status = agent_with({});
+  for (const char* const role : {"primary", "replica"})
+    status.instances.push_back({role, {"db", role}, role == current, role == current, true, "status 503", false, "10.0.0.1:5432"});
+  return status;
+}
+
+RebootState record_of(const AgentStatus& status) { return end_drain(begin_drain({}, status, "kernel")); }
+
 }  // namespace
 
 TEST_CASE("a request for maintenance is no request to drain an instance, and the reverse") {
@@ -50,35 +59,84 @@ TEST_CASE("a drain waits for check results, and then for every record") {
 TEST_CASE("a repeated drain keeps the passing instances of the first, and the next reboot does not") {
   const AgentStatus stopped = agent_with({checked_instance("web", false)});
   const RebootState first = begin_drain({}, agent_with({checked_instance("web", true), checked_instance("db", false)}), "kernel");
-  CHECK(first == RebootState{"kernel", {{"web.toml", {"web", "a"}}}});
+  CHECK(first == RebootState{"kernel", {{"web.toml", {"web", "a"}}}, false, true});
   CHECK(begin_drain(first, stopped, "kernel") == first);
   CHECK(begin_drain({.passing = first.passing}, stopped, "libc").passing.empty());
+  CHECK(begin_drain(end_drain(first), stopped, "on probation", true).passing == first.passing);
 }
 
-TEST_CASE("health waits only for the instances that passed before and still exist") {
-  const RebootState state{.passing = {{"web.toml", {"web", "a"}}}};
-  AgentStatus status = agent_with({checked_instance("web", true), checked_instance("db", false)});
-  InstanceStatus& web = status.instances[0];
-  CHECK_FALSE(awaited_for_health(state, status));
-  CHECK_FALSE(awaited_for_health(state, agent_with({})));
-  CHECK_FALSE(awaited_for_health({}, {}));
-  CHECK(awaited_for_health(state, {}));
+TEST_CASE("an instance that passed before and is missing or fails is a regression, until it is accepted") {
+  AgentStatus status =
+      agent_with({checked_instance("legacy", false), checked_instance("api", true), checked_instance("web", true)});
+  const RebootState state = record_of(status);
+  InstanceStatus& web = status.instances.back();
+  CHECK_FALSE(assess_health(state, status).problem);
   SECTION("it fails") { web = checked_instance("web", false); }
-  SECTION("its health is only inherited") { web.has_passed = false; }
-  SECTION("it is not registered") { web.is_published = false; }
-  SECTION("it is still drained") { status.drains_for_reboot = true; }
   SECTION("it fails in another file") { web = {"www.toml", {"web", "a"}, false}; }
   SECTION("it fails under another id") { web = {"web.toml", {"web", "b"}, false}; }
-  SECTION("its file has become invalid") { status = {.has_started = true, .invalid_files = {{"web.toml", "prot: unknown key"}}}; }
-  CHECK(awaited_for_health(state, status));
+  SECTION("its file is gone") { status.instances.pop_back(); }
+  SECTION("its file describes another service") { web.name.service = "wbe"; }
+  const HealthAnswer answer = assess_health(state, status);
+  CHECK(answer.is_certain);
+  CHECK(answer.regressed == std::set<InstanceName>{{"web", "a"}});
+  CHECK(answer.problem.value().find("legacy") == std::string::npos);
+  CHECK(accept_present(state, status) == record_of(agent_with({checked_instance("api", true)})));
 }
 
-TEST_CASE("inherited health has not passed") {
+TEST_CASE("health waits while it cannot tell") {
+  AgentStatus status = agent_with({checked_instance("web", true)});
+  const RebootState state = record_of(status);
+  SECTION("the agent has not started") { status = {}; }
+  SECTION("the health is inherited, or one run has failed") { status.instances[0].has_passed = false; }
+  SECTION("the instance is not registered") { status.instances[0].is_published = false; }
+  SECTION("it is still drained") { status.drains_for_reboot = true; }
+  CHECK(assess_health(state, status).problem);
+  CHECK_FALSE(assess_health(state, status).is_certain);
+}
+
+TEST_CASE("an operator's drain excuses what fails afterwards, but not what had regressed") {
+  const RebootState state = record_of(agent_with({checked_instance("web", true), checked_instance("gone", true)}));
+  AgentStatus status = agent_with({checked_instance("web", false)});
+  const auto regressed = assess_health(state, status).regressed;
+  REQUIRE(regressed.size() == 2);
+  status.instances[0].is_drained_by_operator = true;
+  status.drained.insert({"gone", "a"});
+  CHECK_FALSE(assess_health(state, status).problem);
+  CHECK(assess_health(state, status, regressed).regressed == regressed);
+  CHECK_FALSE(health_without_agent(state, true).problem);
+  CHECK(health_without_agent(state, true, regressed).is_certain);
+}
+
+TEST_CASE("an agent that ran before the drain must return, even if it has no instances") {
+  const RebootState state = record_of(agent_with({}));
+  CHECK(health_without_agent(state, false).is_certain);
+  CHECK_FALSE(health_without_agent(accept_present(state, {}), false).problem);
+}
+
+TEST_CASE("a server may change its role, but must have one and keep the files of all") {
+  const RebootState state = record_of(database_as(GENERATE("primary", "replica")));
+  for (const char* const role : {"primary", "replica"}) {
+    CHECK_FALSE(assess_health(state, database_as(role)).problem);
+    CHECK_FALSE(failing_instance(database_as(role)));
+  }
+  CHECK(failing_instance(database_as("none")));
+  CHECK(assess_health(state, database_as("none")).problem ==
+        "db at 10.0.0.1:5432 passed its checks before the reboot, but fails now in every role: status 503");
+  AgentStatus status = database_as("primary");
+  SECTION("the idle role's file is gone") { status.instances.pop_back(); }
+  SECTION("another server passes") { status.instances[0].endpoint = "10.0.0.1:5433"; }
+  CHECK(assess_health(state, status).is_certain);
+}
+
+TEST_CASE("neither inherited health nor a check whose latest run failed has passed") {
   InstanceHealth health({.is_healthy = true});
   health.set_checks({Thresholds()});
   CHECK_FALSE(health.has_passed());
   health.note(0, "", Instant(), "");
   CHECK(health.has_passed());
+  health.note(0, "refused", Instant(), "");
+  CHECK(health.report().is_healthy == true);
+  CHECK_FALSE(health.has_passed());
 }
 
 TEST_CASE("tags select instances, and hide the services that have none of them") {

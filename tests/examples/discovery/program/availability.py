@@ -102,6 +102,34 @@ class AvailabilityTest(MachinesTest):
         self.operate("forget", "b", code=3)
         self.step("a", "drain")
 
+    def test_the_step_forgets_a_machine_with_or_without_a_local_agent(self):
+        self.start_web("ab")
+        self.assertIn("still has registered instances", self.step("a", "forget", code=1, LOCKSMITH_HOST="b"))
+        self.world["b"].stop(signal.SIGINT)
+        self.assertEqual(self.step("a", "forget", LOCKSMITH_HOST="b"), "forgot the service instances of b\n")
+        self.assertEqual(self.step("a", "forget", LOCKSMITH_HOST="b"), "no service has an instance on b\n")
+        self.world["a"].stop(signal.SIGINT)
+        self.step("a", "forget", LOCKSMITH_HOST="a", CONCLAVE_ENDPOINTS=self.cluster.endpoints(), CONCLAVE_TIMEOUT="50s")
+        self.assertEqual(self.keys(ROSTER), [])
+
+    def test_a_file_that_a_reboot_removes_shrinks_the_service_only_once_it_is_accepted(self):
+        self.start_web("ab")
+        self.step("b", "drain")
+        self.world["b"].stop(signal.SIGINT)
+        (self.folder / "b/services/web.toml").unlink()
+        self.write("b", "db")
+        self.world["b"].start()
+        self.await_keys(ROSTER, "db//b", "web//a", "web//b")
+        self.step("b", "undrain")
+        self.await_keys(CLAIMS)
+        self.assertIn("b:web is absent", self.step("a", "gate", code=75))
+        self.step("b", "accept")
+        self.await_keys(ROSTER, "db//b", "web//a")
+        self.step("a", "drain")
+        self.step("a", "undrain")
+        (self.folder / "a/services/web.toml").unlink()
+        self.await_keys(ROSTER, "db//b")
+
     def test_a_removed_file_shrinks_the_service_and_an_invalid_one_does_not(self):
         self.start_web("ab")
         self.world["b"].stop(signal.SIGINT)

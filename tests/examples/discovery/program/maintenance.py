@@ -28,12 +28,12 @@ class MachinesTest(TestCase):
         self.world = self.own(World(self.cluster))
         self.world.command += ["--timeout", "50s"]
 
-    def write(self, host, name, more="", address="127.0.0.9"):
+    def write(self, host, name, more="", address="127.0.0.9", service=None):
         """The instance passes while the file HOST/NAME.alive exists."""
         (self.folder / host / "services").mkdir(parents=True, exist_ok=True)
         alive = self.folder / host / f"{name}.alive"
         alive.touch()
-        (self.folder / "new").write_text(f'name = "{name}"\naddress = "{address}"\nport = {self.world.web_port}\n{more}\n'
+        (self.folder / "new").write_text(f'name = "{service or name}"\naddress = "{address}"\nport = {self.world.web_port}\n{more}\n'
                                          f'[check]\nheartbeat = "{alive}"\nwithin = "1h"\ninterval = 0.05\nfailures = 1\n')
         (self.folder / "new").rename(self.folder / host / "services" / f"{name}.toml")
         return alive
@@ -47,8 +47,8 @@ class MachinesTest(TestCase):
     def step_environment(self, host):
         return {"PATH": f"{self.programs}:{os.environ['PATH']}", "CONCLAVE_DISCOVERY_STATE_DIR": str(self.folder / host), "LOCKSMITH_REASON": "kernel"}
 
-    def step(self, host, action, code=0):
-        done = subprocess.run([STEP, action], env=self.step_environment(host), capture_output=True, text=True, timeout=150, check=False)
+    def step(self, host, action, code=0, **variables):
+        done = subprocess.run([STEP, action], env=self.step_environment(host) | variables, capture_output=True, text=True, timeout=150, check=False)
         self.assertEqual(done.returncode, code, done)
         return done.stderr
 
@@ -142,6 +142,12 @@ class MaintenanceTest(MachinesTest):
         self.write("a", "mistyped")
         self.await_health("a", "instance a:web of web passed its checks before the reboot, but fails now: heartbeat")
         web.touch()
+        self.await_states("web", a="up")
+        self.await_states("mistyped", a="up")
+        self.step("a", "drain", LOCKSMITH_PROBATION="1")
+        self.step("a", "undrain")
+        self.assertEqual(self.step("a", "health", code=1), "instance a:removed of removed is missing, because removed.toml is gone\n")
+        self.step("a", "accept")
         self.await_health("a")
         self.assertEqual(self.states("web"), {"a": "up"})
 
@@ -150,6 +156,56 @@ class MaintenanceTest(MachinesTest):
         self.step("a", "undrain")
         agent.start()
         self.await_states("web", a="up")
+
+    def test_maintenance_and_retirement_are_no_regression_and_hide_none(self):
+        web = self.write("a", "web")
+        agent = self.start_agent("a")
+        self.step("a", "drain")
+        self.step("a", "undrain")
+        web.unlink()
+        self.await_health("a", "fails now")
+        self.operate("maintenance", "start", "a")
+        self.step("a", "health", code=1)
+        web.touch()
+        self.await_health("a")
+        (self.folder / "a/services/web.toml").unlink()
+        self.await_states("web")
+        self.step("a", "health")
+        agent.stop(signal.SIGINT)
+        self.step("a", "health")
+        self.write("a", "web")
+        agent.start()
+        self.await_states("web", a="no reason given")
+        self.world.kill("a")
+        self.assertIn("agent is not running", self.step("a", "health", code=1))
+
+    def test_a_primary_returns_as_a_replica_and_is_promoted_again(self):
+        alive = {f"{host}:{role}": self.write(host, role, 'min_available = "50%"', service="db") for host in "ab" for role in ("primary", "replica")}
+
+        def up():
+            shown = json.loads(self.world.run("--json", "show", "db").stdout or '{"instances": []}')
+            return {one["id"] for one in shown["instances"] if one["state"] == "up"}
+
+        def assign(*roles):
+            for role, file in alive.items():
+                if role in roles:
+                    file.touch()
+                else:
+                    file.unlink(missing_ok=True)
+            wait_for(f"{roles} are up", lambda: up() == set(roles), details=up)
+
+        for host in "ab":
+            self.start_agent(host)
+        assign("a:primary", "b:replica")
+        self.step("a", "check")
+        self.step("a", "drain")
+        self.step("b", "gate", code=75)
+        assign("b:primary")
+        self.step("a", "undrain")
+        self.await_health("a", "fails now in every role")
+        for roles in (("a:replica", "b:primary"), ("a:primary",)):
+            assign(*roles)
+            self.await_health("a")
 
     def test_a_drain_waits_for_the_cluster(self):
         self.write("a", "web")

@@ -42,8 +42,8 @@ class OutageTest(MachinesTest):
         gauges = [re.findall(rf"(?m)^conclave_discovery_{name}_kept_instances (\d+)", http_get(f"http://127.0.0.1:{port}/metrics")[1]) for name, port in self.ports.items()]
         return [sorted(one) for one in lists] + gauges
 
-    def await_served(self, hosts, kept):
-        expected = [[ADDRESSES[host] for host in hosts]] * 4 + [[str(kept)]] * 2
+    def await_served(self, hosts, kept, rendered=None):
+        expected = [[ADDRESSES[host] for host in names] for names in (rendered or hosts, hosts, hosts, hosts)] + [[str(kept)]] * 2
         wait_for(f"'{hosts}' are served", lambda: self.served() == expected, ignore=OSError, details=self.served)
 
     def test_one_machine_leaves_and_many_stay_until_they_return(self):
@@ -63,6 +63,29 @@ class OutageTest(MachinesTest):
         self.world["render"].resume()
         self.await_served("abc", kept=3)
         self.assertEqual(min((self.folder / "sizes").read_text().split()), "2")
+
+    def test_dns_serves_them_only_while_too_few_are_live_and_until_they_are_forgotten(self):
+        self.start_fleet()
+        wait_for("the roster is complete", lambda: len(self.rows("/conclave/service-roster/")) == 3)
+        self.lose("ab")
+        self.await_served("c", kept=2, rendered="abc")
+        self.write("c", "web", "min_available = 2", address=ADDRESSES["c"])
+        self.await_served("abc", kept=2)
+        self.lose("c")
+        self.operate("forget", "a")
+        self.await_served("bc", kept=2)
+
+    def test_an_old_primary_is_not_served_beside_the_new_one(self):
+        self.start_fleet()
+        for host in "bc":
+            (self.folder / host / "web.alive").unlink()
+        self.await_served("a", kept=0)
+        self.lose("ab")
+        self.await_served("a", kept=2)
+        (self.folder / "c/web.alive").touch()
+        self.await_served("c", kept=2)
+        self.lose("c")
+        self.await_served("c", kept=3)
 
     def test_they_leave_after_the_grace_period(self):
         self.start_fleet("--outage-grace", "3s")

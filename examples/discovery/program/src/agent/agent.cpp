@@ -59,6 +59,12 @@ struct Agent::Served {
   bool is_draining = false;
 
   [[nodiscard]] InstanceName name() const { return {file.service, file.instance.id}; }
+  [[nodiscard]] std::string endpoint() const {
+    recipes::core::ServiceRecord record;
+    record.address = file.instance.address;
+    record.port = file.instance.port;
+    return endpoint_of(record);
+  }
   /// The record to publish.
   [[nodiscard]] recipes::ServiceInstance shown() const {
     recipes::ServiceInstance instance = file.instance;
@@ -214,9 +220,10 @@ bool Agent::is_drained_by_operator(const Served& served) const {
 }
 
 void Agent::set_reboot_state(const RebootState& state) {
+  const bool has_new_record = std::exchange(recorded_, state.passing) != state.passing;
   set_maintenance({maintenance_.by_operator, state.reason ? std::optional(published_reason(*state.reason)) : std::nullopt});
   for (const auto& [file, served] : served_) publish(*served);
-  if (std::exchange(wants_claim_, state.wants_claim()) != state.wants_claim()) update_guard();
+  if (std::exchange(wants_claim_, state.wants_claim()) != state.wants_claim() || has_new_record) update_guard();
 }
 
 void Agent::update_guard() {
@@ -226,8 +233,12 @@ void Agent::update_guard() {
   for (const auto& [file, served] : served_) {
     const bool can_serve =
         served->health.report().is_healthy != false && served->file.instance.weight > 0 && !is_drained_by_operator(*served);
-    local.instances.push_back({served->name(), served->file.min_available, can_serve});
+    local.instances.push_back({served->name(), served->file.min_available, can_serve, served->endpoint()});
+    returned_.insert(served->name());
   }
+  if (wants_claim_ || recorded_.empty()) returned_.clear();
+  local.missing = missing_instances(recorded_, status());
+  std::erase_if(local.missing, [this](const InstanceName& name) { return returned_.contains(name); });
   client_.loop()->post([guard = guard_, local = std::move(local)] { RebootGuard::update(guard, local); });
 }
 
@@ -238,6 +249,15 @@ void Agent::ask_guard(Task<Result<Refusal>> (*question)(RebootGuard::Ptr, Call),
   recipes::run<Refusal>(
       client_.loop(), {guard_timeout, {}}, [guard = guard_, question](Call call) { return question(guard, std::move(call)); },
       [&io = io_, done = std::move(done)](const Result<Refusal>& answer) mutable {
+        asio::post(io, [done = std::move(done), answer] { done(answer); });
+      });
+}
+
+void Agent::forget(const std::string& machine, std::function<void(const Result<std::string>&)> done) {
+  const auto loop = client_.loop();
+  recipes::run<std::string>(
+      loop, {guard_timeout, {}}, [loop, machine](Call call) { return forget_if_known(*loop, machine, std::move(call)); },
+      [&io = io_, done = std::move(done)](const Result<std::string>& answer) mutable {
         asio::post(io, [done = std::move(done), answer] { done(answer); });
       });
 }
@@ -309,8 +329,10 @@ AgentStatus Agent::status() const {
     const HealthReport& report = served->health.report();
     const bool has_passed = served->checks && served->health.has_passed();
     status.instances.push_back({name, served->name(), report.is_healthy, has_passed, served->publisher->is_published(),
-                                report.failing, is_drained_by_operator(*served)});
+                                report.failing, is_drained_by_operator(*served), served->endpoint()});
   }
+  for (const PassingInstance& instance : recorded_)
+    if (maintenance_.by_operator || drains_.contains(instance.name)) status.drained.insert(instance.name);
   return status;
 }
 
@@ -320,13 +342,17 @@ void Agent::fill(http::MetricsPage& page) const {
   page.gauge("conclave_discovery_agent_started", "1 once the cluster has answered and the agent has read its service files",
              drains_known_ ? 1 : 0);
   page.gauge("conclave_discovery_agent_invalid_files", "Service files that were rejected", static_cast<double>(invalid_.size()));
-  for (const auto& [name, served] : served_) {
+  const AgentStatus current = status();
+  for (const InstanceStatus& instance : current.instances) {
+    const ServedPtr& served = served_.at(instance.file);
     const http::Labels labels{{"service", served->file.service}, {"id", served->file.instance.id}};
     const auto flag = [&](const char* metric, const char* help, bool value) { page.gauge(metric, help, value ? 1 : 0, labels); };
     const HealthReport& report = served->health.report();
     flag("conclave_discovery_agent_healthy", "1 if the instance passes its checks", report.is_healthy == true);
     flag("conclave_discovery_agent_never_passed", "1 if the instance fails its checks and has never passed them",
          !report.never_passed.empty());
+    flag("conclave_discovery_agent_idle_role", "1 if the instance does not pass its checks, but another role of its server does",
+         report.is_healthy != true && server_is_healthy(instance, current));
     flag("conclave_discovery_agent_draining", "1 if the instance is asked to drain", served->is_draining);
     flag("conclave_discovery_agent_serving", "1 if the instance is to take traffic: healthy, not draining, and with weight",
          report.is_healthy == true && !served->is_draining && served->file.instance.weight > 0 && !served->publisher->has_clash());

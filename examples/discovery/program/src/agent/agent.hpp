@@ -54,6 +54,8 @@ class Agent {
   void set_reboot_state(const RebootState& state);
   /// Runs RebootGuard::check or RebootGuard::claim for the current instances.
   void ask_guard(Task<Result<Refusal>> (*question)(RebootGuard::Ptr, Call), std::function<void(const Result<Refusal>&)> done);
+  /// Runs forget_if_known() with this agent's rights.
+  void forget(const std::string& machine, std::function<void(const Result<std::string>&)> done);
 
   [[nodiscard]] AgentStatus status() const;
   void fill(http::MetricsPage& page) const;
@@ -84,6 +86,8 @@ class Agent {
   CheckRunner runner_;
   RebootGuard::Ptr guard_;  ///< used only on the client's thread
   bool wants_claim_ = false;
+  std::vector<PassingInstance> recorded_;       ///< by the reboot step
+  std::set<InstanceName> returned_;             ///< served since the last drain, so no reboot is to blame if their files go
   std::map<std::string, ServedPtr> served_;     ///< by file
   std::map<std::string, std::string> invalid_;  ///< the reported error of each invalid file
   std::set<InstanceName> drains_;               ///< drain requests in the store

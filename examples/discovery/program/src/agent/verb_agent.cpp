@@ -66,6 +66,10 @@ Result<std::string> reload_agent(const Agent& agent, ServiceDirectory& directory
 void serve_reboot_step(Agent& agent, const std::string& request, const ControlServer::Respond& respond) {
   apply_reboot_state(agent);
   if (request == status_request) return respond(agent_status_json(agent.status()));
+  if (request.starts_with(forget_request))
+    return agent.forget(request.substr(forget_request.size()), [respond](const Result<std::string>& done) {
+      respond(done ? done : Result<std::string>(fail(done.error().code, done.error().message())));
+    });
   if (request != gate_request && request != claim_request)
     return respond(fail(Errc::invalid_argument, "the agent does not know the request '" + request + "'"));
   if (const auto lost = lost_by_reboot(agent.status())) return respond(*lost);
@@ -106,6 +110,7 @@ int run_agent(const GlobalFlags& global, const AgentFlags& flags) {
   if (!control) return report(control.error());
   if (*control && !std::ofstream(in_use_marker(state_directory())))
     return report(Error{Errc::io_error, "cannot create " + in_use_marker(state_directory()).string()});
+  if (std::error_code ignored; *control) std::filesystem::remove(retired_marker(state_directory()), ignored);
   // After the socket is open, so that no change by the step is missed, and before io.run() publishes anything.
   apply_reboot_state(agent);
   log_line("watching service files in " + flags.directory);
@@ -115,6 +120,8 @@ int run_agent(const GlobalFlags& global, const AgentFlags& flags) {
     if (failed) return;
     is_restart = number == SIGTERM && restart_within.count() != 0;
     if (is_restart) return io.stop();
+    if (*control && !agent.status().drains_for_reboot && !std::ofstream(retired_marker(state_directory())))
+      log_line("cannot create " + retired_marker(state_directory()).string() + ", so locksmithd may take this stop for a failure");
     agent.leave([&] {
       std::error_code ignored;  // a marker that stays only holds reboots back, and the step names it
       if (*control) std::filesystem::remove(in_use_marker(state_directory()), ignored);

@@ -9,11 +9,12 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "conclave/base/result.hpp"
 
 /// The Unix socket at which a daemon serves `reload` and the reboot step, which thus need no access to the cluster. A connection
-/// carries one request, a word and a newline. The response is '+' and a result, or '-' and an error, and ends with a zero byte.
+/// carries one request, which is one line. The response is '+' and a result, or '-' and an error, and ends with a zero byte.
 namespace conclave::discovery {
 
 inline constexpr const char* reload_request = "reload";
@@ -21,6 +22,8 @@ inline constexpr const char* status_request = "status";
 /// The result of these two is why a service cannot spare the machine; it is empty if all can.
 inline constexpr const char* gate_request = "gate";
 inline constexpr const char* claim_request = "claim";
+/// Followed by a machine's name. The result says what was done.
+inline constexpr std::string_view forget_request = "forget ";
 
 /// The value of CONCLAVE_DISCOVERY_STATE_DIR; empty if it is not set. A daemon without this directory has no socket.
 [[nodiscard]] std::filesystem::path state_directory();

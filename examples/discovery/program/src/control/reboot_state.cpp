@@ -11,6 +11,7 @@ namespace conclave::discovery {
 namespace {
 
 constexpr const char* reboot_state_file = "reboot.json";
+constexpr const char* regressed_file = "regressed.json";
 constexpr std::size_t reboot_state_bytes_max = std::size_t{16} << 20U;
 
 std::string lenient_dump(const nlohmann::json& object) {
@@ -25,44 +26,80 @@ InstanceName name_in_object(const nlohmann::json& object) {
   return {object.at("service").get<std::string>(), object.at("id").get<std::string>()};
 }
 
-}  // namespace
+nlohmann::json names_array(const std::set<InstanceName>& names) {
+  auto array = nlohmann::json::array();
+  for (const InstanceName& name : names) array.push_back({{"service", name.service}, {"id", name.id}});
+  return array;
+}
 
-Result<RebootState> read_reboot_state(const std::filesystem::path& directory) {
-  const std::filesystem::path path = directory / reboot_state_file;
+std::set<InstanceName> names_in_array(const nlohmann::json& array) {
+  std::set<InstanceName> names;
+  for (const auto& one : array) names.insert(name_in_object(one));
+  return names;
+}
+
+RebootState state_in_object(const nlohmann::json& object) {
+  RebootState state;
+  if (object.contains("reason")) state.reason = object.at("reason").get<std::string>();
+  state.is_claiming = object.value("claiming", false);
+  state.had_agent = object.value("had_agent", false);
+  for (const auto& one : object.at("passing")) state.passing.push_back({one.at("file").get<std::string>(), name_in_object(one)});
+  return state;
+}
+
+template <class State>
+Result<State> read_state_file(const std::filesystem::path& path, State (*from_json)(const nlohmann::json&)) {
   std::error_code error;
-  if (!std::filesystem::exists(path, error) && !error) return RebootState();
+  const auto is_missing = [&] { return !std::filesystem::exists(path, error) && !error; };
+  if (is_missing()) return State();
   const auto text = program::read_input(path, reboot_state_bytes_max);
+  if (!text && is_missing()) return State();  // another action has just removed it
   if (!text) return fail(text.error());
   try {
-    const auto object = nlohmann::json::parse(*text);
-    RebootState state;
-    if (object.contains("reason")) state.reason = object.at("reason").get<std::string>();
-    state.is_claiming = object.value("claiming", false);
-    for (const auto& one : object.at("passing")) state.passing.push_back({one.at("file").get<std::string>(), name_in_object(one)});
-    return state;
+    return from_json(nlohmann::json::parse(*text));
   } catch (const nlohmann::json::exception&) {
     return fail(Errc::malformed, path.string() + " is damaged; remove it");
   }
 }
 
-Result<void> write_reboot_state(const std::filesystem::path& directory, const RebootState& state) {
-  const std::filesystem::path path = directory / reboot_state_file;
-  if (state == RebootState()) {
+/// Empty content removes the file.
+Result<void> write_state_file(const std::filesystem::path& path, const nlohmann::json& content) {
+  if (content.empty()) {
     std::error_code error;
     std::filesystem::remove(path, error);
     if (error) return fail(Errc::io_error, "cannot remove " + path.string() + ": " + error.message());
     return {};
   }
-  nlohmann::json object{{"passing", nlohmann::json::array()}};
-  if (state.reason) object["reason"] = *state.reason;
-  if (state.is_claiming) object["claiming"] = true;
-  for (const PassingInstance& instance : state.passing) object["passing"].push_back(instance_object(instance.file, instance.name));
   // Root writes into a directory of the agent's user, so the temporary name must be one that no link can have taken.
   auto file = program::AtomicFile::create(path, {.suffix = {}});
   if (!file) return fail(file.error());
   if (::fchmod(file->descriptor(), 0644) != 0) return fail(Errc::io_error, "cannot make " + path.string() + " readable");
-  if (auto written = file->append(lenient_dump(object) + "\n"); !written) return written;
+  if (auto written = file->append(lenient_dump(content) + "\n"); !written) return written;
   return file->commit();
+}
+
+}  // namespace
+
+Result<RebootState> read_reboot_state(const std::filesystem::path& directory) {
+  return read_state_file(directory / reboot_state_file, state_in_object);
+}
+
+Result<void> write_reboot_state(const std::filesystem::path& directory, const RebootState& state) {
+  nlohmann::json object;
+  if (state != RebootState()) object["passing"] = nlohmann::json::array();
+  if (state.reason) object["reason"] = *state.reason;
+  if (state.is_claiming) object["claiming"] = true;
+  if (state.had_agent) object["had_agent"] = true;
+  for (const PassingInstance& instance : state.passing) object["passing"].push_back(instance_object(instance.file, instance.name));
+  return write_state_file(directory / reboot_state_file, object);
+}
+
+Result<std::set<InstanceName>> read_regressed(const std::filesystem::path& directory) {
+  return read_state_file(directory / regressed_file, names_in_array);
+}
+
+Result<void> write_regressed(const std::filesystem::path& directory, const std::set<InstanceName>& names) {
+  return write_state_file(directory / regressed_file, names_array(names));
 }
 
 std::string agent_status_json(const AgentStatus& status) {
@@ -74,12 +111,14 @@ std::string agent_status_json(const AgentStatus& status) {
     one["published"] = instance.is_published;
     one["failing"] = instance.failing;
     one["drained_by_operator"] = instance.is_drained_by_operator;
+    one["endpoint"] = instance.endpoint;
     instances.push_back(std::move(one));
   }
   return lenient_dump({{"started", status.has_started},
                        {"drains_for_reboot", status.drains_for_reboot},
                        {"drain_time_ms", status.drain_time.count()},
                        {"instances", instances},
+                       {"drained", names_array(status.drained)},
                        {"invalid_files", status.invalid_files}});
 }
 
@@ -90,6 +129,7 @@ Result<AgentStatus> agent_status_from(std::string_view text) {
     object.at("started").get_to(status.has_started);
     object.at("drains_for_reboot").get_to(status.drains_for_reboot);
     object.at("invalid_files").get_to(status.invalid_files);
+    if (object.contains("drained")) status.drained = names_in_array(object.at("drained"));
     status.drain_time = std::chrono::milliseconds(object.at("drain_time_ms").get<std::int64_t>());
     for (const auto& one : object.at("instances")) {
       InstanceStatus instance{one.at("file").get<std::string>(), name_in_object(one)};
@@ -98,6 +138,7 @@ Result<AgentStatus> agent_status_from(std::string_view text) {
       one.at("published").get_to(instance.is_published);
       one.at("failing").get_to(instance.failing);
       instance.is_drained_by_operator = one.value("drained_by_operator", false);
+      instance.endpoint = one.value("endpoint", "");
       status.instances.push_back(std::move(instance));
     }
     return status;

@@ -8,6 +8,7 @@
 #include "conclave/command_line/text.hpp"
 #include "conclave/discovery_fleet/reboot_guard.hpp"
 #include "conclave/program/process.hpp"
+#include "conclave/recipes/own/run.hpp"
 #include "control_socket.hpp"
 #include "reboot_state.hpp"
 
@@ -16,7 +17,6 @@ namespace {
 
 constexpr const char* agent_unit = "conclave-discovery-agent.service";
 constexpr const char* agent_unit_directory = "/var/lib/conclave-discovery-agent";
-constexpr const char* agent_is_down = "the discovery agent is not running; see `systemctl status conclave-discovery-agent`";
 constexpr std::chrono::milliseconds step_call_timeout{20'000};
 constexpr std::chrono::milliseconds step_poll_interval{100};
 /// Outlasts a restart of the agent and an election, and is well within locksmithd's timeout for hooks.
@@ -28,6 +28,8 @@ constexpr int exit_service_refuses = 75;
 
 /// Without the program's name, because locksmithd shows the line after the step's.
 void print_step_line(const std::string& line) { std::fprintf(stderr, "%s\n", terminal::clean(line).c_str()); }
+
+std::string step_variable(const char* name) { return command_line::process_environment(name).value_or(""); }
 
 /// Repeats `attempt` until it succeeds. Prints each cause of the wait, because locksmithd shows the last line.
 template <class Attempt>
@@ -74,20 +76,23 @@ class RebootStep {
     return answer ? *answer : Refusal(answer.error().context);
   }
 
-  [[nodiscard]] Result<Refusal> drain(const std::string& reason) const {
+  [[nodiscard]] Result<Refusal> drain(const std::string& reason, bool on_probation) const {
     const RebootState state = read_reboot_state(directory_).value_or(RebootState());
     const auto is_needed = is_in_use();
     if (!is_needed) return fail(is_needed.error());
+    const bool keeps_record = state.reason || on_probation;
+    if (const auto written = keeps_record ? Result<void>() : write_regressed(directory_, {}); !written)
+      return fail(written.error());
     if (!*is_needed) {
       // `health` must not wait for the instances of an earlier reboot.
-      if (const auto written = state.reason ? Result<void>() : write_reboot_state(directory_, {}); !written)
+      if (const auto written = keeps_record ? Result<void>() : write_reboot_state(directory_, {}); !written)
         return fail(written.error());
       return Refusal();
     }
     const auto before = await(awaited_before_drain);
     if (!before) return fail(before.error());
     if (auto claimed = claim(state); !claimed || *claimed) return claimed;
-    if (const auto written = write_reboot_state(directory_, begin_drain(state, *before, reason)); !written)
+    if (const auto written = write_reboot_state(directory_, begin_drain(state, *before, reason, on_probation)); !written)
       return fail(written.error());
     const auto drained = await(awaited_for_drain);
     if (!drained) return fail(drained.error());
@@ -102,25 +107,59 @@ class RebootStep {
   [[nodiscard]] Result<void> undrain() const {
     const auto stored = read_reboot_state(directory_);
     if (!stored || stored->wants_claim())
-      if (auto written = write_reboot_state(directory_, {.passing = stored.value_or(RebootState()).passing}); !written)
-        return written;
+      if (auto written = write_reboot_state(directory_, end_drain(stored.value_or(RebootState()))); !written) return written;
     const auto current = status();
     if (!current) return fail(current.error());
     if (*current && (*current)->drains_for_reboot) return fail(Errc::io_error, "the discovery agent still drains; see its log");
     return {};
   }
 
-  [[nodiscard]] Result<void> health() const {
+  /// An error is a regression, and a refusal means that it is too early to tell.
+  [[nodiscard]] Result<Refusal> health() const {
     const auto state = read_reboot_state(directory_);
     if (!state) return fail(state.error());
-    if (state->passing.empty()) return {};
-    const auto current = status();
-    if (!current) return fail(current.error());
-    if (*current) {
-      const auto awaited = awaited_for_health(*state, **current);
-      return awaited ? fail(Errc::io_error, *awaited) : Result<void>();
-    }
-    return accept_stopped_agent();
+    if (!state->expects_agent()) return Refusal();
+    const auto current = status_after_restart();
+    if (!current) return Refusal(current.error().context);
+    const auto regressed = read_regressed(directory_);
+    if (!regressed) return fail(regressed.error());
+    // An agent that is retiring still responds, but has no instances.
+    const bool has_retired = is_retired();
+    const HealthAnswer answer = *current && !has_retired ? assess_health(*state, **current, *regressed)
+                                                         : health_without_agent(*state, has_retired, *regressed);
+    if (answer.regressed != *regressed)
+      if (const auto written = write_regressed(directory_, answer.regressed); !written) print_step_line(written.error().context);
+    if (answer.is_certain) return fail(Errc::io_error, answer.problem.value_or(""));
+    return answer.problem;
+  }
+
+  [[nodiscard]] Result<void> accept() const {
+    const AgentStatus current = status_after_restart().value_or(std::nullopt).value_or(AgentStatus());
+    const auto state = read_reboot_state(directory_);
+    if (!state) return fail(state.error());
+    if (auto written = write_reboot_state(directory_, accept_present(*state, current)); !written) return written;
+    (void)status();  // makes the agent read the file
+    return write_regressed(directory_, {});
+  }
+
+  /// Prefers the local agent, because locksmith's own user may not write discovery's keys.
+  [[nodiscard]] Result<std::string> forget(const GlobalFlags& flags, const std::string& machine) const {
+    const auto response =
+        control_call(control_socket_path(directory_, "agent"), std::string(forget_request) + machine, step_call_timeout);
+    if (!response) return fail(response.error());
+    if (*response) return **response;
+    // The default endpoint may belong to another cluster than locksmith's.
+    if (step_variable("CONCLAVE_ENDPOINTS").empty() && step_variable("CONCLAVE_CONNECTION").empty())
+      return fail(Errc::io_error, "no discovery agent runs on this machine, and CONCLAVE_CONNECTION is not set");
+    auto client = connect(flags, "conclave-discovery");
+    if (!client) return fail(client.error());
+    const auto loop = client->loop();
+    const auto work = [&](Call call) { return forget_if_known(*loop, machine, std::move(call)); };
+    auto forgotten = recipes::blocking<std::string>(*loop, [&](auto done) {
+      recipes::run<std::string>(loop, {flags.connection.timeout, {}}, work, std::move(done));
+    });
+    if (!forgotten) return fail(forgotten.error().code, forgotten.error().message());
+    return forgotten;
   }
 
   [[nodiscard]] Result<void> check() const {
@@ -138,9 +177,10 @@ class RebootStep {
   }
 
  private:
-  /// Only systemd can tell an agent that was stopped on purpose from one that did not come back. Any other agent is expected if it
-  /// has not deregistered, or had instances at the last drain.
+  /// An agent that was not stopped on purpose is expected if its unit is in use. Without a unit, it is expected if it has not
+  /// deregistered, or had instances at the last drain.
   [[nodiscard]] Result<void> accept_stopped_agent() const {
+    if (!is_unit_ && is_retired()) return {};
     if (!is_unit_ && !has_marker() && read_reboot_state(directory_).value_or(RebootState()).passing.empty()) return {};
     const auto unit = is_unit_ ? agent_unit_state() : Result<AgentUnit>(AgentUnit::failed);
     if (!unit) return fail(unit.error());
@@ -177,6 +217,22 @@ class RebootStep {
     auto parsed = agent_status_from(**response);
     if (!parsed) return fail(parsed.error());
     return std::optional(std::move(*parsed));
+  }
+
+  /// As status(), but gives an agent that is being restarted the time to return.
+  [[nodiscard]] Result<std::optional<AgentStatus>> status_after_restart() const {
+    Result<std::optional<AgentStatus>> current;
+    (void)retry_within(step_poll_timeout, [&]() -> Result<void> {
+      current = status();
+      if (!current) return fail(current.error());
+      return *current || !has_marker() ? Result<void>() : fail(Errc::io_error, agent_is_down);
+    });
+    return current;
+  }
+
+  [[nodiscard]] bool is_retired() const {
+    std::error_code ignored;
+    return std::filesystem::exists(retired_marker(directory_), ignored);
   }
 
   /// The instances of an agent that has crashed or is being restarted may still get traffic.
@@ -221,13 +277,25 @@ int finish_step(const Result<Refusal>& answer) {
   return *answer ? exit_service_refuses : exit_ok;
 }
 
-int run_reboot_step(const std::string& action) {
+int run_forget_step(const RebootStep& step, const GlobalFlags& flags) {
+  const std::string machine = step_variable("LOCKSMITH_HOST");
+  if (machine.empty() || machine.find('\n') != std::string::npos)
+    return report(Error{Errc::invalid_argument, "LOCKSMITH_HOST must name the machine to forget"});
+  const auto done = step.forget(flags, machine);
+  print_step_line(done ? *done : done.error().context + "; to try again, run `conclave-discovery forget " + machine + "`");
+  return done ? exit_ok : exit_error;
+}
+
+int run_reboot_step(const GlobalFlags& flags, const std::string& action) {
   const RebootStep step;
   if (action == "gate") return finish_step(step.gate());
-  if (action == "drain") return finish_step(step.drain(command_line::process_environment("LOCKSMITH_REASON").value_or("")));
+  if (action == "drain")
+    return finish_step(step.drain(step_variable("LOCKSMITH_REASON"), step_variable("LOCKSMITH_PROBATION") == "1"));
   if (action == "undrain") return finish_step(step.undrain());
   if (action == "health") return finish_step(step.health());
   if (action == "check") return finish_step(step.check());
+  if (action == "accept") return finish_step(step.accept());
+  if (action == "forget") return run_forget_step(step, flags);
   return exit_ok;  // the actions of later versions
 }
 
@@ -237,8 +305,9 @@ void add_reboot_step(CLI::App& app, Verb& verb) {
   auto* const command = app.add_subcommand("reboot-step", "Drain, undrain or check the local agent's instances for locksmithd");
   command->group("For systemd and locksmithd");
   const auto action = std::make_shared<std::string>();
-  command->add_option("action", *action, "gate, drain, undrain, health or check; any other action does nothing")->required();
-  command->callback([action, &verb] { verb = [action](const GlobalFlags&) { return run_reboot_step(*action); }; });
+  command->add_option("action", *action, "gate, drain, undrain, health, check, accept or forget; any other action does nothing")
+      ->required();
+  command->callback([action, &verb] { verb = [action](const GlobalFlags& flags) { return run_reboot_step(flags, *action); }; });
 }
 
 }  // namespace conclave::discovery

@@ -35,7 +35,7 @@ DnsAnswer DnsService::resolve(const Labels& name, std::uint16_t type) {
 
 void DnsService::apply(const recipes::ViewStep& step) {
   for (const recipes::ViewChange& change : step.changes) {
-    const std::string host = zone_.apply(change.key, change.after ? &change.after->value : nullptr);
+    const std::string host = zone_.apply(change.key, change.after ? &change.after->value : nullptr, view_.standing_of(change.key));
     if (!host.empty()) hosts_.add(host);
   }
   zone_.set_serial(static_cast<std::uint32_t>(step.revision.value()));

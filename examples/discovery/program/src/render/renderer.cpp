@@ -3,6 +3,7 @@
 #include <absl/strings/str_join.h>
 
 #include "command_line.hpp"
+#include "conclave/discovery_core/outage_filter.hpp"
 
 namespace conclave::discovery::templates {
 namespace {
@@ -45,7 +46,7 @@ Result<std::string> Renderer::text_for(TemplateData data, std::vector<std::strin
   if (!page_) return fail(Errc::invalid_argument, "no template is loaded");
   data.settings = options_.settings;
   const bool had_services = !data.services.empty();
-  data.services = select_by_tags(std::move(data.services), options_.tags);
+  data.services = without_lone_kept(select_by_tags(std::move(data.services), options_.tags), data.kept);
   if (had_services && data.services.empty())
     notes.push_back("--tag: no instance has the tag " + absl::StrJoin(options_.tags, " or "));
   data.hosts = resolver_.resolve(page_->uses("resolved") ? host_names_in(data.services) : std::set<std::string>(),

@@ -24,6 +24,7 @@ struct TemplateData {
   std::map<std::string, std::string> keys;    ///< by name below the prefix of --keys
   Settings settings;                          ///< from the command line
   std::map<std::string, ResolvedHost> hosts;  ///< for `resolved`
+  std::set<InstanceName> kept{};              ///< those of `services` that are kept through an outage
 };
 
 /// The host names that a template with `resolved` needs in TemplateData::hosts.

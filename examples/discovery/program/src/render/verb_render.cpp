@@ -85,6 +85,8 @@ Result<std::string> text_from(templates::Renderer& renderer, const StoredKeys& r
                               const std::string& prefix) {
   templates::TemplateData data;
   data.services = services_in(registered);
+  for (const auto& [key, kv] : registered)
+    if (const auto name = kv.mod_revision.is_zero() ? instance_name(key) : std::nullopt) data.kept.insert(*name);
   for (const auto& [key, kv] : keys) data.keys.emplace(key.substr(prefix.size()), kv.value);
   auto notes = unreadable_records(registered, data.services);
   return renderer.text_for(std::move(data), std::move(notes));

@@ -75,7 +75,7 @@ SkydnsMirror::SkydnsMirror(asio::io_context& io, Client& client, const Replaceme
 
 void SkydnsMirror::note_services(const recipes::ViewStep& step) {
   for (const recipes::ViewChange& change : step.changes) {
-    if (change.after)
+    if (change.after && services_.standing_of(change.key) != Standing::spare)
       sources_[change.key] = {*change.after};
     else
       sources_.erase(change.key);

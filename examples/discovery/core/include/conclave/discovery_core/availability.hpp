@@ -6,17 +6,22 @@
 #include <string>
 #include <vector>
 
+#include "conclave/base/time.hpp"
 #include "conclave/discovery_core/minimum.hpp"
 #include "conclave/discovery_core/services.hpp"
 
 /// Decides whether the services of a machine can spare it for a reboot (decision 0308).
 namespace conclave::discovery {
 
+/// An instance that has been absent for this long, other than for a reboot, no longer counts towards the total of a share.
+inline constexpr Duration absence_counted_for = seconds(3600);
+
 /// An instance in the service files of the machine that asks.
 struct LocalInstance {
   InstanceName name;
   std::optional<Minimum> minimum{};
   bool can_serve = false;  ///< it takes traffic, or would without the reboot: healthy, with weight, and not drained by an operator
+  std::string endpoint{};  ///< as InstanceStatus::endpoint
   bool operator==(const LocalInstance&) const = default;
 };
 
@@ -27,7 +32,7 @@ struct RosterEntry {
   bool operator==(const RosterEntry&) const = default;
 };
 using RosterEntries = std::map<std::string, RosterEntry>;
-/// By service.
+/// By service. Of the roles of one server it lists only the first, so that the server counts once while it is absent.
 [[nodiscard]] RosterEntries roster_of(const std::vector<LocalInstance>& instances);
 
 struct ServiceCensus {
@@ -37,8 +42,11 @@ struct ServiceCensus {
 /// The services of one machine, at one revision of the store.
 struct Census {
   std::map<std::string, ServiceCensus> services{};
-  std::set<std::string> claims{};  ///< the machines that may drain for a reboot; their records may still say `up`
+  std::set<std::string> claims{};        ///< the machines that may drain for a reboot; their records may still say `up`
+  std::set<InstanceName> long_absent{};  ///< those of absent_from_shares() that have been so for absence_counted_for
 };
+/// The instances that are absent other than for a reboot, in the services that have a share as a minimum.
+[[nodiscard]] std::set<InstanceName> absent_from_shares(const Census& census);
 
 struct Assessment {
   std::optional<std::string> refusal{};  ///< one line that names the service; nothing if the machine may drain

@@ -12,6 +12,7 @@
 #include "conclave/base/prng.hpp"
 #include "conclave/discovery_core/dns_names.hpp"
 #include "conclave/discovery_core/name_tree.hpp"
+#include "conclave/discovery_core/services.hpp"
 #include "conclave/recipes_core/service_record.hpp"
 
 /// A DNS zone built from the registered services, without I/O. These names exist below its origin:
@@ -62,7 +63,7 @@ class DnsZone {
 
   /// Applies a change to a key below services_prefix; a null value is a deletion. Other keys are ignored. Returns the instance's
   /// host name, if it has one instead of an IP address.
-  std::string apply(std::string_view key, const std::string* value);
+  std::string apply(std::string_view key, const std::string* value, Standing standing = Standing::live);
   /// Sets what a host name resolves to, for as long as an instance has that name. Returns whether anything changed.
   bool set_host_addresses(const std::string& host, const std::vector<std::string>& addresses);
   [[nodiscard]] bool has_host(const std::string& host) const { return hosts_.contains(host); }
@@ -88,6 +89,7 @@ class DnsZone {
     std::uint16_t port = 0;
     std::uint64_t weight = 1;
     bool accepts_traffic = false;
+    Standing standing = Standing::live;
     std::vector<std::string> tags;
     std::string data_center;
     std::vector<std::string> texts;

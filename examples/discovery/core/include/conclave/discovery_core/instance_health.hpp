@@ -32,8 +32,8 @@ class InstanceHealth {
   void note(std::size_t number, const std::string& failure, Instant now, const std::string& time);
 
   [[nodiscard]] const HealthReport& report() const { return report_; }
-  /// Whether the checks of set_checks() pass, whatever was inherited.
-  [[nodiscard]] bool has_passed() const { return verdict(states_) == true; }
+  /// Whether the checks of set_checks() pass, and passed their latest run, whatever was inherited.
+  [[nodiscard]] bool has_passed() const;
   [[nodiscard]] bool was_ever_healthy() const { return report_.is_healthy.has_value() && report_.never_passed.empty(); }
 
  private:

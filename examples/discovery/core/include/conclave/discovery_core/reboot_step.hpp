@@ -3,6 +3,7 @@
 #include <chrono>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -19,6 +20,9 @@ struct InstanceStatus {
   bool is_published = false;         ///< the cluster has the current state, or another machine holds the id
   std::string failing{};
   bool is_drained_by_operator = false;  ///< by its file, `drain` or `maintenance`
+  /// "ADDRESS:PORT". The instances of one service with the same endpoint are roles of one server, such as primary and replica. The
+  /// server works while any of its roles passes. An instance with an empty endpoint stands alone.
+  std::string endpoint{};
   bool operator==(const InstanceStatus&) const = default;
 };
 
@@ -29,6 +33,7 @@ struct AgentStatus {
   std::chrono::milliseconds drain_time{};
   std::vector<InstanceStatus> instances{};
   std::map<std::string, std::string> invalid_files{};  ///< the error of each
+  std::set<InstanceName> drained{};  ///< those of RebootState::passing that `drain` or `maintenance` covers, with or without a file
   bool operator==(const AgentStatus&) const = default;
 };
 
@@ -41,10 +46,12 @@ struct PassingInstance {
 /// What the step keeps on the machine's disk across the reboot.
 struct RebootState {
   std::optional<std::string> reason{};     ///< set from `drain` until `undrain`, while the agent is to drain all instances
-  std::vector<PassingInstance> passing{};  ///< before the drain; outlasts `undrain`, for `health`
+  std::vector<PassingInstance> passing{};  ///< before the drain, with their other roles; outlasts `undrain`, for `health`
   bool is_claiming = false;                ///< set while `drain` asks whether the services can spare the machine
+  bool had_agent = false;                  ///< the agent ran before the drain; outlasts `undrain` too
 
   [[nodiscard]] bool wants_claim() const { return is_claiming || reason; }
+  [[nodiscard]] bool expects_agent() const { return had_agent || !passing.empty(); }
   bool operator==(const RebootState&) const = default;
 };
 
@@ -53,17 +60,38 @@ struct RebootState {
 [[nodiscard]] std::optional<std::string> awaited_before_drain(const AgentStatus& status);
 /// The cluster has all instances as draining.
 [[nodiscard]] std::optional<std::string> awaited_for_drain(const AgentStatus& status);
-/// Each instance that passed before the drain passes again and is published, unless it was removed. An instance whose file has
-/// become invalid does not count as removed.
-[[nodiscard]] std::optional<std::string> awaited_for_health(const RebootState& state, const AgentStatus& status);
 
-/// The answer to `check`: names an instance that fails its checks now, unless an operator has drained it.
+/// The answer to `health`.
+struct HealthAnswer {
+  std::optional<std::string> problem{};  ///< nothing if all that worked before the drain works
+  bool is_certain = false;               ///< false if it is too early to tell whether the problem is a regression
+  std::set<InstanceName> regressed{};    ///< seen to fail or to be missing, and not seen to work since; for the next call
+};
+/// Each instance of the record must exist, and one role of its server must pass and be published. An operator's drain excuses an
+/// instance unless it has `regressed` already: taking a broken instance out of service must not let the update spread.
+[[nodiscard]] HealthAnswer assess_health(const RebootState& state, const AgentStatus& status,
+                                         std::set<InstanceName> regressed = {});
+/// The same if no agent runs. `is_retired`: it was stopped on purpose, after the drain had ended.
+[[nodiscard]] HealthAnswer health_without_agent(const RebootState& state, bool is_retired, std::set<InstanceName> regressed = {});
+inline constexpr const char* agent_is_down = "the discovery agent is not running; see `systemctl status conclave-discovery-agent`";
+
+/// The instances of the record that no file describes any more.
+[[nodiscard]] std::set<InstanceName> missing_instances(const std::vector<PassingInstance>& record, const AgentStatus& status);
+
+/// Whether the instance, or another role of its server, is healthy.
+[[nodiscard]] bool server_is_healthy(const InstanceStatus& instance, const AgentStatus& status);
+/// The answer to `check`: names an instance whose server fails its checks now, unless an operator has drained it.
 [[nodiscard]] std::optional<std::string> failing_instance(const AgentStatus& status);
 
 /// Names a healthy instance that would not come back, because only the running agent remembers a valid version of its file.
 [[nodiscard]] std::optional<std::string> lost_by_reboot(const AgentStatus& status);
 
-/// A repeated drain keeps the instances of the first: a hook may have stopped the services since.
-[[nodiscard]] RebootState begin_drain(RebootState state, const AgentStatus& status, std::string reason);
+/// Records what works. A repeated drain keeps the record of the first: a hook may have stopped the services since. A drain
+/// `on_probation` adds to the record, so that a second reboot cannot hide what the first broke.
+[[nodiscard]] RebootState begin_drain(RebootState state, const AgentStatus& status, std::string reason, bool on_probation = false);
+/// Keeps only the record.
+[[nodiscard]] RebootState end_drain(RebootState state);
+/// Drops from the record what does not work now. An agent that does not run has the default status.
+[[nodiscard]] RebootState accept_present(RebootState state, const AgentStatus& status);
 
 }  // namespace conclave::discovery

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
@@ -48,5 +49,12 @@ using Services = std::map<std::string, Instances>;                      ///< by 
 [[nodiscard]] std::string_view name_of(recipes::core::ServiceState state);
 /// Whether the instance should receive new traffic.
 [[nodiscard]] bool accepts_traffic(const recipes::core::ServiceRecord& record);
+
+/// How a reader is to treat an instance's record; see OutageFilter.
+enum class Standing : std::uint8_t {
+  live,    ///< the store has it
+  needed,  ///< kept through an outage, and its service has too few live instances
+  spare,   ///< kept through an outage, but its service has enough live instances
+};
 
 }  // namespace conclave::discovery

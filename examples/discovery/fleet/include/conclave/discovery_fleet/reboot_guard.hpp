@@ -1,7 +1,9 @@
 #pragma once
 
+#include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -15,6 +17,8 @@ struct LocalMachine {
   bool has_invalid_files = false;  ///< `instances` may then be incomplete, so nothing leaves the roster
   /// True from before claim() until the drain is refused or undone. It must survive restarts of the agent and the reboot.
   bool wants_claim = false;
+  /// Lost in a reboot. They stay on the roster, or machines of other reboot groups would take their services to have shrunk.
+  std::set<InstanceName> missing{};
   bool operator==(const LocalMachine&) const = default;
 };
 
@@ -46,6 +50,8 @@ class RebootGuard {
   /// Returns the revision at which it read the claim.
   static Task<Result<Revision>> reconcile(Ptr self);
   [[nodiscard]] RosterUpdate roster_update() const;
+  /// Fills in `long_absent`.
+  void time_absences(Census& census);
   void wake();
 
   Store& store_;
@@ -54,6 +60,8 @@ class RebootGuard {
   bool has_started_ = false;
   bool is_dirty_ = false;  ///< something changed since reconcile() began
   recipes::core::Listeners<> changed_;
+  /// By this agent's own observation, so that no other machine's clock can shrink a service.
+  std::map<InstanceName, Instant> absent_since_;
   Refusal last_answer_;
   Instant reuse_until_ = Instant::min();
 };

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -26,8 +27,9 @@ inline constexpr std::string_view claims_prefix = "/conclave/service-reboot/";
 
 struct RosterUpdate {
   std::string machine;
-  RosterEntries entries{};  ///< by service
-  bool only_adds = false;   ///< keeps whatever else the roster has for the machine
+  RosterEntries entries{};        ///< by service
+  bool only_adds = false;         ///< keeps whatever else the roster has for the machine
+  std::set<InstanceName> kept{};  ///< stay if the roster has them
 };
 /// Writes the entries that differ, and returns their number. Safe to repeat after any error.
 Task<Result<std::size_t>> update_roster(Store& store, RosterUpdate update, Call call);
@@ -35,5 +37,7 @@ Task<Result<std::size_t>> update_roster(Store& store, RosterUpdate update, Call 
 /// Removes a machine's entries and its claim. Errors: key_not_found if it has neither; invalid_argument if its agent still has a
 /// registered instance. Returns the number of entries.
 Task<Result<std::size_t>> forget_machine(Store& store, std::string machine, Call call);
+/// The same for `locksmithctl forget`, to which a machine without services is no error. Returns a line that says what it did.
+Task<Result<std::string>> forget_if_known(Store& store, std::string machine, Call call);
 
 }  // namespace conclave::discovery
