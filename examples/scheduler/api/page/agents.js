@@ -19,6 +19,7 @@ function makeRow(agent) {
 function rebootText(agent) {
   if (agent.state === "rebooting") return "expected back after its reboot";
   if (agent.reboots) return "drained for a reboot";
+  if (agent.last_resort) return "drained for a reboot, except for jobs that no other agent can take";
   if (agent.unhealthy) return "has not passed its health checks, so new jobs prefer other machines";
   return agent.needs_reboot ? "needs a reboot, so new jobs prefer other machines" : "";
 }

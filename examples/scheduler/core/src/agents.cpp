@@ -18,7 +18,7 @@ std::optional<AgentState> state_of_agent(const Picture& picture, std::string_vie
   if (const auto row = picture.agents.find(agent); row != picture.agents.end()) {
     if (row->second.record.reboots) return AgentState::draining;
     if (row->second.record.leaving) return AgentState::leaving;
-    return picture.drains.contains(agent) ? AgentState::draining : AgentState::ready;
+    return picture.drains.contains(agent) || row->second.record.last_resort ? AgentState::draining : AgentState::ready;
   }
   // An agent that still has jobs did not finish its drain: it failed.
   if (!has_work && picture.reboots.contains(agent)) return AgentState::rebooting;
@@ -45,6 +45,15 @@ ByName<AgentSummary> agents_of(const Picture& picture) {
     if (const auto refused = picture.refused.find(name); refused != picture.refused.end()) agent.refused = refused->second.reports;
   }
   return agents;
+}
+
+std::set<std::string> agents_on(const Picture& picture, const std::string& host) {
+  std::set<std::string> names;
+  if (picture.drains.contains(host)) names.insert(host);
+  for (const auto& [name, summary] : agents_of(picture))
+    if (const AgentRecord* const record = record_of_agent(picture, name); name == host || (record != nullptr && record->host == host))
+      names.insert(name);
+  return names;
 }
 
 }  // namespace conclave::scheduler

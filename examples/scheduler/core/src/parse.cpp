@@ -1,7 +1,9 @@
 #include <algorithm>
 #include <limits>
 #include <set>
+#include <utility>
 
+#include "conclave/scheduler_core/schedule_definition.hpp"
 #include "conclave/scheduler_core/spec.hpp"
 #include "lenient.hpp"
 
@@ -87,9 +89,8 @@ class Fields {
   std::optional<Error> error_;
 };
 
-Result<Spec> parse_spec(const Json& json, const std::string& where, bool alone, std::string& key) {
+Spec read_spec(Fields& fields) {
   Spec spec;
-  Fields fields(json, where);
   fields.read("id", spec.id);
   fields.read("command", spec.command);
   fields.read("env", spec.env);
@@ -108,9 +109,63 @@ Result<Spec> parse_spec(const Json& json, const std::string& where, bool alone, 
   if (fields.find("outlive_ms") != nullptr) fields.read("outlive_ms", spec.outlive_ms.emplace());
   fields.read("count", spec.count);
   fields.read("after", spec.after);
+  return spec;
+}
+
+Result<Spec> parse_spec(const Json& json, const std::string& where, bool alone, std::string& key) {
+  Fields fields(json, where);
+  Spec spec = read_spec(fields);
   if (alone) fields.read("idempotency_key", key);
+  if (fields.find("cron") != nullptr) fields.wrong("cron", "only a schedule has this field; use `schedule apply`");
   if (const auto good = fields.done(); !good) return fail(good.error());
   return spec;
+}
+
+/// A file must mean the same wherever it is applied, so it cannot refer to the zone of that machine.
+void read_time_zone(Fields& fields, const ZoneOf& zones, std::string& into) {
+  if (fields.find("time_zone") == nullptr) return;
+  fields.read("time_zone", into);
+  if (into.ends_with("localtime") || into.ends_with("posixrules") || !zones(into))
+    fields.wrong("time_zone", "'" + into + "' is not a known time zone; use a name such as Europe/Berlin or UTC");
+}
+
+Result<void> check_definition(const std::string& name, const Spec& job) {
+  if (auto good = check_schedule_name("id", name); !good) return good;
+  if (auto good = check(Submission{{job}, {}}); !good) return good;
+  if (auto good = check_startable("command", job.command, job.directory); !good) return good;
+  return job.on_failure.empty() ? Result<void>() : check_startable("on_failure", job.on_failure, "");
+}
+
+Result<ScheduleDefinition> parse_schedule(const Json& json, const std::string& where, const std::string& zone, const ZoneOf& zones) {
+  Fields fields(json, where);
+  for (const char* const field : {"command", "on_failure"})
+    if (const Json* const line = fields.find(field); line != nullptr && line->is_string())
+      fields.wrong(field, R"(must be a list of words; for a line of shell, write ["sh", "-c", )" + lenient::text_of(*line) + "]");
+  ScheduleRecord record;
+  record.job = read_spec(fields);
+  record.time_zone = zone;
+  std::string overlap(name_of(record.overlap));
+  std::string catch_up(name_of(record.catch_up));
+  fields.read("cron", record.cron);
+  read_time_zone(fields, zones, record.time_zone);
+  fields.read("overlap", overlap);
+  fields.read("catch_up", catch_up);
+  if (const auto good = fields.done(); !good) return fail(good.error());
+
+  const auto invalid = [&](const std::string& why) { return fail(Errc::invalid_argument, where + why); };
+  std::string name = std::exchange(record.job.id, {});
+  if (name.empty()) return invalid("id: is required, as the name of the schedule");
+  if (record.cron.empty()) return invalid("cron: is required");
+  if (record.time_zone.empty()) return invalid("time_zone: is required, here or at the top of the file; use a name such as UTC");
+  if (!overlap_from(overlap)) return invalid("overlap: '" + overlap + "' is not skip, queue or kill");
+  if (!catch_up_from(catch_up)) return invalid("catch_up: '" + catch_up + "' is not none, last or all");
+  const auto cron = Cron::accept(record.cron);
+  if (!cron) return invalid(cron.error().context);
+  if (const auto good = check_definition(name, record.job); !good) return invalid(good.error().context);
+  record.cron = *cron;
+  record.overlap = *overlap_from(overlap);
+  record.catch_up = *catch_up_from(catch_up);
+  return ScheduleDefinition{std::move(name), std::move(record), where};
 }
 
 /// "line 3: trailing comma before '}'", of a text that is no JSON.
@@ -213,6 +268,35 @@ Result<Submission> parse_submission(std::string_view text, std::string_view over
   for (Spec& spec : submission.specs) spec.idempotency_key = submission.idempotency_key;
   if (const auto good = check(submission); !good) return fail(good.error());
   return submission;
+}
+
+Result<std::vector<ScheduleDefinition>> parse_schedules(std::string_view text, const ZoneOf& zones) {
+  auto json = parse_json(text);
+  if (!json) return fail(json.error());
+  if (json->is_array()) *json = Json{{"jobs", std::move(*json)}};
+  // A file that was truncated must not pass for the wish to have no schedules.
+  if (json->empty()) return fail(Errc::invalid_argument, "jobs: is required; to define no schedule, make it an empty list");
+  if (!json->contains("jobs")) {
+    const auto only = parse_schedule(*json, "", "", zones);
+    if (!only) return fail(only.error());
+    return std::vector{*only};
+  }
+  Fields fields(*json, "");
+  std::string zone;
+  read_time_zone(fields, zones, zone);
+  const Json& jobs = *fields.find("jobs");
+  if (!jobs.is_array()) fields.wrong("jobs", "must be a list; in TOML, begin each job with [[jobs]]");
+  if (const auto good = fields.done(); !good) return fail(good.error());
+  std::vector<ScheduleDefinition> all;
+  std::set<std::string> names;
+  for (const Json& job : jobs) {
+    auto one = parse_schedule(job, "jobs[" + std::to_string(all.size()) + "].", zone, zones);
+    if (!one) return fail(one.error());
+    if (!names.insert(one->name).second)
+      return fail(Errc::invalid_argument, one->path + "id: '" + one->name + "' is used by more than one schedule");
+    all.push_back(std::move(*one));
+  }
+  return all;
 }
 
 }  // namespace conclave::scheduler

@@ -166,12 +166,21 @@ bool Placement::fits(const Resources& free, const Resources& wanted) {
   return free.cpu_milli >= wanted.cpu_milli && free.memory_mib >= wanted.memory_mib && free.slots >= wanted.slots;
 }
 
-bool Placement::admits(const Host& host, const Spec& spec) {
-  const auto has = [&](const auto& wanted) {
-    const auto found = host.record->labels.find(wanted.first);
-    return found != host.record->labels.end() && found->second == wanted.second;
-  };
-  return std::all_of(spec.labels.begin(), spec.labels.end(), has);
+bool Placement::suits(const AgentRecord& agent, const Spec& spec) {
+  const auto has = [&](const auto& label) { return has_label(agent, label.first, label.second); };
+  return fits(agent.capacity, spec.resources) && std::all_of(spec.labels.begin(), spec.labels.end(), has);
+}
+
+/// If only agents of last resort suit a job, the first by name takes it. That one keeps this role while locksmithd tries to drain it
+/// again, or the others would get jobs in turn and none would ever become idle.
+bool Placement::admits(const std::string& name, const Host& host, const Spec& spec) const {
+  if (!suits(*host.record, spec)) return false;
+  if (!host.record->last_resort) return true;
+  for (const auto& [other, open] : hosts_)
+    if ((!open.record->last_resort || other < name) && suits(*open.record, spec)) return false;
+  for (const auto& [other, record] : rebooting_)
+    if (record->last_resort && other < name && suits(*record, spec)) return false;
+  return true;
 }
 
 std::size_t Placement::neighbours(const Host& host, const Spec& spec) const {
@@ -182,17 +191,20 @@ std::size_t Placement::neighbours(const Host& host, const Spec& spec) const {
   return count == values->second.end() ? 0 : count->second;
 }
 
-std::optional<std::string> Placement::place(const Spec& spec) {
-  using Cost = std::tuple<std::size_t, bool, bool, std::uint64_t>;
+std::optional<std::string> Placement::place(const Spec& spec, const std::vector<std::string>& failed_on) {
+  using Cost = std::tuple<std::ptrdiff_t, std::size_t, bool, bool, std::uint64_t>;
   std::optional<Cost> best;
   auto chosen = hosts_.end();
   for (auto host = hosts_.begin(); host != hosts_.end(); ++host) {
-    if (!fits(host->second.free, spec.resources) || !admits(host->second, spec)) continue;
+    if (!fits(host->second.free, spec.resources) || !admits(host->first, host->second, spec)) continue;
     if (!spec.anti_affinity.empty() && host->second.groups.contains(spec.anti_affinity)) continue;
-    // A job delays its machine's reboot, and with it the whole rollout. The spread comes first, because the user asked for it.
+    // A broken machine ends its jobs at once, so it is the emptiest by every other measure, the spread included.
+    const std::ptrdiff_t failure_rank = failed_on.rend() - std::find(failed_on.rbegin(), failed_on.rend(), host->first);
+    // A job delays its machine's reboot, and with it the whole rollout. The spread counts more, because the user asked for it.
     // After a bad update, the broken machine is the only one that needs no reboot, and must not attract all jobs.
     const AgentRecord& agent = *host->second.record;
-    const Cost cost{neighbours(host->second, spec), agent.unhealthy, agent.needs_reboot && !mutants::ignore_pending_reboot,
+    const Cost cost{failure_rank, neighbours(host->second, spec), agent.unhealthy,
+                    agent.needs_reboot && !mutants::ignore_pending_reboot,
                     fullness(agent.capacity, host->second.free, spec.resources)};
     if (best && *best <= cost) continue;
     best = cost;
@@ -216,7 +228,7 @@ void Placement::keep_room(const Spec& spec, const std::string& preferred) {
   };
   Host* chosen = nullptr;
   for (auto& [name, host] : hosts_) {
-    if (!host.kept_for.empty() || !fits(host.record->capacity, spec.resources) || !admits(host, spec)) continue;
+    if (!host.kept_for.empty() || !admits(name, host, spec)) continue;
     if (!spec.anti_affinity.empty() && host.groups.contains(spec.anti_affinity)) continue;
     if (chosen == nullptr || lack(host) < lack(*chosen) || name == preferred) chosen = &host;
     if (name == preferred) break;
@@ -230,7 +242,7 @@ void Placement::keep_room(const Spec& spec, const std::string& preferred) {
 std::optional<Placement::Eviction> Placement::make_room(const Spec& spec) const {
   std::optional<Eviction> best;
   for (const auto& [name, host] : hosts_) {
-    if (!admits(host, spec)) continue;
+    if (!admits(name, host, spec)) continue;
     std::vector<Seat> seats = host.seats;
     std::stable_sort(seats.begin(), seats.end(), [](const Seat& a, const Seat& b) { return a.spec->priority < b.spec->priority; });
     Resources free = host.free;
@@ -259,6 +271,8 @@ std::string Placement::why_not(const Spec& spec) const {
     const std::string reboot = reboot_wait_text(rebooting_, spec);
     return reboot.empty() ? why : reboot;
   }
+  std::erase_if(agents, [&](const auto& agent) { return !admits(agent.first, hosts_.at(agent.first), spec); });
+  if (agents.empty()) return reboot_wait_text(rebooting_, spec);
   const auto has_group = [&](const std::string& name) {
     return !spec.anti_affinity.empty() && hosts_.find(name)->second.groups.contains(spec.anti_affinity);
   };

@@ -20,6 +20,12 @@ JobRecord settled(const JobRecord& before, Phase phase, std::string reason, std:
   after.phase = phase;
   after.reason = std::move(reason);
   after.delay_ms = delay_ms;
+  // The leader notes the failure, because an older agent would not. Such an agent also drops the earlier entries.
+  if (before.phase == Phase::failed) {
+    std::erase(after.failed_on, before.agent);
+    after.failed_on.push_back(before.agent);
+    if (after.failed_on.size() > failed_on_max) after.failed_on.erase(after.failed_on.begin());
+  }
   return after;
 }
 
@@ -269,7 +275,7 @@ void Planner::assign(const Picture& picture, Instant now) {
     const Spec* const spec = next.spec;
     if (is_full()) return;
     if (fits_nowhere.contains(spec)) continue;
-    if (auto agent = placement.place(*spec)) {
+    if (auto agent = placement.place(*spec, picture.unfinished.at(*next.name).record.failed_on)) {
       decisions_.emplace_back(Assign{*next.name, std::move(*agent)});
       continue;
     }

@@ -69,7 +69,7 @@ Waiting::Waiting(const Picture& picture) : picture_(picture) {
     std::string why = next.spec->after.empty() ? std::string() : readiness(picture, *next.spec).reason;
     if (const auto turn = held.find(next.spec); turn != held.end())
       why = "waiting for " + turn->second->id + ", another run of its schedule";
-    if (why.empty() && job.record.delay_ms == 0 && !placement.place(*next.spec)) {
+    if (why.empty() && job.record.delay_ms == 0 && !placement.place(*next.spec, job.record.failed_on)) {
       why = placement.why_not(*next.spec);
       placement.keep_room(*next.spec);
     }

@@ -37,4 +37,13 @@ std::string drain_wait_text(std::vector<std::string> jobs) {
          (unlisted == 0 ? "" : " and " + std::to_string(unlisted) + " more");
 }
 
+StepHealth step_health(const LocalAgent& agent, bool worked_before) {
+  if (!worked_before || (!agent.runs && agent.was_stopped)) return {};
+  // An agent that has confirmed the end of the drain has run since the boot, and may only be restarting.
+  if (!agent.runs) return {agent.is_drained ? StepHealth::fails : StepHealth::undecided, "the scheduler's agent is not running"};
+  if (!agent.is_registered) return {StepHealth::undecided, "the scheduler's agent is not registered with the cluster"};
+  if (agent.is_drained) return {StepHealth::undecided, "the scheduler's agent is still drained for the reboot"};
+  return {};
+}
+
 }  // namespace conclave::scheduler

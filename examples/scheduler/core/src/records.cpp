@@ -31,6 +31,7 @@ Json json_of(const JobRecord& record) {
   if (!record.reason.empty()) json["reason"] = record.reason;
   if (record.delay_ms != 0) json["delay_ms"] = record.delay_ms;
   if (record.started_ms != 0) json["started_ms"] = record.started_ms;
+  if (!record.failed_on.empty()) json["failed_on"] = record.failed_on;
   return json;
 }
 
@@ -73,6 +74,7 @@ std::optional<JobRecord> job_from(const Json& json) {
   read(json, "submitted_ms", record.submitted_ms);
   read(json, "changed_ms", record.changed_ms);
   read(json, "started_ms", record.started_ms);
+  read(json, "failed_on", record.failed_on);
   return record;
 }
 
@@ -102,6 +104,7 @@ std::string to_json(const AgentRecord& record) {
   if (record.reboots) json["reboots"] = true;
   if (record.needs_reboot) json["needs_reboot"] = true;
   if (record.unhealthy) json["unhealthy"] = true;
+  if (record.last_resort) json["last_resort"] = true;
   return text_of(json);
 }
 
@@ -119,6 +122,7 @@ std::optional<AgentRecord> agent_from_json(std::string_view text) {
   read(*json, "reboots", record.reboots);
   read(*json, "needs_reboot", record.needs_reboot);
   read(*json, "unhealthy", record.unhealthy);
+  read(*json, "last_resort", record.last_resort);
   read(*json, "since_ms", record.since_ms);
   return record;
 }

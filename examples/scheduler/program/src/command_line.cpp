@@ -63,6 +63,9 @@ Result<void> CommandLine::check_job_command(const std::vector<std::string>& word
     const std::string name = word.substr(0, word.starts_with("--") ? word.find('=') : 2);
     if (const CLI::Option* const option = is_after_dashes ? nullptr : option_named(verbs, name)) {
       if (plain > before_command) taken.push_back(name);
+      // A cluster without users ignores the login, so nothing else would reveal the misunderstanding.
+      if (name == "--user" && flags.connection.password_file.empty())
+        print_notice("warning: --user is the login to the cluster; the job runs as the user of its agent");
       if (name == word && option->get_items_expected_max() != 0) ++i;
       continue;
     }

@@ -15,9 +15,8 @@
 namespace conclave::scheduler {
 namespace {
 
-constexpr const char* reboot_request_name = "reboot-request";
 constexpr const char* reboot_status_name = "reboot-status";
-constexpr std::size_t reboot_request_bytes_max = 64;
+constexpr std::size_t reboot_word_bytes_max = 64;
 constexpr std::size_t reboot_status_bytes_max = std::size_t{1} << 20U;
 
 std::string read_without_link(const std::filesystem::path& path, std::size_t bytes_max) {
@@ -32,26 +31,23 @@ std::string read_without_link(const std::filesystem::path& path, std::size_t byt
 
 }  // namespace
 
-Result<void> write_reboot_request(const std::filesystem::path& state, const std::string& id) {
-  CONCLAVE_ASSERT(!id.empty());
-  CONCLAVE_ASSERT(id.size() <= reboot_request_bytes_max);
+Result<void> write_reboot_file(const std::filesystem::path& path, const std::string& word) {
+  CONCLAVE_ASSERT(!word.empty());
+  CONCLAVE_ASSERT(word.size() <= reboot_word_bytes_max);
   // A unique temporary name is created exclusively, so it cannot be a link that somebody has prepared.
-  auto file = program::AtomicFile::create(state / reboot_request_name, {.suffix = ""});
+  auto file = program::AtomicFile::create(path, {.suffix = ""});
   if (!file) return fail(file.error());
-  if (::fchmod(file->descriptor(), 0644) != 0) return fail(Errc::io_error, state.string() + ": " + std::strerror(errno));
-  if (auto appended = file->append(id); !appended) return appended;
+  if (::fchmod(file->descriptor(), 0644) != 0) return fail(Errc::io_error, path.string() + ": " + std::strerror(errno));
+  if (auto appended = file->append(word); !appended) return appended;
   return file->commit();
 }
 
-Result<void> remove_reboot_request(const std::filesystem::path& state) {
-  const std::filesystem::path path = state / reboot_request_name;
+Result<void> remove_reboot_file(const std::filesystem::path& path) {
   if (::unlink(path.c_str()) != 0 && errno != ENOENT) return fail(Errc::io_error, path.string() + ": " + std::strerror(errno));
   return {};
 }
 
-std::string read_reboot_request(const std::filesystem::path& state) {
-  return read_without_link(state / reboot_request_name, reboot_request_bytes_max);
-}
+std::string read_reboot_file(const std::filesystem::path& path) { return read_without_link(path, reboot_word_bytes_max); }
 
 Result<void> write_reboot_status(const std::filesystem::path& state, const RebootStatus& status) {
   const nlohmann::json json{{"request", status.request}, {"registered", status.registered}, {"jobs", status.jobs}};

@@ -42,6 +42,27 @@ Result<bool> is_agent_running(const std::filesystem::path& state) {
   return is_held;
 }
 
+Result<LocalAgent> find_local_agent(const std::filesystem::path& state) {
+  const Result<bool> runs = is_agent_running(state);
+  if (!runs) return fail(runs.error());
+  const RebootStatus status = read_reboot_status(state).value_or(RebootStatus());
+  return LocalAgent{*runs, status.registered, !status.request.empty(), !read_reboot_file(state / reboot_file::stopped).empty()};
+}
+
+bool locksmith_says(const char* variable) {
+  const char* const value = std::getenv(variable);
+  return value != nullptr && std::string_view(value) == "1";
+}
+
+/// With `only_adds`, the record of an agent that worked stays.
+Result<void> record_whether_agent_works(const std::filesystem::path& state, bool only_adds) {
+  const auto agent = find_local_agent(state);
+  if (!agent) return fail(agent.error());
+  const std::string before = read_reboot_file(state / reboot_file::worked);
+  const std::string now = agent->works() || (only_adds && before == "yes") ? "yes" : "no";
+  return now == before ? Result<void>() : write_reboot_file(state / reboot_file::worked, now);
+}
+
 /// Why the machine may not go down yet; empty if it may.
 std::string drain_obstacle(const std::filesystem::path& state, const std::string& request, bool agent_runs) {
   std::vector<std::string> jobs;
@@ -57,17 +78,23 @@ std::string drain_obstacle(const std::filesystem::path& state, const std::string
 }
 
 int drain_step(const std::filesystem::path& state) {
+  // A second reboot must not turn the damage of the first into an old failure.
+  if (const auto recorded = record_whether_agent_works(state, locksmith_says("LOCKSMITH_PROBATION")); !recorded)
+    return fail_step("cannot drain the scheduler's agent: " + recorded.error().context);
   const std::string request =
       std::to_string(getpid()) + "-" + std::to_string(std::chrono::system_clock::now().time_since_epoch().count());
-  if (const auto written = write_reboot_request(state, request); !written)
+  if (const auto written = write_reboot_file(state / reboot_file::request, request); !written)
     return fail_step("cannot drain the scheduler's agent: " + written.error().context);
   std::string printed;
   while (true) {
     const Result<bool> agent_runs = is_agent_running(state);
     if (!agent_runs) return fail_step("cannot drain the scheduler's agent: " + agent_runs.error().context);
-    const std::string current = read_reboot_request(state);  // a second drain replaces the request
+    const std::string current = read_reboot_file(state / reboot_file::request);  // a second drain replaces the request
     if (current.empty()) return fail_step("the drain of the scheduler's agent was undone");
     const std::string obstacle = drain_obstacle(state, current, *agent_runs);
+    // The first look may have found an old status, or an agent that was restarting.
+    if (const auto recorded = record_whether_agent_works(state, true); !recorded)
+      return fail_step("cannot drain the scheduler's agent: " + recorded.error().context);
     if (obstacle.empty()) return exit_ok;
     if (obstacle != std::exchange(printed, obstacle)) print_step_line(obstacle);
     std::this_thread::sleep_for(step_poll_interval);
@@ -75,17 +102,28 @@ int drain_step(const std::filesystem::path& state) {
 }
 
 int undrain_step(const std::filesystem::path& state) {
-  const Result<void> removed = remove_reboot_request(state);
-  return removed ? exit_ok : fail_step("cannot undrain the scheduler's agent: " + removed.error().context);
+  Result<void> done;
+  if (!locksmith_says("LOCKSMITH_RETRY"))
+    done = remove_reboot_file(state / reboot_file::postponed);
+  else if (!read_reboot_file(state / reboot_file::request).empty() && !live_runs(state).empty())
+    done = write_reboot_file(state / reboot_file::postponed, "yes");
+  if (done) done = remove_reboot_file(state / reboot_file::request);
+  return done ? exit_ok : fail_step("cannot undrain the scheduler's agent: " + done.error().context);
 }
 
 int health_step(const std::filesystem::path& state) {
-  const Result<bool> agent_runs = is_agent_running(state);
-  if (!agent_runs) return fail_step("cannot check the scheduler's agent: " + agent_runs.error().context);
-  if (!*agent_runs) return exit_ok;
-  const auto status = read_reboot_status(state);
-  if (!status || !status->registered) return fail_step("the scheduler's agent is not registered with the cluster");
-  return status->request.empty() ? exit_ok : fail_step("the scheduler's agent is still drained for the reboot");
+  const auto agent = find_local_agent(state);
+  if (!agent) return fail_step("cannot check the scheduler's agent: " + agent.error().context);
+  const std::string worked = read_reboot_file(state / reboot_file::worked);
+  // An older step's drain has recorded nothing, but an agent that confirmed that drain was running.
+  const StepHealth health = step_health(*agent, worked.empty() ? agent->runs || agent->is_drained : worked == "yes");
+  if (!health.line.empty()) print_step_line(health.line);
+  return health.code;
+}
+
+int accept_step(const std::filesystem::path& state) {
+  const Result<void> recorded = record_whether_agent_works(state, false);
+  return recorded ? exit_ok : fail_step("cannot accept the state of the scheduler's agent: " + recorded.error().context);
 }
 
 }  // namespace
@@ -98,6 +136,7 @@ int run_reboot_step(const std::string& action) {
   if (action == "drain") return drain_step(state);
   if (action == "undrain") return undrain_step(state);
   if (action == "health") return health_step(state);
+  if (action == "accept") return accept_step(state);
   return exit_ok;
 }
 

@@ -49,7 +49,9 @@ void poll_reboot_request(const std::shared_ptr<RebootWatch>& watch) {
   const std::string machine = read_locksmith_status(*watch);
   agent->set_unhealthy(reports_unhealthy(machine));
   agent->set_needs_reboot(announces_reboot(machine));
-  RebootStatus status{read_reboot_request(watch->state), agent->is_registered(), {}};
+  RebootStatus status{read_reboot_file(watch->state / reboot_file::request), agent->is_registered(), {}};
+  // The step writes this file before it removes the request, so in this order no job slips in between.
+  agent->set_reboot_postponed(!read_reboot_file(watch->state / reboot_file::postponed).empty());
   // The drain comes before the list of jobs, so no job can start after an empty list was written.
   agent->drain_for_reboot(!status.request.empty());
   if (!status.request.empty())
@@ -67,8 +69,15 @@ void poll_reboot_request(const std::shared_ptr<RebootWatch>& watch) {
 
 void watch_for_reboots(const recipes::Base& base, std::filesystem::path state, std::weak_ptr<Agent> agent,
                        const Executor& executor) {
+  if (const auto removed = remove_reboot_file(state / reboot_file::stopped); !removed) print_notice(removed.error().message());
   const auto watch = std::make_shared<RebootWatch>(RebootWatch{base.hub->store(), std::move(state), std::move(agent), executor});
   base.loop->post([watch] { poll_reboot_request(watch); });
+}
+
+void note_deliberate_stop(const std::filesystem::path& state) {
+  if (!read_reboot_file(state / reboot_file::request).empty()) return;  // the reboot stops the agent with the same signal
+  if (const auto written = write_reboot_file(state / reboot_file::stopped, "yes"); !written)
+    print_notice("cannot tell the reboot step that the agent was stopped on purpose: " + written.error().message());
 }
 
 }  // namespace conclave::scheduler

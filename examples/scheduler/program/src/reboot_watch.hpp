@@ -15,4 +15,7 @@ namespace conclave::scheduler {
 void watch_for_reboots(const recipes::Base& base, std::filesystem::path state, std::weak_ptr<Agent> agent,
                        const Executor& executor);
 
+/// Keeps the reboot step from blaming an update for the absence of the agent, until the next watch_for_reboots().
+void note_deliberate_stop(const std::filesystem::path& state);
+
 }  // namespace conclave::scheduler

@@ -1,4 +1,6 @@
 #include <chrono>
+#include <filesystem>
+#include <map>
 #include <nlohmann/json.hpp>
 #include <thread>
 
@@ -6,6 +8,8 @@
 #include "conclave/command_line/parse.hpp"
 #include "conclave/command_line/text.hpp"
 #include "conclave/command_line/zones.hpp"
+#include "conclave/scheduler_core/schedule_definition.hpp"
+#include "schedule_apply.hpp"
 #include "schedule_text.hpp"
 #include "spec_flags.hpp"
 #include "time_zones.hpp"
@@ -58,10 +62,7 @@ Result<ScheduleRecord> record_of(const ScheduleFlags& flags) {
   const auto zone = schedule_zone(flags.time_zone);
   if (!zone) return fail(zone.error());
   record.time_zone = *zone;
-  if (const auto good = check_id("name", flags.name); !good) return fail(good.error());
-  if (flags.name.size() > schedule_name_bytes_max)
-    return fail(Errc::invalid_argument, "name: must not be longer than " + std::to_string(schedule_name_bytes_max) +
-                                            " bytes, because job names are derived from it");
+  if (const auto good = check_schedule_name("name", flags.name); !good) return fail(good.error());
   const auto job = flags.job.to_json();
   if (!job) return fail(job.error());
   for (const char* const field : {"id", "idempotency_key"})
@@ -71,6 +72,10 @@ Result<ScheduleRecord> record_of(const ScheduleFlags& flags) {
   auto submission = parse_submission(job->dump(-1, ' ', false, json::error_handler_t::replace));
   if (!submission) return fail(submission.error());
   record.job = std::move(submission->specs.front());
+  // Only the file system can tell a path that contains a space from a program with an argument.
+  const std::filesystem::path executable = std::filesystem::path(record.job.directory) / record.job.command.front();
+  if (std::error_code failed; executable.is_absolute() && std::filesystem::is_regular_file(executable, failed)) return record;
+  if (const auto good = check_startable("command", record.job.command, record.job.directory); !good) return fail(good.error());
   return record;
 }
 
@@ -100,6 +105,30 @@ int add(const Session& session, const ScheduleFlags& flags) {
   else
     state = "next " + local_text(summary->next.front(), summary->record.time_zone);
   command_line::write_output(flags.name + ": " + state + "\n");
+  return exit_ok;
+}
+
+/// Prints each cause once, however many of the `saved` schedules it blocks.
+void warn_if_blocked(const Session& session, const std::vector<std::string>& saved) {
+  (void)summary_after_zone_check(session, saved.back());
+  const auto picture = session.look();
+  if (!picture) return print_notice("saved, but the next runs could not be looked up: " + picture.error().message());
+  std::map<std::string, std::vector<std::string>> by_cause;
+  for (const std::string& name : saved) {
+    if (!picture->schedules.contains(name)) continue;
+    const ScheduleSummary summary = summarize(*picture, name, zone_of, now_of(session));
+    if (summary.next.empty()) by_cause[why_no_next_run(summary)].push_back(name);
+  }
+  for (const auto& [cause, names] : by_cause)
+    print_notice(names.front() + (names.size() == 1 ? "" : " and " + std::to_string(names.size() - 1) + " more") + ": saved, but " +
+                 cause);
+}
+
+int apply_file(const Session& session, const ApplyFlags& flags, bool as_json) {
+  const auto saved = apply_schedules(session, flags, as_json);
+  if (!saved) return report(saved.error());
+  if (!command_line::flush_output()) return exit_error;
+  if (!saved->empty()) warn_if_blocked(session, *saved);
   return exit_ok;
 }
 
@@ -205,7 +234,7 @@ void add_schedule(CLI::App& app, Verb& verb) {
     };
   };
   auto* const adds = schedule->add_subcommand("add", "Create a schedule; the job is described as for `submit`");
-  adds->footer("Examples:\n  conclave-scheduler schedule add nightly --cron '0 2 * * 1-5' --time-zone UTC -- ./report");
+  adds->footer("Examples:\n  conclave-scheduler schedule add nightly --cron '0 2 * * 1-5' --time-zone UTC -- /opt/report");
   adds->add_option("NAME", flags->name, "Schedule name, also the prefix of its jobs' names")->required();
   adds->add_option("--cron", flags->cron,
                    "Five cron fields (minute, hour, day of month, month, day of week), or a shorthand such as @daily or @hourly")
@@ -227,6 +256,19 @@ void add_schedule(CLI::App& app, Verb& verb) {
   flags->job.add_to(*adds);
   for (const char* const flag : {"--id", "--idempotency-key"}) adds->get_option(flag)->group("");  // record_of() rejects them
   adds->callback(with_session([flags](const Session& session, const GlobalFlags&) { return add(session, *flags); }));
+
+  const auto file = std::make_shared<ApplyFlags>();
+  auto* const applies = schedule->add_subcommand("apply", "Create and change schedules to match a file");
+  applies->footer("Examples:\n  conclave-scheduler schedule apply -f schedules.toml --dry-run");
+  applies
+      ->add_option("-f,--file", file->file,
+                   "Jobs as for `submit`, each with id, cron and time_zone, and optionally overlap and catch_up")
+      ->type_name("FILE")
+      ->required();
+  applies->add_flag("--dry-run", file->dry_run, "Check the file and print the changes, but make none");
+  applies->add_flag("--prune", file->prune, "Also remove every schedule that is not in the file");
+  applies->callback(
+      with_session([file](const Session& session, const GlobalFlags& global) { return apply_file(session, *file, global.json); }));
 
   schedule->add_subcommand("list", "List schedules with their next run, last result and missed runs")
       ->callback(

@@ -229,6 +229,7 @@ int run_agent(const GlobalFlags& global, const AgentFlags& flags) {
   if (replaced)
     std::fprintf(stderr, "conclave-scheduler: exiting: another agent has registered as %s; give each a unique --agent\n",
                  flags.name.c_str());
+  if (end == Supervisor::End::stop && !replaced) note_deliberate_stop(flags.state);
   const bool is_told = end_agent(*session, agent, **executor, flags, end) && !replaced;
   // The client first: what still waits for it ends then, and may look at the executor.
   const auto close = [](Session) {};

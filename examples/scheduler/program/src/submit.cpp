@@ -1,17 +1,8 @@
-#include <absl/strings/match.h>
-#include <toml++/toml.h>
-
-#include <cerrno>
 #include <cstdio>
-#include <cstring>
-#include <fstream>
-#include <iostream>
 #include <nlohmann/json.hpp>
-#include <sstream>
 
-#include "conclave/base/text.hpp"
-#include "conclave/program/input.hpp"
 #include "conclave/recipes_core/place.hpp"
+#include "job_file.hpp"
 #include "outcome.hpp"
 #include "spec_flags.hpp"
 #include "verbs.hpp"
@@ -28,48 +19,16 @@ struct SubmitFlags {
   bool wait = false;
 };
 
-std::string name_of_file(const std::string& path) { return path == "-" ? "standard input" : path; }
-
-Result<std::string> bytes_of(const std::string& path) {
-  constexpr std::size_t file_bytes_max = std::size_t{64} << 20U;
-  auto bytes = program::read_input(path, file_bytes_max);
-  if (!bytes) return fail(Errc::invalid_argument, bytes.error().context);
-  return bytes;
-}
-
-Result<std::string> json_of_toml(const std::string& text) {
-  try {
-    std::ostringstream out;
-    out << toml::json_formatter{toml::parse(text)};
-    return out.str();
-  } catch (const toml::parse_error& error) {
-    return fail(Errc::malformed, "line " + std::to_string(error.source().begin.line) + ": " + std::string(error.description()));
-  }
-}
-
-/// Returns a job file as JSON, converting a FILE.toml. "-" is JSON on standard input. Errors name the file and the line.
-Result<std::string> read_job_file(const std::string& path) {
-  const auto bytes = bytes_of(path);
-  if (!bytes) return bytes;
-  auto text = decode_text(*bytes, name_of_file(path));
-  if (!text || !absl::EndsWithIgnoreCase(path, ".toml")) return text;
-  auto json = json_of_toml(*text);
-  if (!json) return fail(json.error().code, name_of_file(path) + ": " + json.error().context);
-  return json;
-}
-
 Result<Submission> submission_of(const SubmitFlags& flags) {
   const auto wanted = flags.job.to_json();
   if (!wanted) return fail(wanted.error());
   const std::string job = wanted->dump(-1, ' ', false, json::error_handler_t::replace);
   if (flags.file.empty()) return parse_submission(job);
-  const auto file = read_job_file(flags.file);
+  const auto file = JobFile::read(flags.file);
   if (!file) return fail(file.error());
-  auto submission = parse_submission(*file, job);
-  if (submission) return submission;
-  std::string what = submission.error().context;
-  if (const std::string subject = "the submission: "; what.starts_with(subject)) what.erase(0, subject.size());
-  return fail(submission.error().code, name_of_file(flags.file) + ": " + what);
+  auto submission = parse_submission(file->json(), job);
+  if (!submission) return fail(file->locate(submission.error()));
+  return submission;
 }
 
 /// Without this warning, a job that no scheduler will assign looks like any other pending job.
@@ -110,7 +69,7 @@ void add_submit(CLI::App& app, Verb& verb) {
   command->footer(
       "Examples:\n"
       "  conclave-scheduler submit --wait --id report -- sh -c 'echo 1204 rows'\n"
-      "  conclave-scheduler submit --id sweep --array 10 --label disk=ssd -- ./simulate\n"
+      "  conclave-scheduler submit --id sweep --array 10 --label disk=ssd -- /opt/simulate\n"
       "  conclave-scheduler submit -f jobs.toml --priority 80");
   const auto flags = std::make_shared<SubmitFlags>();
   command

@@ -1,8 +1,10 @@
 #include <absl/strings/str_join.h>
 
+#include <algorithm>
 #include <cstdio>
 #include <thread>
 
+#include "conclave/command_line/text.hpp"
 #include "conclave/scheduler_core/agents.hpp"
 #include "verbs.hpp"
 
@@ -44,6 +46,27 @@ int await_drain(const Session& session, const std::string& agent) {
     if (line != std::exchange(printed, line)) print_notice(line);
     std::this_thread::sleep_for(poll_interval);
   }
+}
+
+int forget_host(const Session& session, const std::string& host) {
+  const auto picture = session.wait_for<Picture>([&](Call call) { return session.board().look(std::move(call)); });
+  if (!picture) return report(picture.error());
+  const std::set<std::string> agents = agents_on(*picture, host);
+  std::string line = agents.empty() ? "the scheduler knows no agent on " + host
+                                    : "the scheduler no longer waits for agent " + absl::StrJoin(agents, ", ");
+  for (const std::string& agent : agents) {
+    const auto reply = session.wait_for<Reply>([&](Call call) {
+      recipes::core::Store& store = session.base().hub->store();
+      return recipes::core::execute(store, forget_agent(session.keys(), agent, store.wall_millis()), std::move(call));
+    });
+    if (!reply) return report(reply.error());
+    if (!recipes::core::txn_succeeded(*reply).value_or(false))
+      return report({Errc::already_exists, "cannot forget agent '" + agent + "': it is registered; stop it first"});
+    if (std::ranges::any_of(picture->assignments, [&](const auto& seat) { return seat.second.agent == agent; }))
+      line += "; its jobs may still run there, unless the machine is down: then run `conclave-scheduler abandon " + agent + "`";
+  }
+  std::printf("%s\n", terminal::clean(line).c_str());
+  return exit_ok;
 }
 
 }  // namespace
@@ -104,6 +127,8 @@ void add_changing(CLI::App& app, Verb& verb) {
         return changed(session.wait_for<std::uint64_t>([&](Call call) { return session.board().abandon(named.name, std::move(call)); }),
                        "runs declared lost");
       });
+  add("forget", "Stop waiting for an agent, or the agents of a host, that is gone for good", "agent",
+      [](const Session& session, const Named& named) { return forget_host(session, named.name); });
   add("unfreeze", "Declare unreachable agents lost and reassign their jobs", "", [](const Session& session, const Named&) {
     const auto count = session.wait_for<std::uint64_t>([&](Call call) { return session.board().unfreeze(std::move(call)); });
     if (!count) return report(count.error());

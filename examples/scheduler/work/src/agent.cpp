@@ -71,8 +71,9 @@ void Agent::on_cluster_replaced() {
 
 AgentRecord Agent::wanted() const {
   AgentRecord record = options_.record;
-  record.leaving = leaving_ || reboots_;
-  record.reboots = reboots_;
+  record.last_resort = postponed_since_ && store().now() - *postponed_since_ >= options_.last_resort_after;
+  record.reboots = reboots_ || (postponed_since_ && !record.last_resort);
+  record.leaving = leaving_ || record.reboots;
   return record;
 }
 
@@ -83,6 +84,14 @@ void Agent::log(const std::string& line) const {
 void Agent::drain_for_reboot(bool drains) {
   if (std::exchange(reboots_, drains) == drains) return;
   log(drains ? "drained for a reboot of this machine: starting no new jobs" : "the drain for a reboot has ended");
+  if (session_) publish(shared_from_this(), session_);
+}
+
+void Agent::set_reboot_postponed(bool is_postponed) {
+  if (postponed_since_.has_value() == is_postponed) return;
+  postponed_since_ = is_postponed ? std::optional(store().now()) : std::nullopt;
+  log(is_postponed ? "running jobs have postponed the reboot: new jobs stay away until locksmithd has rebooted this machine"
+                   : "the reboot is no longer postponed");
   if (session_) publish(shared_from_this(), session_);
 }
 

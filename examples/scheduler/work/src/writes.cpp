@@ -260,6 +260,15 @@ std::optional<Write> write_of(const Decision& decision, const Picture& picture, 
   return Write{std::move(*txn), {guard}};
 }
 
+Write forget_agent(const Keys& keys, const std::string& agent, std::int64_t wall_ms) {
+  Txn txn;
+  txn.when(Compare::missing(keys.agent(agent)));
+  // Without this record, the leader would take the agent for one that has just vanished. The leader deletes it later.
+  txn.then(put_of(keys.gone(agent), to_json(GoneRecord{true, wall_ms})));
+  txn.then(erase_of(keys.reboot(agent))).then(erase_of(keys.drain(agent)));
+  return Write{std::move(txn), {}};
+}
+
 Txn put_agent(const Keys& keys, const std::string& agent, const AgentRecord& record, LeaseId lease) {
   PutOp put = put_of(keys.agent(agent), to_json(record));
   put.lease = lease;

@@ -148,6 +148,31 @@ TEST_CASE("the leader ends the reboot of an agent that comes back as an older ve
   CHECK(site.made.picture.reboots.empty());
 }
 
+TEST_CASE("of the agents whose jobs have long postponed their reboots, one takes what no other agent can") {
+  Made made;
+  AgentRecord busy;
+  busy.capacity.slots = 2;
+  busy.last_resort = true;
+  for (const char* const name : {"a", "b"}) made.put(made.keys.agent(name), to_json(busy));
+  const auto takers = [&](const Spec& job) {
+    Placement placement(made.picture);
+    std::string agents;
+    for (int i = 0; i < 5; ++i) agents += placement.place(job).value_or("");
+    return agents + ": " + placement.why_not(job);
+  };
+  Spec large = spec("large");
+  large.resources.slots = 2;
+  CHECK(takers(spec("x")) == "aa: 1 slot needed, 0 free on a");
+  made.agent("c", {0, 0, 1});
+  CHECK(takers(spec("x")) == "c: 1 slot needed, 0 free on c");
+  CHECK(takers(large).starts_with("a:"));
+  busy.leaving = busy.reboots = true;
+  for (const std::string& key : {made.keys.agent("a"), made.keys.reboot("a")}) made.put(key, to_json(busy));
+  CHECK(takers(large) == ": waiting for a to reboot");
+  made.put(made.keys.drain("a"), to_json(DrainRecord{}));
+  CHECK(takers(large).starts_with("b:"));
+}
+
 TEST_CASE("only a reboot that locksmithd will carry out counts") {
   CHECK(announces_reboot(R"({"needs_reboot": true, "strategy": "lock"})"));
   for (const char* const status : {R"({"needs_reboot": true, "strategy": "off"})", R"({"needs_reboot": false, "strategy": "lock"})",

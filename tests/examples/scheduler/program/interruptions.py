@@ -82,11 +82,15 @@ class Site(Group):
     def await_agent(self, name, state):
         wait_for(f"{name} is {state}", lambda: self.agents().get(name, {}).get("state") == state, details=self.agents)
 
-    def step_command(self, action, agent="a"):
-        return ["env", f"PATH={self.programs}:{os.environ['PATH']}", f"CONCLAVE_SCHEDULER_STATE={self.path(agent)}", str(STEP), action]
+    def step_command(self, action, agent="a", **variables):
+        return ["env", f"PATH={self.programs}:{os.environ['PATH']}", f"CONCLAVE_SCHEDULER_STATE={self.path(agent)}",
+                *(f"{name}={value}" for name, value in variables.items()), str(STEP), action]
 
-    def step(self, action, agent="a"):
-        return subprocess.run(self.step_command(action, agent), capture_output=True, text=True, timeout=TIMEOUT, check=False).returncode
+    def step(self, action, agent="a", **variables):
+        return subprocess.run(self.step_command(action, agent, **variables), capture_output=True, timeout=TIMEOUT, check=False).returncode
+
+    def await_health(self):
+        wait_for("the agent is healthy", lambda: self.step("health") == 0)
 
 
 def the_reboot_step_waits_for_jobs_and_outlasts_the_reboot(site):
@@ -102,15 +106,15 @@ def the_reboot_step_waits_for_jobs_and_outlasts_the_reboot(site):
     assert drain.process.wait(TIMEOUT) == 0
     site.await_phase("long", "succeeded")
     assert site["a"].stop(signal.SIGINT) == 0
-    assert site.step("health") == 0, "a stopped agent is not in use"
+    assert site.step("health") == 1, "the agent worked before the drain"
     site.await_agent("a", "rebooting")
     assert site.agents()["a"]["host"] == "host-a" and site.jobs()["next"]["why"] == "waiting for a to reboot"
     site.start("a")
     site.await_agent("a", "draining")
-    assert site.step("health") == 1 and site.events("next") == []
+    assert site.step("health") == 75 and site.events("next") == []
     site.verb("drain", "a", "--reason", "new disk")
     assert site.step("undrain") == 0 and site.step("undrain") == 0
-    wait_for("the agent is healthy", lambda: site.step("health") == 0)
+    site.await_health()
     site.verb("undrain", "a")  # exits with 3 if the step has ended the operator's drain
     site.finish("next")
     site.await_phase("next", "succeeded")
@@ -125,9 +129,45 @@ def a_stop_ends_and_reports_the_jobs(site):
     assert site.await_phase("once", "dead")["reason"] == "outcome unknown: the agent is shutting down"
     site.await_phase("again", "pending")
     assert "a" not in site.agents(), "a stop without a drain is no reboot"
+    assert site.step("health") == 0, "nor is it a failure"
     site.finish("again")
     site.start("a")
     site.await_phase("again", "succeeded")
+
+
+def a_missing_agent_fails_the_step_until_it_is_accepted(site):
+    site.kill("a")
+    assert site.step("health") == 75
+    assert [site.step(action, LOCKSMITH_PROBATION=1) for action in ("drain", "undrain", "health")] == [0, 0, 75]
+    assert [site.step(action) for action in ("accept", "health", "drain", "undrain", "health")] == [0] * 5
+    site.start("a")
+
+
+def a_busy_agent_takes_no_job_between_two_drains(site):
+    site.run_job("slow")
+    drain = site.spawn("timed-out", site.step_command("drain"))
+    site.await_agent("a", "draining")
+    drain.stop(signal.SIGKILL)
+    assert site.step("undrain", LOCKSMITH_RETRY=1) == 0
+    site.await_health()
+    site.submit("later")
+    site.finish("slow")
+    site.await_phase("slow", "succeeded")
+    assert site.jobs()["later"]["why"] == "waiting for a to reboot"
+    assert site.step("undrain") == 0
+    site.finish("later")
+    site.await_phase("later", "succeeded")
+
+
+def a_forgotten_machine_is_not_waited_for(site):
+    def forget(host):
+        return site.step("forget", LOCKSMITH_HOST=host, CONCLAVE_ENDPOINTS=site.cluster.endpoints(), CONCLAVE_TIMEOUT=TIMEOUT)
+    assert forget("host-b") == 1 and forget("unknown") == 0
+    site.verb("drain", "b")
+    assert site.step("drain", "b") == 0 and site["b"].stop(signal.SIGINT) == 0
+    site.await_agent("b", "rebooting")
+    assert forget("host-b") == 0 and site.agents()["b"]["state"] == "lost"
+    site.verb("undrain", "b", code=3)
 
 
 def a_drain_waits_and_starts_no_job_twice(site):
@@ -154,6 +194,11 @@ def new_jobs_avoid_a_machine_that_needs_a_reboot(site):
         assert site.await_phase("on-" + chosen, "succeeded")["agent"] == chosen
     site.path("a.json").write_text(json.dumps({"healthy": False}))
     wait_for("the agent reports its machine's health", lambda: site.agents()["a"].get("unhealthy"))
+
+
+def a_retry_leaves_the_agent_on_which_it_failed(site):
+    site.verb("submit", "--wait", "--id", "mount", "--backoff-ms", "1", "--", "sh", "-c", "test $CONCLAVE_AGENT = a")
+    assert site.jobs()["mount"]["failed_on"] == ["b"] and site.jobs()["mount"]["failures"] == 1
 
 
 def on_failure_gets_the_output_without_credentials(site):
@@ -234,9 +279,11 @@ def play(programs, ttl, *parts):
 
 
 def main(programs):
-    stories = [(30, the_reboot_step_waits_for_jobs_and_outlasts_the_reboot, a_stop_ends_and_reports_the_jobs, a_drain_waits_and_starts_no_job_twice,
-                new_jobs_avoid_a_machine_that_needs_a_reboot,
-                on_failure_gets_the_output_without_credentials, a_service_is_ready_without_the_cluster_but_not_with_wrong_settings),
+    stories = [(30, the_reboot_step_waits_for_jobs_and_outlasts_the_reboot, a_stop_ends_and_reports_the_jobs,
+                a_missing_agent_fails_the_step_until_it_is_accepted, a_busy_agent_takes_no_job_between_two_drains, a_drain_waits_and_starts_no_job_twice,
+                new_jobs_avoid_a_machine_that_needs_a_reboot, a_retry_leaves_the_agent_on_which_it_failed,
+                on_failure_gets_the_output_without_credentials, a_forgotten_machine_is_not_waited_for,
+                a_service_is_ready_without_the_cluster_but_not_with_wrong_settings),
                (4, jobs_outlive_an_outage_and_a_restart_of_their_agent),
                (4, a_result_is_reported_under_the_next_lease, a_job_on_a_lost_machine_is_dead_after_its_limit_or_on_request)]
     for story in stories:

@@ -3,6 +3,7 @@ import concurrent.futures
 import datetime
 import json
 import os
+import pathlib
 import re
 import subprocess
 import sys
@@ -12,6 +13,18 @@ from harness import TIMEOUT, Cluster, Group, wait_for
 
 # No test lasts until this is due.
 FAR = f"0 0 1 {(datetime.date.today().month + 5) % 12 + 1} *"
+
+FILE = f"""time_zone = "UTC"
+[[jobs]]
+id = "first"
+cron = "{FAR}"
+command = ["sh", "-c", "cd /tmp && echo hé"]
+
+[[jobs]]
+id = "second"
+cron = "@yearly"
+command = ["true"]
+"""
 
 
 class Site(Group):
@@ -27,6 +40,14 @@ class Site(Group):
 
     def add(self, name, *words, cron=FAR, zone="UTC", code=0):
         return self.verb("schedule", "add", name, "--cron", cron, "--time-zone", zone, *words, code=code)
+
+    def apply(self, text, *words, name="schedules.toml", code=0):
+        path = pathlib.Path(self.directory, name)
+        path.write_bytes(text.encode())
+        return self.verb("schedule", "apply", "-f", path, *words, code=code)
+
+    def names(self):
+        return [line.split()[0] for line in self.verb("schedule", "list").stdout.splitlines()[1:]]
 
     def run(self, name):
         return self.verb("schedule", "run", name).stdout.strip()
@@ -178,6 +199,54 @@ def an_unused_name_gets_a_hint(site):
         assert site.verb(*words).stderr == ""
 
 
+def a_crontabs_command_is_refused_with_one_that_runs(site):
+    assert "sh -c 'cd /tmp && echo hi'" in site.add("line", "--", "cd /tmp && echo hi", code=2).stderr
+    spaced = pathlib.Path(site.directory, "my report")
+    spaced.symlink_to("/bin/sh")
+    site.add("line", "--", spaced)
+    site.await_phase(site.run("line"), "succeeded")
+    assert "runs as the user of its agent" in site.verb("submit", "--user", "nobody", "--", "true").stderr
+    assert site.verb("submit", "--", "true", "--user", "nobody").stderr == ""
+
+
+def a_bad_file_changes_nothing_and_names_its_line(site):
+    before = site.names()
+    for text, error in ((FILE.replace("@yearly", "61 * * * *"), "line 9: jobs[1].cron: "),
+                        (FILE.replace('cron = "@yearly"', ""), "line 7: jobs[1].cron: is required"),
+                        (FILE.replace("second", "first"), "line 8: jobs[1].id: "),
+                        (FILE.replace('"true"', '"cd / && ls"'), "line 10: jobs[1].command: 'cd / && ls' needs a shell"),
+                        (FILE.replace("UTC", "localtime"), "line 1: time_zone: "),
+                        (FILE.replace("time_zone", "#"), "line 2: jobs[0].time_zone: is required"),
+                        (FILE + 'after = ["absent"]', "line 11: jobs[1].after: job 'absent' not found"),
+                        (FILE + "[jobs.resources]\nslot = 1", "line 12: jobs[1].resources.slot: unknown field"),
+                        (FILE + "priority =", "line 11: "),
+                        ("", "jobs: is required")):
+        assert "schedules.toml: " + error in site.apply(text, "--prune", code=2).stderr, error
+    job = '{"id": "j", "cron": "@daily", "time_zone": "UTC",\n"command": ["true"]}'
+    for text, error in ((f"[{job},\n{job}]", "line 3: jobs[1].id: "),
+                        ('{"jobs": [\n%s]}' % job.replace("]", ",\n1\n]"), "line 4: jobs[0].command[1]: "),
+                        ("[%s]" % job.replace("}", ',\n"cron": ""}'), "line 3: cron: given more than once")):
+        assert "s.json: " + error in site.apply(text, "--prune", name="s.json", code=2).stderr, error
+    assert site.names() == before
+
+
+def a_file_is_previewed_and_applied_repeatably(site):
+    before = site.names()
+    assert site.apply(FILE, "--dry-run", "--prune").stdout.startswith(f"add first\nadd second\nremove {before[0]}\n")
+    assert site.names() == before
+    assert json.loads(site.apply(FILE, "--json").stdout)["kept"] == before
+    job = site.run("first")
+    site.await_phase(job, "succeeded")
+    assert site.verb("logs", job).stdout == "hé\n"
+    assert json.loads(site.apply(FILE, "--json", "--prune").stdout)["removed"] == before
+    site.verb("schedule", "pause", "second")
+    assert site.apply("\ufeff" + FILE.replace("\n", "\r\n")).stdout == "0 added, 0 changed, 0 removed, 2 unchanged\n"
+    ran = site.apply(FILE + "priority = 80")
+    assert ran.stdout == "change second\n  priority: 50 -> 80\n0 added, 1 changed, 0 removed, 1 unchanged\n", ran.stdout
+    assert "second: saved, but will not run: the schedule is paused" in ran.stderr, ran.stderr
+    assert site.show("second")["job"]["priority"] == 80
+
+
 def main():
     with Cluster(sys.argv[1], 1) as cluster, Site(cluster) as site:
         no_scheduler_is_reported_everywhere(site)
@@ -191,6 +260,9 @@ def main():
         hooks_of_a_long_name_are_numbered(site)
         options_inside_a_command_are_noticed(site)
         an_unused_name_gets_a_hint(site)
+        a_crontabs_command_is_refused_with_one_that_runs(site)
+        a_bad_file_changes_nothing_and_names_its_line(site)
+        a_file_is_previewed_and_applied_repeatably(site)
 
 
 if __name__ == "__main__":

@@ -35,4 +35,7 @@ struct AgentSummary {
 /// Every agent that anybody knows of.
 [[nodiscard]] ByName<AgentSummary> agents_of(const Picture& picture);
 
+/// The agents that have this host name or are named after it. Those that are only drained count too.
+[[nodiscard]] std::set<std::string> agents_on(const Picture& picture, const std::string& host);
+
 }  // namespace conclave::scheduler

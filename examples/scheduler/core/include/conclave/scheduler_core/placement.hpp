@@ -14,14 +14,15 @@ namespace conclave::scheduler {
 /// placements never overfills an agent.
 ///
 /// A job goes to an agent that is not draining or leaving, has all labels asked for, room in every resource, and no job of the same
-/// anti-affinity group. Among those: first the value of the spread label with the fewest jobs of the same spec, then a healthy
-/// machine, then one that needs no reboot, then the agent that is least full afterwards, then the first by name.
+/// anti-affinity group. Among those: first one on which the job has not failed, or else failed longest ago, then the value of the
+/// spread label with the fewest jobs of the same spec, then a healthy machine, then one that needs no reboot, then the agent that is
+/// least full afterwards, then the first by name.
 class Placement {
  public:
   explicit Placement(const Picture& picture);
 
-  /// Nothing if it fits nowhere.
-  [[nodiscard]] std::optional<std::string> place(const Spec& spec);
+  /// Nothing if it fits nowhere. `failed_on` is that of the job's record.
+  [[nodiscard]] std::optional<std::string> place(const Spec& spec, const std::vector<std::string>& failed_on = {});
   /// For a job that fits nowhere: what is free, and what becomes free, on one agent that has room enough in all is kept for it, and
   /// later ones do not take it. Of the agents the one that lacks least; only a quarter of them are kept so, and one at least.
   /// `preferred`: an agent where room is being made for it.
@@ -47,7 +48,8 @@ class Placement {
     std::vector<Seat> seats;
     std::string kept_for;  ///< a spec that did not fit
   };
-  [[nodiscard]] static bool admits(const Host& host, const Spec& spec);
+  [[nodiscard]] static bool suits(const AgentRecord& agent, const Spec& spec);
+  [[nodiscard]] bool admits(const std::string& name, const Host& host, const Spec& spec) const;
   [[nodiscard]] static bool fits(const Resources& free, const Resources& wanted);
   [[nodiscard]] std::size_t neighbours(const Host& host, const Spec& spec) const;
   void seat(Host& host, std::string job, const Spec& spec);

@@ -26,8 +26,10 @@ struct JobRecord {
   std::int64_t submitted_ms = 0;  ///< times since 1970, for people: nothing is decided by them
   std::int64_t changed_ms = 0;
   std::int64_t started_ms = 0;  ///< when its agent took it up; zero: it has not, or did not say
+  std::vector<std::string> failed_on{};  ///< the agents on which it has failed, each once, the latest last
   bool operator==(const JobRecord&) const = default;
 };
+inline constexpr std::size_t failed_on_max = 16;
 
 /// agent/AGENT, on the agent's lease. While `reboots` is set, reboot/AGENT has a copy without a lease.
 struct AgentRecord {
@@ -41,6 +43,7 @@ struct AgentRecord {
   bool reboots = false;  ///< it is drained for a reboot; `leaving` is set too, which older schedulers understand
   bool needs_reboot = false;  ///< its machine will be drained for a reboot when its turn comes
   bool unhealthy = false;     ///< locksmithd does not count its machine as healthy
+  bool last_resort = false;   ///< its jobs have long kept its machine from rebooting, so it gets only those that no other can take
   bool operator==(const AgentRecord&) const = default;
 };
 

@@ -22,6 +22,8 @@ struct AgentOptions {
   milliseconds progress_every{2000};
   /// Receives a line for the log when the lease or a run is lost.
   std::function<void(const std::string&)> log{};
+  /// How long a postponed reboot keeps all new jobs away. The limit keeps a job that never ends from stopping all others.
+  milliseconds last_resort_after = Settings().reboot_wait;
 };
 
 /// Takes what is assigned to it, has it carried out, and reports.
@@ -50,6 +52,9 @@ class Agent : public std::enable_shared_from_this<Agent> {
   }
   /// While it is set, the agent starts no job and tells the schedulers so. Running jobs go on. May be called before start().
   void drain_for_reboot(bool drains);
+  /// Set from the first drain that its jobs have outlasted until the reboot, or until that is called off. Between the drains, the
+  /// agent starts no job either; after `last_resort_after`, it starts those that no other agent can take.
+  void set_reboot_postponed(bool is_postponed);
   /// While it is set, the schedulers prefer other agents for new jobs. May be called before start().
   void set_needs_reboot(bool needs);
   /// The same, but they also prefer agents that need a reboot to this one.
@@ -174,6 +179,7 @@ class Agent : public std::enable_shared_from_this<Agent> {
   bool announcing_ = false;
   bool leaving_ = false;
   bool reboots_ = false;
+  std::optional<Instant> postponed_since_;
   bool replaced_ = false;
 };
 

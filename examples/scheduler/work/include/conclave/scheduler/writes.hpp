@@ -58,6 +58,10 @@ inline constexpr std::size_t changes_max = 60;
 /// All of a spec, if its jobs are as they were; with what was told of its runs.
 [[nodiscard]] Write discard(const Keys& keys, const Spec& spec, const ByName<Job>& jobs);
 
+/// Ends the waits for an agent whose machine is gone for good, and its drain, unless it is registered. Runs that may outlive its
+/// lease are still waited for.
+[[nodiscard]] Write forget_agent(const Keys& keys, const std::string& agent, std::int64_t wall_ms);
+
 /// Puts an agent's record on `lease`, and with it puts or deletes the copy that outlasts a reboot.
 [[nodiscard]] Txn put_agent(const Keys& keys, const std::string& agent, const AgentRecord& record, LeaseId lease);
 
