@@ -28,7 +28,7 @@ set(api_headers
 file(GLOB recipe_headers CONFIGURE_DEPENDS RELATIVE "${conclave_SOURCE_DIR}" "${conclave_SOURCE_DIR}/recipes/include/conclave/recipes/*.hpp")
 list(APPEND api_headers ${recipe_headers})
 # The port into the client and the building blocks over it, for programs with a recipe of their own, such as those in examples/.
-set(blocks cached_view call election hub item_record keeper listeners mirror names place queue record run_together served_request service_record task waiting wakener)
+set(blocks cached_view call election hub item_record keeper listeners mirror names place queue reboot_slots record run_together served_request service_record task waiting wakener)
 list(TRANSFORM blocks REPLACE "(.+)" "recipes/core/include/conclave/recipes_core/\\1.hpp")
 list(APPEND api_headers ${blocks}
   common/base/include/conclave/base/time.hpp
@@ -39,7 +39,7 @@ list(TRANSFORM api_dirs PREPEND "${conclave_SOURCE_DIR}/")
 list(TRANSFORM api_headers PREPEND "${conclave_SOURCE_DIR}/")
 
 add_library(conclave_package STATIC)
-foreach(layer base net protocol session_core client asio recipes_core recipes testing)
+foreach(layer base net protocol session_core client asio recipes_core locksmith_core locksmith_fleet recipes testing)
   target_sources(conclave_package PRIVATE $<TARGET_OBJECTS:conclave_${layer}>)
 endforeach()
 target_sources(conclave_package PUBLIC FILE_SET HEADERS BASE_DIRS ${api_dirs} FILES ${api_headers})

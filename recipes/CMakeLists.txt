@@ -2,5 +2,7 @@
 conclave_layer(recipes_core ONE_BATCH OPTIMISE -O1 PRIVATE_LIBS nlohmann_json::nlohmann_json)
 target_compile_definitions(conclave_recipes_core PRIVATE nlohmann=conclave_nlohmann)  # for the same reason as in cmake/asio.cmake
 
-# Their public classes, over the client.
+add_subdirectory(reboot)
+
+# The public classes of the recipes, over the client.
 conclave_layer(recipes OPTIMISE -O1)

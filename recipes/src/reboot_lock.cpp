@@ -1,8 +1,12 @@
 #include "conclave/recipes/reboot_lock.hpp"
 
 #include <algorithm>
+#include <cstdlib>
 #include <fstream>
+#include <sstream>
 
+#include "conclave/locksmith_core/zone_file.hpp"
+#include "conclave/locksmith_fleet/group.hpp"
 #include "conclave/recipes_core/names.hpp"
 #include "conclave/recipes_core/reboot_lock.hpp"
 #include "hold_access.hpp"
@@ -64,6 +68,35 @@ RebootStatus status_of(const core::RebootView& view, const core::Machine& self) 
   return status;
 }
 
+/// Names this kind of client in a group's history.
+constexpr const char* history_author = "RebootLock";
+
+Result<locksmith::OffsetAt> read_zone(const std::string& name) {
+  if (name == "UTC") return locksmith::fixed_offset(0);  // needs no database
+  const char* const directory = std::getenv("TZDIR");
+  const std::string path = std::string(directory != nullptr && *directory != '\0' ? directory : "/usr/share/zoneinfo") + "/" + name;
+  std::ostringstream bytes;
+  // The name comes from the store, and must not lead out of the database.
+  if (name.find("..") == std::string::npos) bytes << std::ifstream(path, std::ios::binary).rdbuf();
+  if (auto zone = locksmith::parse_zone_file(bytes.str())) return std::move(*zone);
+  return fail(Errc::invalid_argument, "cannot read the time zone '" + name + "' of the group's reboot windows from " + path +
+                                          "; install tzdata, or correct the group's zone");
+}
+
+core::Task<Result<core::RebootHolding>> take_by_policy(core::RebootLock lock, locksmith::fleet::Group group, locksmith::Claim claim,
+                                                       core::Call call) {
+  auto creating = lock.change({}, call);  // a new group gets the number of slots in the options
+  const Result<bool> created = co_await std::move(creating);
+  if (!created) co_return fail(created.error());
+  auto taking = group.take_in_window(std::move(claim), read_zone, call);
+  const Result<locksmith::SlotView> slot = co_await std::move(taking);
+  if (!slot) co_return fail(slot.error());
+  const locksmith::Claim& held = slot->claim;
+  const core::RebootHolding holding{{LeaseId{}, slot->key, slot->token},
+                                    {held.machine, held.boot, held.host, held.reason, held.at, held.deadline}};
+  co_return holding;
+}
+
 }  // namespace
 
 struct RebootLock::State {
@@ -72,7 +105,25 @@ struct RebootLock::State {
         machine(machine_of(options)),
         valid(check(group, options)),
         may_hold(valid ? check(machine) : valid),
-        lock(base.hub, {options.ttl, machine.host}, core::key_of(core::kind::reboot, group), machine, options.slots) {}
+        lock(base.hub, {options.ttl, machine.host}, core::key_of(core::kind::reboot, group), machine, options.slots) {
+    if (options.obey_policy) managed.emplace(base.hub, core::KeeperOptions{options.ttl, machine.host}, group);
+  }
+
+  [[nodiscard]] Make<core::RebootHolding> acquiring(const std::string& reason, std::int64_t deadline) const {
+    if (!managed) return std::bind_front(&core::RebootLock::acquire, lock, reason, deadline);
+    const locksmith::Claim claim{.machine = machine.id, .boot = machine.boot, .host = machine.host, .reason = reason,
+                                 .by = history_author, .deadline = deadline};
+    return [hub = base.hub, attempt = std::bind_front(take_by_policy, lock, *managed, claim)](core::Call call) {
+      return core::outlast_outages<core::RebootHolding>(hub->store(), std::move(call), attempt);
+    };
+  }
+  [[nodiscard]] Make<bool> releasing(const std::string& id, locksmith::Deed deed) const {
+    if (managed)
+      return std::bind_front(&locksmith::fleet::Group::release, *managed,
+                             locksmith::fleet::ReleaseRequest{id, machine.boot, deed, history_author, {}, {}});
+    if (deed == locksmith::Deed::evicted) return std::bind_front(&core::RebootLock::evict, lock, id);
+    return std::bind_front(&core::RebootLock::release, lock);
+  }
 
   void change(const core::RebootLock::Change& change, std::function<void(Result<void>)> done, const Wait& wait) const {
     if (!valid) return done(valid);
@@ -86,6 +137,7 @@ struct RebootLock::State {
   Result<void> valid;
   Result<void> may_hold;
   core::RebootLock lock;
+  std::optional<locksmith::fleet::Group> managed;  ///< with obey_policy
 };
 
 RebootLock::RebootLock(Client& client, std::string group, RebootLockOptions options)
@@ -100,10 +152,7 @@ void RebootLock::acquire(std::function<void(Result<RebootSlot>)> done, std::stri
   const std::int64_t millis =
       deadline ? std::chrono::duration_cast<std::chrono::milliseconds>(deadline->time_since_epoch()).count() : 0;
   run_and_convert<core::RebootHolding>(
-      state_->base.loop, wait,
-      [lock = state_->lock, reason = std::move(reason), millis](core::Call call) {
-        return lock.acquire(reason, millis, std::move(call));
-      },
+      state_->base.loop, wait, state_->acquiring(reason, millis),
       std::move(done), [machine = state_->machine](const core::RebootHolding& holding) { return slot_of(holding, machine); });
 }
 Result<RebootSlot> RebootLock::acquire(std::string reason, std::optional<std::chrono::system_clock::time_point> deadline,
@@ -125,8 +174,7 @@ Result<std::optional<RebootSlot>> RebootLock::mine(Wait wait) {
 
 void RebootLock::release(std::function<void(Result<void>)> done, Wait wait) {
   if (!state_->may_hold) return done(state_->may_hold);
-  run_to_end(
-      state_->base.loop, wait, [lock = state_->lock](core::Call call) { return lock.release(std::move(call)); }, std::move(done));
+  run_to_end(state_->base.loop, wait, state_->releasing(state_->machine.id, locksmith::Deed::released), std::move(done));
 }
 Result<void> RebootLock::release(Wait wait) {
   return blocking<void>(*state_->base.loop, [&](auto done) { release(std::move(done), wait); });
@@ -134,9 +182,7 @@ Result<void> RebootLock::release(Wait wait) {
 
 void RebootLock::evict(std::function<void(Result<void>)> done, std::string machine, Wait wait) {
   if (!state_->valid) return done(state_->valid);
-  run_to_end(
-      state_->base.loop, wait, [lock = state_->lock, machine](core::Call call) { return lock.evict(machine, std::move(call)); },
-      std::move(done));
+  run_to_end(state_->base.loop, wait, state_->releasing(machine, locksmith::Deed::evicted), std::move(done));
 }
 Result<void> RebootLock::evict(std::string machine, Wait wait) {
   return blocking<void>(*state_->base.loop, [&](auto done) { evict(std::move(done), std::move(machine), wait); });

@@ -4,6 +4,7 @@
     reboot.py start -- systemctl reboot    waits for a slot, then runs the command
     reboot.py finish                       after the reboot, once the machine is healthy: frees the slot
 
+`start` also waits while the group's reboot window is closed, and while the group is paused or frozen.
 A machine that does not come back keeps its slot, so a bad update stops at the first machine.
 """
 import argparse
@@ -36,7 +37,7 @@ def main() -> None:
     arguments = parser.parse_args()
 
     with conclave.Client() as client:
-        lock = client.reboot_lock(arguments.group, machine=arguments.machine, boot=arguments.boot)
+        lock = client.reboot_lock(arguments.group, machine=arguments.machine, boot=arguments.boot, obey_policy=True)
         if arguments.verb == "start":
             start(lock, arguments.command)
         else:

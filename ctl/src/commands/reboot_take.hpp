@@ -18,9 +18,8 @@ struct RebootRequest {
   std::optional<std::chrono::milliseconds> wait;      ///< nothing: forever
 };
 
-/// Takes a slot by locksmith's rules, which RebootLock does not know: windows, freezes, percentages, spacing, and the members of
-/// the cluster. A slot that the machine already holds is returned whatever they say. After a failure it prints the reason and
-/// returns the exit code.
+/// Takes a slot by the group's policy and, unlike RebootLock, only if the cluster can spare this machine's members. A slot that the
+/// machine already holds is returned in any case. After a failure it prints the reason and returns the exit code.
 [[nodiscard]] std::variant<recipes::RebootSlot, int> take_reboot_slot(Session& session, const RebootRequest& request);
 
 }  // namespace conclave::ctl

@@ -203,7 +203,7 @@ Task<Result<bool>> end_wait(Attempt attempt, Wait wait, KeyValue place, Compare 
 
 Task<Result<RebootHolding>> acquire_reboot_slot(Attempt attempt, RebootRequest request) {
   const std::string budget = key_of(kind::reboot, request.group);
-  const Result<HubPtr> hub = attempt.hub_for(RebootLock(nullptr, {}, budget, {}, 0).queue_directory());
+  const Result<HubPtr> hub = attempt.hub_for(RebootSlots(nullptr, {}, budget).queue_directory());
   if (!hub) co_return fail(hub.error());
   const RebootLock lock(*hub, attempt.keeper(), budget, request.machine, request.slots);
   const Wait wait{(*hub)->served()->place};

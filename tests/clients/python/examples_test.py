@@ -26,7 +26,17 @@ class Examples(Scenario):
     def test_a_reboot_command_that_fails_frees_the_slot(self):
         for command in "false", self.folder / "missing":
             self.assertIn(str(command), self.await_exit(self.reboot("a", "1", "start", "--", command), 1))
-            self.assertEqual(self.stored("/conclave/reboot/default//"), {})
+            self.assertEqual([key for key in self.stored("/conclave/reboot/default//") if "//history/" not in key], [])
+
+    def test_a_machine_does_not_reboot_in_a_frozen_group(self):
+        group = "/conclave/reboot/default"
+        self.cluster.ctl("put", group, '{"slots": 1, "unhealthy_max": "0"}')
+        self.cluster.ctl("put", f"{group}//known/dead", "{}")
+        machine = self.reboot("a", "1", "start", "--", "echo", "a goes down")
+        self.await_keys(f"{group}//frozen", 1)
+        self.assertEqual(self.stored(f"{group}//slot/"), {})
+        self.cluster.ctl("put", group, '{"slots": 1}')
+        self.assertIn("a goes down", self.await_exit(machine))
 
     def test_instances_register_and_one_leads(self):
         first = self.python("first", EXAMPLES / "service.py", "clock")

@@ -544,6 +544,7 @@ class conclave_reboot_options(ctypes.Structure):
         ("boot", c_char_p),
         ("host", c_char_p),
         ("ttl_ms", c_int64),
+        ("obey_policy", c_bool),
     ]
 
 

@@ -19,6 +19,7 @@ struct RebootLockOptions {
   std::string boot{};                     ///< empty: /proc/sys/kernel/random/boot_id
   std::string host{};                     ///< shown to others; empty: the host's name
   std::chrono::milliseconds ttl{10'000};  ///< of a place in the queue only
+  bool obey_policy = false;               ///< obey the group's windows, freeze and spacing too; see RebootLock
 };
 
 /// A slot that a machine has. A plain value: that it goes gives nothing back.
@@ -48,23 +49,31 @@ struct RebootStatus {
 /// Machines that reboot, at most so many of a group at a time. A slot outlives the process that took it and the machine's reboot:
 /// it is given back by the same machine after the reboot, or taken away by an operator.
 ///
+///     RebootLock lock(client, "web", {.obey_policy = true});
 ///     auto slot = lock.acquire("kernel 6.1.90", std::chrono::system_clock::now() + 30min);   // then reboot
 ///     lock.release();                                                                        // after the reboot, at every start
 ///
+/// - **The group's policy.** Set `obey_policy` in new programs. acquire() then follows the policy that `locksmithctl group` sets:
+///   it waits while the window is closed, while the group is paused or frozen, and for the spacing, and a timeout names the cause.
+///   The slot gets the group's deadline and automatic release, and appears in the group's history. A policy or a time zone that
+///   cannot be read is invalid_argument. **Without the option, only the number of slots and the pause count:** acquire() takes a
+///   slot outside the windows, in a frozen group and without spacing, and treats a percentage as one slot, as status() always does.
+///   Neither form drains the machine, checks its health, or asks whether the cluster can spare a member that runs on it.
 /// - **Safety.** Never are more slots given than the group has at that moment, nor two to one machine, whatever dies or is stopped.
-///   Nothing depends on clocks; a deadline only marks a holder as overdue.
+///   Only windows depend on this machine's clock; a deadline only marks a holder as overdue.
 /// - **Fencing token.** RebootSlot::token(): the create revision of the slot's key; the guard's lease is zero.
 /// - **Unknown outcome.** acquire() ends with a slot or with an error that is definite: a slot that may have been taken by a lost
 ///   write is given back in the background, unless another process of the machine asked for it meanwhile and was told that it has
 ///   it. If the process dies before, the machine keeps the slot and gets it at its next acquire(). The other functions may be
 ///   repeated; their errors say whether the outcome is unknown.
 /// - **Lost lease.** Only a waiter has a lease, and it behaves as with Mutex.
-/// - **Cancellation, dead waiters.** As with Mutex.
-/// - **Fairness.** Order of arrival.
+/// - **Cancellation, dead waiters.** As with Mutex, but a dead waiter is skipped early only among waiters without `obey_policy`.
+/// - **Fairness.** Order of arrival; with `obey_policy`, the group's order, at priority zero.
 /// - **Cost.** acquire(): two reads and two writes; one of each if the machine has a slot already. Who waits behind others has one
 ///   notice when it is the first; the first alone hears when a slot is given back or the budget changes, and looks: one read.
 ///   release(), evict(), pause(), resume(), resize(): one read, one write. mine(), status(): one read. The very first use of a
-///   group costs one read and one write more, for its record.
+///   group costs one read and one write more, for its record. With `obey_policy`, acquire() makes three more reads, and the
+///   first waiter reads and watches the whole group.
 class RebootLock {
  public:
   /// `group`: machines that share a budget.

@@ -1,12 +1,11 @@
 #include "conclave/locksmith_core/clearance.hpp"
 
-#include <absl/strings/str_join.h>
-
 #include <algorithm>
 #include <array>
 
 #include "conclave/base/assert.hpp"
 #include "mutants.hpp"
+#include "strings.hpp"
 
 namespace conclave::locksmith {
 namespace {
@@ -24,12 +23,12 @@ std::optional<Obstacle> cluster_obstacle(const Conditions& conditions, const Own
   const MemberChecks& cluster = conditions.cluster;
   if (!runs_protected_voter(cluster)) return {};
   const std::string subject = cluster.anywhere ? "this machine may run a member of conclave"
-                                               : "this machine runs conclave member " + absl::StrJoin(cluster.local, ", ");
+                                               : "this machine runs conclave member " + joined(cluster.local, ", ");
   for (const SlotView& slot : conditions.other_slots) {
     const bool is_ahead = own.token.is_zero() || slot.token < own.token;
     if (is_ahead && voters_among(cluster.members, slot.claim.members) > 0 && !mutants::ignore_other_voters)
       return Obstacle{Cause::queue, subject + ", and " + (slot.claim.host.empty() ? slot.claim.machine : slot.claim.host) +
-                                        " (member " + absl::StrJoin(slot.claim.members, ", ") + ") holds a reboot slot"};
+                                        " (member " + joined(slot.claim.members, ", ") + ") holds a reboot slot"};
   }
   if (const DowntimeVerdict verdict = may_stop(cluster.members, cluster.local); !verdict)
     return Obstacle{Cause::cluster, subject + ", and member " + verdict.objection};
@@ -63,7 +62,7 @@ bool runs_protected_voter(const MemberChecks& cluster) { return voters_among(clu
 
 std::string outage_warning(const MemberChecks& cluster) {
   if (cluster.local.empty() || can_spare(cluster.members, cluster.local)) return {};
-  return "this machine runs conclave member " + absl::StrJoin(cluster.local, ", ") +
+  return "this machine runs conclave member " + joined(cluster.local, ", ") +
          ", and the cluster has no quorum without it; conclave is unavailable during each reboot of this machine";
 }
 

@@ -1,7 +1,5 @@
 #include "conclave/locksmith_core/journal.hpp"
 
-#include <absl/strings/str_cat.h>
-
 #include <algorithm>
 #include <array>
 
@@ -19,7 +17,10 @@ constexpr std::array<std::string_view, 14> stage_names{"idle",      "waiting",  
                                                        "releasing", "undoing",    "returning", "verifying"};
 
 std::string checksum_of(std::string_view body) {
-  return absl::StrCat(absl::Hex(crc32c(body), absl::kZeroPad8));
+  std::string digits(checksum_digits, '0');
+  std::uint32_t rest = crc32c(body);
+  for (auto digit = digits.rbegin(); rest != 0; ++digit, rest /= 16) *digit = "0123456789abcdef"[rest % 16];
+  return digits;
 }
 
 Unexpected spoilt(const std::string& what) { return fail(Errc::corruption, what); }

@@ -1,14 +1,11 @@
-#include <absl/strings/ascii.h>
-
 #include <algorithm>
 
 #include "conclave/locksmith_core/duration_text.hpp"
 #include "conclave/locksmith_core/policy.hpp"
+#include "strings.hpp"
 
 namespace conclave::locksmith {
 namespace {
-
-std::string trimmed(std::string_view text) { return std::string(absl::StripAsciiWhitespace(std::string(text))); }
 
 bool is_none(std::string_view value) { return value.empty() || value == "none"; }
 

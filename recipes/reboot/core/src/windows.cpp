@@ -1,13 +1,11 @@
 #include "conclave/locksmith_core/windows.hpp"
 
-#include <absl/strings/ascii.h>
-#include <absl/strings/str_split.h>
-
 #include <algorithm>
 #include <array>
 #include <limits>
 
 #include "conclave/locksmith_core/duration_text.hpp"
+#include "strings.hpp"
 
 namespace conclave::locksmith {
 namespace {
@@ -76,14 +74,16 @@ namespace {
 /// "mon, wed-fri", each day once.
 Result<std::vector<Weekday>> parse_days(std::string_view text) {
   std::vector<Weekday> days;
-  const auto day_of = [](absl::string_view name) { return weekday_from(std::string(absl::StripAsciiWhitespace(name))); };
-  for (const absl::string_view part : absl::StrSplit(std::string(text), ',')) {
-    const absl::string_view item = absl::StripAsciiWhitespace(part);
+  const auto day_of = [](std::string_view name) { return weekday_from(trimmed(name)); };
+  for (std::size_t from = 0; from <= text.size();) {
+    const std::size_t comma = std::min(text.find(',', from), text.size());
+    const std::string item = trimmed(text.substr(from, comma - from));
+    from = comma + 1;
     const std::size_t dash = std::min(item.find('-'), item.size());
     const auto first = day_of(item.substr(0, dash));
     const auto last = dash == item.size() ? first : day_of(item.substr(dash + 1));
     if (!first || !last)
-      return fail(Errc::invalid_argument, "'" + std::string(item) + "' is not a day of the week; write days as mon,thu or mon-fri");
+      return fail(Errc::invalid_argument, "'" + item + "' is not a day of the week; write days as mon,thu or mon-fri");
     for (auto day = static_cast<unsigned>(*first);; day = (day + 1) % day_names.size()) {
       if (std::find(days.begin(), days.end(), static_cast<Weekday>(day)) != days.end())
         return fail(Errc::invalid_argument,

@@ -40,7 +40,7 @@ Txn adoption_of(const Group& group, const Adoption& adoption, const Policy& poli
     claim.by = adoption.by;
     claim.at = now;
     claim.deadline = policy.deadline.count() == 0 ? 0 : now + policy.deadline.count();
-    const std::string slot = group.slot_key(static_cast<std::uint64_t>(&machine - adoption.holders.data()));
+    const std::string slot = group.slots().slot_key(static_cast<std::uint64_t>(&machine - adoption.holders.data()));
     txn.then(put(slot, to_json(claim))).then(put(group.key("machine", machine), slot));
   }
   PutOp entry =

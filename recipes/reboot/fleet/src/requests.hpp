@@ -25,11 +25,7 @@ namespace conclave::locksmith::fleet {
   return read;
 }
 /// Whether a transaction's compares held.
-[[nodiscard]] inline bool succeeded(const Reply& reply) {
-  if (const auto* txn = std::get_if<TxnResult>(&reply.body)) return txn->succeeded;
-  const auto* earlier = std::get_if<AppliedEarlier>(&reply.body);
-  return earlier != nullptr && earlier->succeeded;
-}
+[[nodiscard]] inline bool succeeded(const Reply& reply) { return recipes::core::txn_succeeded(reply).value_or(false); }
 /// Holds if no key under `prefix` was made, or was changed, after `revision`.
 [[nodiscard]] inline Compare none_since(std::string prefix, Compare::Target target, Revision revision) {
   return {Keys::prefix(std::move(prefix)), target, Compare::Relation::less, revision.value() + 1, {}};

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "conclave/recipes_core/queue.hpp"
+#include "conclave/recipes_core/reboot_slots.hpp"
 
 namespace conclave::recipes::core {
 
@@ -34,17 +35,17 @@ struct RebootView {
   Revision revision;
 };
 
-/// Slots that outlive processes and reboots, and a queue for them on leases. conclave/recipes/reboot_lock.hpp tells what it
-/// promises. A value: its calls outlive it.
+/// RebootSlots with a policy of only the number of slots, the pause and the order of arrival. It ignores a group's windows, freeze
+/// and spacing. conclave/recipes/reboot_lock.hpp tells what it promises. A value: its calls outlive it.
 class RebootLock {
  public:
   /// `budget`: the key of the group's record; `slots`: what it gets when nobody made it yet.
   RebootLock(HubPtr hub, KeeperOptions keeper, std::string budget, Machine machine, std::uint64_t slots)
-      : hub_(std::move(hub)), keeper_(std::move(keeper)), budget_(std::move(budget)), machine_(std::move(machine)), slots_(slots) {}
+      : slots_(std::move(hub), std::move(keeper), std::move(budget)), machine_(std::move(machine)), initial_slots_(slots) {}
 
   [[nodiscard]] Task<Result<RebootHolding>> acquire(std::string reason, std::int64_t deadline_millis, Call call) const {
     return outlast_outages<RebootHolding>(
-        hub_->store(), std::move(call),
+        slots_.store(), std::move(call),
         [self = *this, reason, deadline_millis](const Call& attempt) { return take(self, reason, deadline_millis, attempt); });
   }
   [[nodiscard]] Task<Result<std::optional<RebootHolding>>> mine(Call call) const {
@@ -61,37 +62,17 @@ class RebootLock {
   [[nodiscard]] Task<Result<bool>> change(Change change, Call call) const { return change_budget(*this, change, std::move(call)); }
   [[nodiscard]] Task<Result<RebootView>> view(Call call) const { return look(*this, std::move(call)); }
 
-  [[nodiscard]] std::string slots_directory() const { return budget_ + "//slot/"; }
-  [[nodiscard]] std::string queue_directory() const { return budget_ + "//queue/"; }
-
  private:
-  [[nodiscard]] std::string slot_key(std::uint64_t number) const;
-  [[nodiscard]] std::string machine_key(const std::string& machine) const { return budget_ + "//machine/" + machine; }
-  [[nodiscard]] std::optional<std::uint64_t> free_slot(const RebootView& view) const;
-  [[nodiscard]] Txn conversion(const PlacePtr& place, const RebootView& view, std::uint64_t slot, const std::string& value) const;
-
-  struct Again {
-    std::optional<RebootHolding> holding;  ///< what the machine has
-    bool has_budget = false;               ///< the group has a record
-  };
-  static Task<Result<Again>> take_again(RebootLock self, Call call);
+  class CountPolicy;
   static Task<Result<RebootHolding>> take(RebootLock self, std::string reason, std::int64_t deadline_millis, Call call);
-  static Task<Result<RebootHolding>> take_slot(RebootLock self, PlacePtr place, RebootRecord record, Call call);
-  static Task<Result<std::uint64_t>> turns_now(RebootLock self, Call call);
-  static Task<Result<bool>> await_room(RebootLock self, PlacePtr place, Revision seen, Call call);
-  static Detached undo(RebootLock self, PlacePtr place, std::uint64_t slot, std::string value);
-  /// What this process does not know to have taken it gives back first.
-  static Task<Result<bool>> await_undone(RebootLock self, Call call);
   static Task<Result<std::optional<RebootHolding>>> find(RebootLock self, std::string machine, Call call);
   static Task<Result<bool>> give_back(RebootLock self, std::string machine, bool only_after_reboot, Call call);
   static Task<Result<bool>> change_budget(RebootLock self, Change change, Call call);
   static Task<Result<RebootView>> look(RebootLock self, Call call);
 
-  HubPtr hub_;
-  KeeperOptions keeper_;
-  std::string budget_;
+  RebootSlots slots_;
   Machine machine_;
-  std::uint64_t slots_;
+  std::uint64_t initial_slots_;
 };
 
 }  // namespace conclave::recipes::core
