@@ -32,8 +32,8 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "A service on {{ $labels.host }} began to fail after a reboot"
-          description: "The update may be bad. Run locksmithctl --group {{ $labels.group }} machines to see the instance."
+          summary: "Something that worked on {{ $labels.host }} before its reboot is missing or fails"
+          description: "The update may be bad. Run locksmithctl --group {{ $labels.group }} status for the cause and the commands that lead on."
 
       # A shorter wait is normal while another machine of the service reboots.
       - alert: LocksmithBlockedByService
@@ -82,7 +82,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "Group {{ $labels.group }} grants no reboot slots, because too many machines are unhealthy"
+          summary: "Group {{ $labels.group }} grants no reboot slots, because a machine has regressed or too many are unhealthy"
           description: "Run locksmithctl --group {{ $labels.group }} status to see which."
 
       - alert: LocksmithPolicyInvalid

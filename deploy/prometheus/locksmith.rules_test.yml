@@ -121,7 +121,7 @@ tests:
         alertname: LocksmithGroupFrozen
         exp_alerts:
           - exp_labels: {"severity": "warning", "group": "web"}
-            exp_annotations: {"summary": "Group web grants no reboot slots, because too many machines are unhealthy", "description": "Run locksmithctl --group web status to see which."}
+            exp_annotations: {"summary": "Group web grants no reboot slots, because a machine has regressed or too many are unhealthy", "description": "Run locksmithctl --group web status to see which."}
   - name: an invalid policy
     interval: 1m
     input_series:
@@ -186,7 +186,7 @@ tests:
         alertname: LocksmithMachineRegressed
         exp_alerts:
           - exp_labels: {"severity": "critical", "group": "web", "machine": "id-g1", "host": "g1"}
-            exp_annotations: {"summary": "A service on g1 began to fail after a reboot", "description": "The update may be bad. Run locksmithctl --group web machines to see the instance."}
+            exp_annotations: {"summary": "Something that worked on g1 before its reboot is missing or fails", "description": "The update may be bad. Run locksmithctl --group web status for the cause and the commands that lead on."}
       - eval_time: 2m
         alertname: LocksmithStoppedAfterRestore
         exp_alerts:

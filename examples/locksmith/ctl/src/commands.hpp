@@ -13,7 +13,7 @@ namespace conclave::locksmith::ctl {
 using Run = std::function<int(Session&)>;
 
 void add_looks(CLI::App& app, Run& run);                ///< status, groups, machines, history
-void add_slots(CLI::App& app, Run& run);                ///< lock, unlock, evict, need-reboot, forget
+void add_slots(CLI::App& app, Run& run);                ///< lock, unlock, evict, need-reboot, accept, forget
 void add_reboot(CLI::App& app, Run& run, Ports ports);  ///< reboot
 CLI::App& add_policy(CLI::App& app, Run& run);          ///< set-max, group show, set and edit; gives `group`
 void add_pause(CLI::App& app, Run& run);                ///< pause, resume

@@ -5,6 +5,7 @@
 #include "commands.hpp"
 #include "conclave/locksmith_core/duration_text.hpp"
 #include "conclave/command_line/text.hpp"
+#include "forget.hpp"
 #include "interrupt.hpp"
 #include "machine_names.hpp"
 
@@ -14,11 +15,14 @@ namespace {
 using report::Json;
 
 constexpr const char* wrong_id = "a machine id must be valid text of 1 to 1024 bytes";
+/// The daemon runs its health checks and steps before it answers.
+constexpr milliseconds accept_timeout_min = seconds(60);
 
 struct SlotFlags {
   std::string id, reason, wait;
   std::int64_t priority = 0;
   bool force = false;
+  bool all = false;
 };
 
 std::string name_of_machine(const Claim& claim) {
@@ -120,11 +124,39 @@ int run_evict(Session& session, const SlotFlags& flags) {
   return show_unlocked(session, *id, *evicted, " lost its slot\n");
 }
 
+/// FleetLock machines read no requests, and one for a machine that is not reporting would reboot it whenever it returns.
+int request_group_reboot(Session& session, const std::string& reason, std::int64_t priority) {
+  Group group = session.group();
+  const auto view = group.status(session.wait());
+  if (!view) return report_error(view.error());
+  std::vector<std::string> requested, skipped;
+  for (const MachineStatus& machine : machine_statuses(*view, 0)) {
+    const bool listens = machine.is_reporting ? machine.stage != "off" : machine.has_daemon && machine.holds_slot;
+    if (!listens) {
+      complain("warning: skipped " + machine.name() + (machine.is_reporting ? ": its reboots are off" : ": no daemon reports for it"));
+      skipped.push_back(machine.id);
+    } else if (const auto made = group.need_reboot(machine.id, reason, session.by(), priority, session.wait())) {
+      requested.push_back(machine.id);
+    } else {
+      complain("stopped at " + machine.name() + " after " + terminal::count_text(requested.size(), "request") +
+               "; see `locksmithctl machines`");
+      return report_error(made.error());
+    }
+  }
+  if (requested.empty()) return refuse("group " + group.name() + " has no machine that can reboot; see `locksmithctl groups`");
+  if (session.json())
+    print_json({{"group", group.name()}, {"machines", requested}, {"skipped", skipped}});
+  else
+    print(terminal::count_text(requested.size(), "machine") + " of group " + terminal::clean(group.name()) + " will reboot in turn\n");
+  return exit_ok;
+}
+
 int run_need_reboot(Session& session, const SlotFlags& flags) {
+  const std::string reason = flags.reason.empty() ? "requested by " + session.by() : flags.reason;
+  if (flags.all) return request_group_reboot(session, reason, flags.priority);
   const auto found = machine_id_of(session, flags.id, IfUnknown::expect_to_join);
   if (!found) return report_error(found.error());
   const std::string& id = *found;
-  const std::string reason = flags.reason.empty() ? "requested by " + session.by() : flags.reason;
   Group group = session.group();
   const auto wished = group.need_reboot(id, reason, session.by(), flags.priority, session.wait());
   if (!wished) return report_error(wished.error());
@@ -132,6 +164,8 @@ int run_need_reboot(Session& session, const SlotFlags& flags) {
   const bool listens = view && machine_of(*view, id) != nullptr && machine_of(*view, id)->has_daemon;
   if (session.json())
     print_json({{"group", session.group_name()}, {"machine", id}, {"wished", true}, {"known", listens}});
+  else if (listens && slot_of(*view, id) != nullptr && !machine_of(*view, id)->is_healthy())
+    print(terminal::clean(id) + " will reboot once it has a window; it keeps its slot while it is unhealthy\n");
   else
     print(terminal::clean(id) + " will reboot once it has a window and a slot\n");
   if (view && !listens)
@@ -140,22 +174,29 @@ int run_need_reboot(Session& session, const SlotFlags& flags) {
   return exit_ok;
 }
 
-int run_forget(Session& session, const SlotFlags& flags) {
+int run_accept(Session& session, const SlotFlags& flags) {
   if (flags.id.empty()) return usage_error(wrong_id);
-  const auto view = session.group().status(session.wait());
-  if (!view) return report_error(view.error());
-  // A request that was made under a host name can be cancelled without forgetting the machine of that name.
-  const bool is_request = std::ranges::any_of(view->wishes, [&](const WishView& wish) { return wish.machine == flags.id; });
-  const auto id = is_request ? Result<std::string>(flags.id) : machine_id_of(session, flags.id, IfUnknown::expect_gone);
-  if (!id) return report_error(id.error());
-  const auto forgotten = session.group().forget(*id, session.by(), session.wait());
-  if (!forgotten && forgotten.error().code == Errc::invalid_argument) return refuse(forgotten.error().context);
-  if (!forgotten) return report_error(forgotten.error());
+  Group group = session.group();
+  const auto before = group.status(session.wait());
+  if (!before) return report_error(before.error());
+  const auto id = resolve_machine(*before, flags.id);
+  if (!id) return usage_error(id.error().context + "; see `locksmithctl machines`");
+  const auto accepted = group.accept(*id, session.by(), {std::max(session.connection().timeout, accept_timeout_min), {}});
+  if (!accepted && accepted.error().code == Errc::invalid_argument) return refuse(accepted.error().context);
+  if (!accepted) return report_error(accepted.error());
   if (session.json())
-    print_json({{"group", session.group_name()}, {"machine", *id}, {"forgotten", *forgotten}});
+    print_json({{"group", group.name()}, {"machine", *id}, {"accepted", *accepted}});
   else
-    print(terminal::clean(flags.id) + (*forgotten ? " removed from the group\n" : " is not in the group\n"));
+    print(terminal::clean(flags.id) + (*accepted ? " is accepted as it is now\n" : " has no regression to accept\n"));
+  if (const auto after = group.status(session.wait())) {
+    const WallMillis now = session.viewer(Policy{}).now;
+    if (is_frozen(*after, now)) complain("warning: group " + group.name() + " is still frozen: " + explain_freeze(*after, now));
+  }
   return exit_ok;
+}
+
+int run_forget(Session& session, const SlotFlags& flags) {
+  return flags.id.empty() ? usage_error(wrong_id) : forget_everywhere(session, flags.id);
 }
 
 }  // namespace
@@ -218,10 +259,12 @@ void add_slots(CLI::App& app, Run& run) {
       [&](CLI::App& command, SlotFlags& flags) {
     command.alias("send-need-reboot");  // its name in locksmith 0.6
     with_id(command, flags);
+    command.add_flag("--all", flags.all, "Request a reboot of every machine of the group")->excludes("ID");
     with_reason(command, flags);
     with_priority(command, flags);
   });
-  add("forget", "Remove a retired machine from the group", "forget web-2", run_forget, with_other_id);
+  add("accept", "Let the rollout go on with a machine as it is now", "accept web-1", run_accept, with_other_id);
+  add("forget", "Remove a retired machine from the group, discovery and the scheduler", "forget web-2", run_forget, with_other_id);
 }
 
 }  // namespace conclave::locksmith::ctl

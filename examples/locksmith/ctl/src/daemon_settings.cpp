@@ -1,5 +1,6 @@
 #include "daemon_settings.hpp"
 
+#include <algorithm>
 #include <filesystem>
 #include <optional>
 #include <string>
@@ -43,6 +44,16 @@ std::string service_objection(const Session& session, const Claim& claim) {
                                                {"LOCKSMITH_REASON", claim.reason}},
                                               {});
   return gates.ok ? "" : gates.detail;
+}
+
+Result<std::vector<std::filesystem::path>> monitor_steps(const Session& session) {
+  const auto options = read_daemon_options(session.environment_file()).options;
+  const auto own = program::client_options(session.connection(), "locksmithctl");
+  if (!options || !own || std::ranges::find_first_of(own->endpoints, options->client.endpoints) == own->endpoints.end())
+    return std::vector<std::filesystem::path>();
+  auto steps = daemon::find_steps(options->step_directories);
+  if (steps) std::erase_if(*steps, std::not_fn(daemon::is_monitor));
+  return steps;
 }
 
 void apply_daemon_settings(const CLI::App& app, GlobalFlags& flags) {

@@ -108,8 +108,11 @@ class Fixture {
     one.was_auto_released = command.number_or("lost", 0) == 1;
     if (command.has("wish"))
       groups_.back().wishes.push_back({one.id, Wish{command.text("wish"), "ann", 0, now_ms}, conclave::Revision(1)});
-    if (!command.has("state")) return {};
     Presence presence;
+    presence.regressed = command.has("regressed");
+    presence.failing = command.text_or("regressed", "");
+    if (presence.regressed) one.last_unhealthy = presence;
+    if (!command.has("state")) return {};
     presence.state = command.text("state");
     presence.boot = command.text_or("boot", "");
     presence.since = ago(command, "since");

@@ -112,13 +112,78 @@ TEST_CASE("a regressed machine is never shown as ok, and only it may take a slot
   CHECK(desk.json({"machines"})["machines"][0]["failing"] == sick.failing);
   const Ran checked = desk.run({"status", "--check"});
   CHECK(checked.code == 3);
-  CHECK(has(checked.err, "frozen: a (web fails its check) began to fail after a reboot"));
+  CHECK(has(checked.err, "1 machine has regressed, so the group is frozen: a"));
+  CHECK(desk.run({"group", "set", "unhealthy_max=5"}).code == 0);
+  CHECK(desk.run({"status", "--check"}).code == 3);
   CHECK(has(desk.run({"resume"}).err, "is still frozen"));
   CHECK(desk.run({"lock", "b"}).code == 3);
   CHECK(desk.run({"lock", "a"}).code == 0);
   sick.detail = "waiting for jobs to end: backup";
   add_daemon(desk, "a", "draining", sick);
   for (const char* const verb : {"status", "machines"}) CHECK(has(desk.run({verb}).out, sick.detail));
+}
+
+TEST_CASE("accept ends the freeze by a dead machine, and names another that still freezes the group") {
+  const Desk desk("accepting");
+  for (const std::string host : {"a", "b"}) {
+    add_daemon(desk, host, "");
+    REQUIRE(cluster().client().put("/conclave/reboot/accepting//unhealthy/id-" + host, R"({"regressed": true, "failing": "web"})"));
+  }
+  CHECK(desk.run({"accept", "typo"}).code == 2);
+  CHECK(has(desk.run({"accept", "a"}).err, "still frozen: b"));
+  CHECK(desk.json({"accept", "b"})["accepted"] == true);
+  CHECK(desk.json({"accept", "b"})["accepted"] == false);
+  CHECK(desk.run({"status", "--check"}).code == 0);
+}
+
+TEST_CASE("need-reboot --all asks every daemon of the group, and names the machines that it skips") {
+  const Desk desk("whole-group");
+  CHECK(desk.run({"need-reboot", "--all"}).code == 3);
+  add_daemon(desk, "a", "idle");
+  add_daemon(desk, "b", "checking");
+  add_daemon(desk, "gone", "");
+  add_daemon(desk, "off", "off");
+  CHECK(desk.run({"need-reboot", "--all", "a"}).code == 2);
+  CHECK(desk.json({"need-reboot", "--all"})["skipped"] == Json::array({"id-gone", "id-off"}));
+  const Json machines = desk.json({"machines"})["machines"];
+  for (const Json& machine : machines) CHECK(machine["reboot_wished"] == (machine["host"] == "a" || machine["host"] == "b"));
+}
+
+TEST_CASE("forget tells the other programs through their steps, and says what is left") {
+  const Desk desk("retiring");
+  const conclave::test::ScratchDir settings;
+  const conclave::test::ScratchDir steps;
+  const std::string file = settings.path() / "locksmithd";
+  const auto configure = [&](const std::string& endpoints) {
+    std::ofstream(file) << "LOCKSMITHD_ENDPOINTS=" << endpoints << "\nLOCKSMITHD_STEPS_DIR=" << steps.path().string() << "\n";
+  };
+  const auto install = [&](const char* name, const char* script) {
+    std::ofstream(steps.path() / name) << "#!/bin/sh\n# locksmithd: monitor\n" << script << "\n";
+    std::filesystem::permissions(steps.path() / name, std::filesystem::perms::owner_all);
+  };
+  const auto forget = [&](const char* name, int code) { return desk.json({"--environment-file", file, "forget", name}, code); };
+  configure(cluster().endpoints());
+  add_daemon(desk, "old", "");
+  add_daemon(desk, "stays", "idle");
+  install("10-scheduler", "exit 0");
+  install("20-discovery", "echo permission denied; exit 1");
+  const Json partly = forget("old", 1);
+  CHECK(partly["forgotten"] == true);
+  CHECK(has(partly["left"].at(0), "permission denied"));
+  CHECK(has(partly["left"].at(1), "`conclave-scheduler forget old`"));
+
+  for (const char* const name : {"10-scheduler", "20-discovery"}) install(name, "echo $1 $LOCKSMITH_HOST");
+  const Json repeated = forget("id-old", 0);
+  CHECK(repeated["steps"] == Json::array({"step 10-scheduler: forget old", "step 20-discovery: forget old"}));
+  CHECK(repeated["left"].empty());
+
+  // A successor has taken over the host name.
+  REQUIRE(cluster().client().put("/conclave/reboot/retiring//known/former", R"({"host": "stays"})"));
+  CHECK(forget("former", 0)["steps"].empty());
+
+  // The steps would act on another cluster.
+  configure("127.0.0.1:1");
+  CHECK(forget("old", 0)["left"].size() == 2);
 }
 
 TEST_CASE("a stop after a restore fails status --check, even in a group without a policy") {

@@ -133,7 +133,7 @@ TEST_CASE("ids that no machine has are refused by every verb, and nothing is wri
   const auto before = revision();
   for (const std::string& id : {std::string(1025, 'a'), std::string("\xff")})
     for (const std::vector<std::string>& verb : std::vector<std::vector<std::string>>{
-             {"lock", id}, {"unlock", id}, {"evict", id, "--force"}, {"need-reboot", id}, {"forget", id}}) {
+             {"lock", id}, {"unlock", id}, {"evict", id, "--force"}, {"need-reboot", id}, {"accept", id}, {"forget", id}}) {
       const Ran ran = desk.run(verb);
       INFO(verb[0] << " " << id << ": " << ran.err);
       CHECK(ran.code == 2);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "conclave/command_line/text.hpp"
+#include "report/diagnosis.hpp"
 
 namespace conclave::locksmith::report {
 namespace {
@@ -79,14 +80,6 @@ std::string queue_text(const GroupView& group, const Viewer& viewer, const Look&
   return table(columns, rows, look);
 }
 
-/// "web-1, web-2, web-3 and 4 more"
-std::string names_text(const std::vector<std::string>& names) {
-  constexpr std::size_t shown_max = 3;
-  std::string text;
-  for (std::size_t i = 0; i < std::min(names.size(), shown_max); ++i) text += (i == 0 ? "" : ", ") + names[i];
-  return names.size() > shown_max ? text + " and " + std::to_string(names.size() - shown_max) + " more" : text;
-}
-
 std::vector<std::string> names_with(const std::vector<MachineStatus>& machines, bool MachineStatus::*flag) {
   std::vector<std::string> names;
   for (const MachineStatus& machine : machines)
@@ -107,8 +100,14 @@ Cell health_cell(const MachineStatus& machine) {
   return machine.is_healthy ? Cell("ok", Tone::good) : Cell("unhealthy", Tone::bad);
 }
 
-/// What the machine waits for, and which of its instances fails.
-std::string detail_text(const MachineStatus& machine) {
+/// What the machine waits for and what fails on it, unless the diagnosis says so.
+std::string detail_text(const MachineStatus& machine, const Diagnosis& diagnosis) {
+  if (diagnosis.explained.contains(machine.id)) {
+    // The reboot for a fix can have an obstacle of its own.
+    const bool has_more = machine.has_regressed && machine.needs_reboot && !machine.detail.empty();
+    return has_more ? machine.detail : "see below";
+  }
+  if (machine.blocked_by == "frozen") return machine.failure;
   if (machine.detail.find(machine.failure) != std::string::npos) return machine.detail;
   return machine.detail + (machine.detail.empty() ? "" : "; ") + machine.failure;
 }
@@ -122,7 +121,7 @@ std::string restore_text(const std::vector<MachineStatus>& machines) {
 }
 
 /// The queue, and then the machines that need a reboot and cannot queue yet, such as those whose window is closed.
-std::string waiting_text(const GroupView& group, const Viewer& viewer, const Look& look) {
+std::string waiting_text(const GroupView& group, const Diagnosis& diagnosis, const Viewer& viewer, const Look& look) {
   constexpr std::size_t rows_max = 20;
   std::vector<MachineStatus> machines = machine_statuses(group, viewer.now);
   std::erase_if(machines, [](const MachineStatus& machine) { return !machine.is_waiting() || machine.is_queued; });
@@ -133,7 +132,7 @@ std::string waiting_text(const GroupView& group, const Viewer& viewer, const Loo
   for (const MachineStatus& machine : machines)
     if (rows.size() < rows_max)
       rows.push_back({machine_cell(machine.id, viewer), or_dash(machine.host), needed_cell(machine, viewer.now), blocked_cell(machine),
-                      or_dash(machine.detail)});
+                      or_dash(detail_text(machine, diagnosis))});
   // The first title is not "MACHINE ID": scripts for locksmith 0.6 take what is listed under that for the holders.
   const std::vector<Column> columns = {
       {"NOT QUEUED", 0, id_width_min}, {"HOST", 1, text_width_min}, {"REBOOT", 2}, {"BLOCKED BY", 0}, {"DETAIL", 3, text_width_min}};
@@ -142,28 +141,19 @@ std::string waiting_text(const GroupView& group, const Viewer& viewer, const Loo
          (more == 0 ? "" : "and " + std::to_string(more) + " more; see locksmithctl machines\n");
 }
 
-std::string warnings_text(const GroupView& group, const Viewer& viewer, const Look& look) {
+std::string warnings_text(const GroupView& group, const Diagnosis& diagnosis, const Viewer& viewer, const Look& look) {
   std::string out;
   if (over_committed(group) > 0)
     out += line("Warning", "over-committed by " + std::to_string(over_committed(group)), Tone::bad, look);
-  if (const auto count = overdue(group, viewer.now); count > 0)
-    out +=
-        line("Warning", count_text(count, "holder is", "holders are") + " overdue; see locksmithctl help evict", Tone::bad, look);
-  if (const auto count = machines_that_need_a_person(group); count > 0)
-    out += line("Warning", count_text(count, "machine needs", "machines need") + " an operator; see locksmithctl machines",
-                Tone::bad, look);
   const std::vector<MachineStatus> machines = machine_statuses(group, viewer.now);
-  if (const std::string restore = restore_text(machines); !restore.empty()) out += line("Warning", restore, Tone::bad, look);
-  if (is_frozen(group, viewer.now)) {
-    const auto names =
-        group.policy.unhealthy_max ? unhealthy_names(group, viewer.now) : names_with(machines, &MachineStatus::has_regressed);
-    out += line("Warning", "frozen by " + names_text(names), Tone::bad, look);
-  }
-  if (const auto failing = names_with(machines, &MachineStatus::is_failing); !failing.empty())
+  std::vector<std::string> failing;
+  for (const MachineStatus& machine : machines)
+    if (machine.is_failing && !machine.has_regressed) failing.push_back(machine.name());
+  if (!failing.empty() && diagnosis.findings.empty())
     out += line("Warning", "a service fails on " + names_text(failing) + "; see locksmithctl machines", Tone::warning, look);
   for (const MachineStatus& machine : machines) {
     if (!machine.holds_slot || machine.detail.empty()) continue;
-    if (!machine.blocked_by.empty())
+    if (!machine.blocked_by.empty() && !diagnosis.explained.contains(machine.id))
       out += line("Warning", machine.name() + " is blocked by " + machine.blocked_by + ": " + machine.detail, Tone::warning, look);
     else if (machine.stage == "draining")
       out += line("Draining", machine.name() + ": " + machine.detail, Tone::plain, look);
@@ -171,16 +161,18 @@ std::string warnings_text(const GroupView& group, const Viewer& viewer, const Lo
   return out;
 }
 
-std::string summary_text(const GroupView& group, const Viewer& viewer, const Look& look) {
+std::string summary_text(const GroupView& group, const Diagnosis& diagnosis, const Viewer& viewer, const Look& look) {
   const bool windows = !group.policy.windows.empty();
   const bool open = is_open(group.policy.windows, viewer.zone, viewer.now);
   const GroupState state = state_of(group, viewer.now);
   std::string out = line("Group", group.name + (is_in_use(group) ? "" : " (not used yet)"), Tone::strong, look);
   out += line("Available", std::to_string(available(group)), available(group) == 0 ? Tone::warning : Tone::good, look);
   out += line("Max", slots_text(group), Tone::plain, look);
-  out += warnings_text(group, viewer, look);
+  out += warnings_text(group, diagnosis, viewer, look);
   if (windows) out += line("Window", window_text(group.policy, viewer, open), open ? Tone::good : Tone::warning, look);
-  if (state != GroupState::open && state != GroupState::full)
+  if (state == GroupState::frozen || state == GroupState::broken)
+    out += line("State", std::string(name_of(state)), Tone::bad, look);
+  else if (state != GroupState::open && state != GroupState::full)
     out += line("State", explain(group, viewer.now), state == GroupState::resting ? Tone::plain : Tone::bad, look);
   return out;
 }
@@ -204,11 +196,9 @@ std::vector<std::string> problems_of(const GroupView& group, WallMillis now) {
   add(names_with(machines, &MachineStatus::is_overdue), "holder is", "holders are", " overdue");
   add(names_with(machines, &MachineStatus::needs_operator), "machine needs", "machines need", " an operator");
   if (std::string restore = restore_text(machines); !restore.empty()) problems.push_back(std::move(restore));
-  if (!is_frozen(group, now)) return problems;
-  if (group.policy.unhealthy_max)
+  add(names_with(machines, &MachineStatus::has_regressed), "machine has", "machines have", " regressed, so the group is frozen");
+  if (exceeds_unhealthy_max(group, now))
     add(unhealthy_names(group, now), "machine is", "machines are", " unhealthy, so the group is frozen");
-  else
-    problems.push_back("the group is frozen: " + explain_freeze(group, now));
   return problems;
 }
 
@@ -235,7 +225,9 @@ std::optional<WallMillis> window_changes(const Policy& policy, const Viewer& vie
 }
 
 std::string status_text(const GroupView& group, const Viewer& viewer, const Look& look) {
-  return summary_text(group, viewer, look) + "\n" + holders_text(group, viewer, look) + "\n" + waiting_text(group, viewer, look);
+  const Diagnosis diagnosis = diagnose(group, viewer.now);
+  return summary_text(group, diagnosis, viewer, look) + "\n" + holders_text(group, viewer, look) + "\n" +
+         waiting_text(group, diagnosis, viewer, look) + diagnosis_text(diagnosis, look);
 }
 
 std::string groups_text(const std::vector<ZonedGroup>& groups, WallMillis now, const Look& look) {
@@ -267,6 +259,7 @@ std::string machines_text(const GroupView& group, const Viewer& viewer, const Lo
                                        {"BOOT", 5},
                                        {"DETAIL", 4, text_width_min}};
   std::vector<std::vector<Cell>> rows;
+  const Diagnosis diagnosis = diagnose(group, viewer.now);
   for (const MachineStatus& machine : machine_statuses(group, viewer.now)) {
     const MachineView* const known = machine_of(group, machine.id);
     const auto wish = std::ranges::find(group.wishes, machine.id, &WishView::machine);
@@ -280,11 +273,11 @@ std::string machines_text(const GroupView& group, const Viewer& viewer, const Lo
                                                 : or_dash(machine.stage);
     const Cell detail = known == nullptr           ? or_dash(wish->wish.reason)
                         : known->was_auto_released ? Cell("lost its slot: unreachable", Tone::warning)
-                                                   : or_dash(detail_text(machine));
+                                                   : or_dash(detail_text(machine, diagnosis));
     rows.push_back({machine_cell(machine.id, viewer), or_dash(machine.host), state, age_cell(presence.since, viewer.now), health,
                     needed_cell(machine, viewer.now), blocked_cell(machine), or_dash(presence.boot.substr(0, boot_shown)), detail});
   }
-  return table(columns, rows, look);
+  return table(columns, rows, look) + diagnosis_text(diagnosis, look);
 }
 
 std::string history_text(const std::vector<Entry>& history, const Look& look) {

@@ -1,0 +1,92 @@
+#include "forget.hpp"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "conclave/command_line/text.hpp"
+#include "conclave/locksmith_fleet/group.hpp"
+#include "daemon/src/commands.hpp"
+#include "daemon_settings.hpp"
+#include "machine_names.hpp"
+#include "report/diagnosis.hpp"
+
+namespace conclave::locksmith::ctl {
+namespace {
+
+constexpr milliseconds forget_step_timeout = seconds(60);
+
+struct ForgetOutcome {
+  std::vector<std::string> done;
+  std::vector<std::string> left;  ///< each says what to do
+  bool has_failed = false;
+};
+
+/// The name under which the other programs know the machine. Empty if it never had one, or if its successor has taken it over.
+Result<std::string> retired_host(Session& session, const GroupView& view, const std::string& id) {
+  std::string host;
+  if (const MachineView* const known = machine_of(view, id)) {
+    host = known->host;
+  } else {
+    const auto history = session.group().history(fleet::history_entries_max, session.wait());
+    if (!history) return fail(history.error());
+    for (const Entry& entry : *history)
+      if (entry.deed == Deed::forgot && entry.machine == id && !entry.host.empty()) host = entry.host;
+  }
+  const auto is_successor = [&](const MachineView& other) { return other.id != id && other.host == host; };
+  return std::ranges::any_of(view.machines, is_successor) ? std::string() : host;
+}
+
+ForgetOutcome forget_in_steps(const Session& session, const std::string& id, const std::string& host) {
+  ForgetOutcome outcome;
+  const auto steps = monitor_steps(session);
+  if (!steps) outcome.left.push_back(steps.error().context);
+  std::vector<std::string> untold{"discovery", "scheduler"};
+  for (const std::filesystem::path& step : steps.value_or(std::vector<std::filesystem::path>())) {
+    const daemon::Ran ran = daemon::run_explained(
+        {step.string(), "forget"}, {{"LOCKSMITH_GROUP", session.group_name()}, {"LOCKSMITH_MACHINE", id}, {"LOCKSMITH_HOST", host}},
+        forget_step_timeout, {}, true);
+    // A step that does not know the action exits with 0 and prints nothing.
+    if (ran.ok() && ran.last_line.empty()) continue;
+    const std::string title = "step " + step.filename().string();
+    (ran.ok() ? outcome.done : outcome.left).push_back(title + (ran.ok() ? ": " + ran.last_line : " " + ran.detail));
+    std::erase_if(untold, [&](const std::string& program) { return title.ends_with("-" + program); });
+  }
+  outcome.has_failed = !outcome.left.empty();
+  for (const std::string& program : untold)
+    outcome.left.push_back("no step on this machine has told conclave-" + program + "; if you use it, run `conclave-" + program +
+                           " forget " + report::shell_word(host) + "`");
+  return outcome;
+}
+
+}  // namespace
+
+int forget_everywhere(Session& session, const std::string& name) {
+  const auto view = session.group().status(session.wait());
+  if (!view) return report_error(view.error());
+  // A request that was made under a host name can be cancelled without forgetting the machine of that name.
+  const bool is_request = std::ranges::count(view->wishes, name, &WishView::machine) > 0;
+  const auto id = is_request ? Result<std::string>(name) : machine_id_of(session, name, IfUnknown::expect_gone);
+  if (!id) return report_error(id.error());
+  const auto host = retired_host(session, *view, *id);
+  if (!host) return report_error(host.error());
+  const auto forgotten = session.group().forget(*id, session.by(), session.wait());
+  if (!forgotten && forgotten.error().code == Errc::invalid_argument) return refuse(forgotten.error().context);
+  if (!forgotten) return report_error(forgotten.error());
+  if (!*forgotten && machine_of(*view, *id) != nullptr) return refuse(name + " changed meanwhile; see `locksmithctl machines`");
+
+  const ForgetOutcome others = host->empty() ? ForgetOutcome{} : forget_in_steps(session, *id, *host);
+  if (session.json()) {
+    print_json({{"group", session.group_name()},
+                {"machine", *id},
+                {"forgotten", *forgotten},
+                {"steps", others.done},
+                {"left", others.left}});
+  } else {
+    print(terminal::clean(name) + (*forgotten ? " removed from the group\n" : " is not in the group\n"));
+    for (const std::string& done : others.done) print(terminal::clean(done) + "\n");
+  }
+  for (const std::string& left : others.left) complain(left);
+  return others.has_failed ? exit_error : exit_ok;
+}
+
+}  // namespace conclave::locksmith::ctl
