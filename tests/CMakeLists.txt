@@ -4,6 +4,11 @@ if(GOLD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   add_link_options(-fuse-ld=gold)
 endif()
 
+# Tests do not ship, so only the code under test is hardened.
+get_directory_property(options COMPILE_OPTIONS)
+list(REMOVE_ITEM options ${CONCLAVE_HARDENING})
+set_directory_properties(PROPERTIES COMPILE_OPTIONS "${options}")
+
 # The code under test is optimised; the tests need not be. They compile fastest with -Og, which leaves less to assemble than -O0.
 add_compile_options($<$<CONFIG:Release,RelWithDebInfo>:-Og> ${CONCLAVE_QUICK_ASAN})
 if(CONCLAVE_SANITIZE STREQUAL "address")
