@@ -85,10 +85,14 @@ void SystemHost::check_members(std::vector<std::string> claimed, std::function<v
   start(std::move(done), [this, claimed = std::move(claimed)](const std::stop_token& stop) { return tasks_.members(claimed, stop); });
 }
 
-void SystemHost::run_hooks(bool before, std::function<void(fleet::Done)> done) {
+void SystemHost::run_hooks(fleet::HookCall call, std::function<void(fleet::Done)> done) {
+  const bool before = call.before;
+  auto known = variables();
+  if (call.on_probation) known["LOCKSMITH_PROBATION"] = "1";
+  if (call.will_retry) known["LOCKSMITH_RETRY"] = "1";
   const std::string cancelled = std::exchange(has_warned_users_, false) && !before ? wall_message("will not reboot now") : "";
   drain_stop_ = std::stop_source();
-  start(std::move(done), [this, before, cancelled, drain_stop = drain_stop_, known = variables()](const std::stop_token& stop) {
+  start(std::move(done), [this, before, cancelled, drain_stop = drain_stop_, known](const std::stop_token& stop) {
     if (!cancelled.empty()) (void)tell_users(cancelled, logind_patience, stop);
     if (!before) return tasks_.undrain(known, stop);
     const std::stop_callback on_exit(stop, [&drain_stop] { std::stop_source(drain_stop).request_stop(); });
@@ -100,9 +104,9 @@ void SystemHost::check_services(fleet::ServiceCheck what, std::function<void(fle
   start(std::move(done), [this, what, known = variables()](const std::stop_token& stop) { return tasks_.services(what, known, stop); });
 }
 
-void SystemHost::check_health(bool undrained, std::function<void(fleet::Done)> done) {
+void SystemHost::check_health(fleet::HealthScope scope, std::function<void(Checks)> done) {
   start(std::move(done),
-        [this, undrained, known = variables()](const std::stop_token& stop) { return tasks_.health(undrained, known, stop); });
+        [this, scope, known = variables()](const std::stop_token& stop) { return tasks_.health(scope, known, stop); });
 }
 
 void SystemHost::notify(const todo::Notify& notice) {

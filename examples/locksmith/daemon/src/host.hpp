@@ -32,13 +32,13 @@ class SystemHost final : public fleet::Host {
   void check_shutdown(bool or_scheduled, std::function<void(bool goes_down)> done) override;
   void check_machine(std::function<void(MachineChecks)> done) override;
   void check_members(std::vector<std::string> claimed, std::function<void(MemberChecks)> done) override;
-  void run_hooks(bool before, std::function<void(fleet::Done)> done) override;
+  void run_hooks(fleet::HookCall call, std::function<void(fleet::Done)> done) override;
   void stop_drain() override { drain_stop_.request_stop(); }
   [[nodiscard]] std::string drain_progress() const override { return tasks_.drain_progress(); }
   void check_services(fleet::ServiceCheck what, std::function<void(fleet::Done)> done) override;
   void warn_users(std::function<void(bool)> done) override;
   void reboot(std::function<void(fleet::NoReboot)> failed) override;
-  void check_health(bool undrained, std::function<void(fleet::Done)> done) override;
+  void check_health(fleet::HealthScope scope, std::function<void(Checks)> done) override;
   void notify(const todo::Notify& notice) override;
   [[nodiscard]] Result<OffsetAt> zone(const std::string& name) override;
   void show(const fleet::Shown& shown) override;

@@ -130,11 +130,7 @@ std::vector<std::string> MachineTasks::passing(const std::vector<std::string>& c
 /// A health command that the drain itself makes fail, as Ceph's does while `noout` is set, would keep the machine drained for ever.
 /// So the commands run on both sides of the drain, and health() leaves out those that it broke until it has been undone.
 fleet::Done MachineTasks::drain(const Variables& variables, const std::stop_token& stop) {
-  // After a crash the machine may be half drained, so the earlier result stands.
-  const auto earlier = notes_.get().passed_before_drain;
-  const std::vector<std::string> before = earlier ? *earlier : passing(options_.health_commands, variables, stop);
-  if (stop.stop_requested()) return {false, "the drain was cancelled"};
-  notes_.update([&](Notes& notes) { notes.passed_before_drain = before; });
+  const std::vector<std::string> before = notes_.get().passed_before_drain.value_or(std::vector<std::string>());
   const auto set_progress = [this](std::string line) {
     const std::scoped_lock lock(mutex_);
     drain_progress_ = std::move(line);
@@ -147,9 +143,11 @@ fleet::Done MachineTasks::drain(const Variables& variables, const std::stop_toke
   const std::vector<std::string> after = passing(before, variables, stop);
   if (stop.stop_requested()) return {false, "the drain was cancelled"};
   notes_.update([&](Notes& notes) {
+    notes.sentinel_at_drain = modified_at(options_.sentinel_file).value_or(std::nullopt).value_or(0);
+    // On a machine that has stayed drained through a reboot, that reboot may be what broke them.
+    if (!notes.drained_in.empty() && notes.drained_in != options_.agent.machine.boot) return;
     notes.broken_by_drain = before;
     std::erase_if(notes.broken_by_drain, [&](const std::string& command) { return contains(after, command); });
-    notes.sentinel_at_drain = modified_at(options_.sentinel_file).value_or(std::nullopt).value_or(0);
   });
   transfer_leadership(stop);
   return done;
@@ -177,26 +175,45 @@ fleet::Done MachineTasks::undrain(const Variables& variables, const std::stop_to
   fleet::Done done = run_all(options_.post_hooks, variables, options_.hook_timeout, stop);
   if (done.ok) done = run_steps(options_.step_directories, {StepAction::undrain, options_.hook_timeout}, variables, stop);
   if (!done.ok) return done;
-  notes_.update([](Notes& notes) {
-    notes.passed_before_drain.reset();
-    notes.broken_by_drain.clear();
-  });
+  notes_.update([](Notes& notes) { notes.passed_before_drain.reset(); });
   return done;
 }
 
-fleet::Done MachineTasks::health(bool undrained, const Variables& variables, const std::stop_token& stop) const {
-  std::vector<std::string> commands = options_.health_commands;
-  const std::vector<std::string> broken = notes_.get().broken_by_drain;
-  if (!undrained) std::erase_if(commands, [&](const std::string& command) { return contains(broken, command); });
-  const fleet::Done done = run_all(commands, variables, options_.health_timeout, stop);
-  if (!done.ok || !undrained) return done;
-  return run_steps(options_.step_directories, {StepAction::health, options_.health_timeout}, variables, stop);
+Checks MachineTasks::health(fleet::HealthScope scope, const Variables& variables, const std::stop_token& stop) {
+  const Notes known = notes_.get();
+  const bool is_drained = known.passed_before_drain.has_value();
+  Checks checks;
+  std::vector<std::string> passed;
+  for (const std::string& command : options_.health_commands) {
+    Check& check = checks.emplace_back(Check{.name = "health command '" + command + "'"});
+    check.broken_by_drain = contains(known.broken_by_drain, command);
+    if (scope == fleet::HealthScope::commands && is_drained && check.broken_by_drain) {
+      check.outcome = Check::Outcome::skipped;
+    } else if (const Ran ran = run_command(command, variables, options_.health_timeout, stop); !ran.ok()) {
+      check.outcome = Check::Outcome::failed;
+      check.detail = "'" + command + "' " + ran.detail;
+    } else {
+      passed.push_back(command);
+    }
+  }
+  // After a crash the machine may be half drained, so the earlier result stands.
+  if (scope == fleet::HealthScope::baseline && !is_drained && !stop.stop_requested())
+    notes_.update([&](Notes& notes) {
+      notes.passed_before_drain = passed;
+      notes.drained_in = options_.agent.machine.boot;
+    });
+  // A step that cannot be run closes the gate, but does not make an idle machine unhealthy.
+  if (scope == fleet::HealthScope::commands && !is_drained && !find_steps(options_.step_directories)) return checks;
+  const Checks steps = check_steps(options_.step_directories, scope, options_.health_timeout, variables, stop);
+  checks.insert(checks.end(), steps.begin(), steps.end());
+  return checks;
 }
 
 fleet::Done MachineTasks::services(fleet::ServiceCheck what, const Variables& variables, const std::stop_token& stop) const {
   StepCall call{.action = StepAction::gate, .timeout = options_.health_timeout, .only_monitors = true};
   if (what == fleet::ServiceCheck::check) call.action = StepAction::check;
-  if (what == fleet::ServiceCheck::health) call.action = StepAction::health;
+  if (what == fleet::ServiceCheck::accept) call.action = StepAction::accept;
+  if (what == fleet::ServiceCheck::undrain) call.action = StepAction::undrain;
   return run_steps(options_.step_directories, call, variables, stop);
 }
 

@@ -21,11 +21,11 @@ class MachineTasks {
   [[nodiscard]] Need need(WallMillis now, const std::stop_token& stop);
   [[nodiscard]] MachineChecks check_machine(const Variables& variables, const std::stop_token& stop) const;
   [[nodiscard]] MemberChecks members(std::vector<std::string> claimed, const std::stop_token& stop);
-  /// The steps, then the pre-reboot hooks, then the transfer of conclave's leadership.
+  /// The steps, then the pre-reboot hooks, then the transfer of conclave's leadership. Follows health() for the baseline.
   [[nodiscard]] fleet::Done drain(const Variables& variables, const std::stop_token& stop);
   /// The post-reboot hooks, then the steps in reverse.
   [[nodiscard]] fleet::Done undrain(const Variables& variables, const std::stop_token& stop);
-  [[nodiscard]] fleet::Done health(bool undrained, const Variables& variables, const std::stop_token& stop) const;
+  [[nodiscard]] Checks health(fleet::HealthScope scope, const Variables& variables, const std::stop_token& stop);
   [[nodiscard]] fleet::Done services(fleet::ServiceCheck what, const Variables& variables, const std::stop_token& stop) const;
   /// Does not block. Empty unless a step of the drain runs.
   [[nodiscard]] std::string drain_progress() const;

@@ -154,8 +154,7 @@ int run(Options options) {
   std::promise<void> stopped;
   if (base.loop->post([&] {
         connection->show_on(nullptr);
-        agent->stop();
-        stopped.set_value();
+        agent->leave([&stopped] { stopped.set_value(); });
       }))
     stopped.get_future().wait();
   host.stop_jobs();

@@ -19,7 +19,8 @@ struct Notes {
   std::string sentinel_renewed_in{};  ///< the boot in which it was last found to be newer than that
   /// While the machine is drained: the health commands that passed just before.
   std::optional<std::vector<std::string>> passed_before_drain{};
-  /// Those of them that failed just after the drain. They cannot pass before the post-reboot hooks.
+  std::string drained_in{};  ///< the boot in which they passed
+  /// Those of them that failed just after the last drain. They cannot pass before the post-reboot hooks.
   std::vector<std::string> broken_by_drain{};
   bool operator==(const Notes&) const = default;
 };

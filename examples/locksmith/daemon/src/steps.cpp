@@ -20,6 +20,7 @@ const char* argument_for(StepAction action) {
     case StepAction::undrain: return "undrain";
     case StepAction::health: return "health";
     case StepAction::check: return "check";
+    case StepAction::accept: return "accept";
   }
   return "";
 }
@@ -33,13 +34,13 @@ bool is_leftover(const std::string& name) {
 /// Masks and overrides may have the name that the scheduler's step has in version 0.3.0.
 std::string current_name(const std::string& name) { return name == "40-scheduler" ? "10-scheduler" : name; }
 
+}  // namespace
+
 bool is_monitor(const std::filesystem::path& step) {
   std::string head(1024, '\0');
   std::ifstream(step).read(head.data(), static_cast<std::streamsize>(head.size()));
   return head.find("\n# locksmithd: monitor\n") != std::string::npos;
 }
-
-}  // namespace
 
 Result<std::vector<std::filesystem::path>> find_steps(const std::vector<std::string>& directories) {
   std::map<std::string, std::filesystem::path> by_name;
@@ -63,6 +64,27 @@ Result<std::vector<std::filesystem::path>> find_steps(const std::vector<std::str
   return steps;
 }
 
+Checks check_steps(const std::vector<std::string>& directories, fleet::HealthScope scope, milliseconds timeout,
+                   const std::map<std::string, std::string>& variables, const std::stop_token& stop) {
+  const auto steps = find_steps(directories);
+  if (!steps) return {Check{"the steps", Check::Outcome::failed, steps.error().context}};
+  Checks checks;
+  for (const std::filesystem::path& step : *steps) {
+    Check& check = checks.emplace_back(Check{"step " + current_name(step.filename().string())});
+    if (scope == fleet::HealthScope::baseline) continue;
+    if (scope == fleet::HealthScope::commands || (scope == fleet::HealthScope::monitored && !is_monitor(step))) {
+      check.outcome = Check::Outcome::skipped;
+      continue;
+    }
+    const Ran ran = run_explained({step.string(), argument_for(StepAction::health)}, variables, timeout, stop, true);
+    if (ran.ok()) continue;
+    const bool is_answer = is_monitor(step) && (ran.code == 1 || ran.code == EX_TEMPFAIL);
+    check.outcome = is_answer && ran.code == EX_TEMPFAIL ? Check::Outcome::unknown : Check::Outcome::failed;
+    check.detail = is_answer && !ran.last_line.empty() ? ran.last_line : "step " + step.filename().string() + " " + ran.detail;
+  }
+  return checks;
+}
+
 fleet::Done run_steps(const std::vector<std::string>& directories, const StepCall& call,
                       const std::map<std::string, std::string>& variables, const std::stop_token& stop) {
   auto steps = find_steps(directories);
@@ -82,7 +104,8 @@ fleet::Done run_steps(const std::vector<std::string>& directories, const StepCal
     if (ran.ok()) continue;
     const bool service_objects = ran.code == EX_TEMPFAIL && is_monitor(step);
     const bool is_answer = service_objects || (call.action == StepAction::check && ran.code == 1);
-    return {false, is_answer && !ran.last_line.empty() ? ran.last_line : title + " " + ran.detail, service_objects};
+    return {false, is_answer && !ran.last_line.empty() ? ran.last_line : title + " " + ran.detail, service_objects,
+            !ran.ended && !stop.stop_requested()};
   }
   return {};
 }

@@ -15,7 +15,7 @@
 /// action as its argument.
 namespace conclave::locksmith::daemon {
 
-enum class StepAction : std::uint8_t { gate, drain, undrain, health, check };
+enum class StepAction : std::uint8_t { gate, drain, undrain, health, check, accept };
 
 struct StepCall {
   StepAction action = StepAction::gate;
@@ -28,6 +28,13 @@ struct StepCall {
 /// Sorted by name. A directory that does not exist has none. Errors: io_error for a directory that cannot be read, and for a step
 /// that is not executable: skipping it would reboot the machine without its drain.
 [[nodiscard]] Result<std::vector<std::filesystem::path>> find_steps(const std::vector<std::string>& directories);
+
+/// Whether the step has the line "# locksmithd: monitor".
+[[nodiscard]] bool is_monitor(const std::filesystem::path& step);
+
+/// Asks the steps of `scope` for their `health`, each with its own timeout.
+[[nodiscard]] Checks check_steps(const std::vector<std::string>& directories, fleet::HealthScope scope, milliseconds timeout,
+                                 const std::map<std::string, std::string>& variables, const std::stop_token& stop);
 
 /// Runs the steps in order, or in reverse for `undrain`, and stops at the first that fails.
 [[nodiscard]] fleet::Done run_steps(const std::vector<std::string>& directories, const StepCall& call,

@@ -36,7 +36,7 @@ void add_machine(http::MetricsPage& page, const std::string& group, const Machin
   if (machine.has_daemon) flag("locksmith_machine_reporting", "1 if the machine's daemon is reporting", machine.is_reporting);
   if (machine.is_reporting) flag("locksmith_machine_healthy", "1 if the machine passes its health checks", machine.is_healthy);
   if (machine.has_daemon) {
-    flag("locksmith_machine_failing", "1 if a service instance on the machine fails its checks", machine.is_failing);
+    flag("locksmith_machine_failing", "1 if a service instance fails its checks, or the machine has regressed", machine.is_failing);
     flag("locksmith_machine_regressed", "1 if the machine began to fail soon after its reboot", machine.has_regressed);
   }
   flag("locksmith_machine_holds_slot", "1 if the machine holds a slot", machine.holds_slot);

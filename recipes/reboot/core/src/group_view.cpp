@@ -48,26 +48,47 @@ bool is_down(const GroupView& view, const MachineView& machine, WallMillis now) 
   return slot == nullptr ? machine.has_daemon : is_overdue(*slot, now);
 }
 
-/// The machines that count towards a freeze under the group's policy.
-std::vector<const MachineView*> freezing_machines(const GroupView& view, WallMillis now) {
+/// The machines that count towards `unhealthy_max`.
+std::vector<const MachineView*> counted_machines(const GroupView& view, WallMillis now) {
   std::vector<const MachineView*> machines;
-  for (const MachineView& machine : view.machines) {
-    const auto failure = failure_of(view, machine);
-    if (view.policy.unhealthy_max ? failure || is_down(view, machine, now) : failure && failure->regressed)
-      machines.push_back(&machine);
-  }
+  for (const MachineView& machine : view.machines)
+    if (failure_of(view, machine) || is_down(view, machine, now)) machines.push_back(&machine);
   return machines;
 }
 
-/// The waiters that compete for slots, in order. During a freeze the failing ones pass the others.
+bool passes_regressions(const GroupView& view, const MachineView& machine) {
+  const auto failure = failure_of(view, machine);
+  return failure && (failure->regressed || mutants::exempt_any_failing);
+}
+
+/// The waiters that compete for slots, in order. During a freeze these are the machines whose reboot may end it.
 std::vector<WaiterView> candidates(const GroupView& view, WallMillis now) {
   std::vector<WaiterView> order = queue_order(view);
   if (!is_frozen(view, now)) return order;
-  std::set<std::string_view> failing;
+  const bool has_regression = !regressed_machines(view).empty();
+  std::set<std::string_view> exempt;
   for (const MachineView& machine : view.machines)
-    if (failure_of(view, machine)) failing.insert(machine.id);
-  std::erase_if(order, [&](const WaiterView& waiter) { return !failing.contains(waiter.claim.machine); });
+    if (has_regression ? passes_regressions(view, machine) : failure_of(view, machine).has_value()) exempt.insert(machine.id);
+  std::erase_if(order, [&](const WaiterView& waiter) { return !exempt.contains(waiter.claim.machine); });
   return order;
+}
+
+std::string failures_text(const GroupView& view, const std::vector<const MachineView*>& machines) {
+  std::string names;
+  for (std::size_t i = 0; i < machines.size() && i < shown_max; ++i) {
+    names += (i == 0 ? "" : ", ") + shown(*machines[i]);
+    if (const auto failure = failure_of(view, *machines[i]); failure && !failure->detail.empty())
+      names += " (" + failure->detail + ")";
+  }
+  if (machines.size() > shown_max) names += " and " + std::to_string(machines.size() - shown_max) + " more";
+  return names;
+}
+
+std::string explain_limit(const GroupView& view, WallMillis now) {
+  const std::vector<const MachineView*> counted = counted_machines(view, now);
+  return std::to_string(counted.size()) + (counted.size() == 1 ? " machine is" : " machines are") +
+         " unhealthy; the policy allows " + amount_text(view.policy.unhealthy_max.value_or(Amount{})) + "; repair " +
+         failures_text(view, counted) + ", or raise unhealthy_max";
 }
 
 /// How many come before, with the place `key` or at the end.
@@ -94,19 +115,20 @@ std::uint64_t over_committed(const GroupView& view) {
 
 std::optional<Failure> failure_of(const GroupView& view, const MachineView& machine) {
   const auto& last = machine.presence ? machine.presence : machine.last_unhealthy;
-  // An unreachable machine counts as down, which holds back failing machines too. Only a regression is remembered.
-  const bool reports = last && (last->regressed || (machine.presence && !last->failing.empty()));
   const SlotView* const slot = slot_of(view, machine.id);
+  // A machine that holds a slot is expected to stop reporting.
+  const bool is_excused = last && last->on_probation && (slot != nullptr || mutants::ignore_silence);
+  if (last && last->regressed && !is_excused) return Failure{last->failing, true};
   if (slot != nullptr && (slot->claim.regressed || !slot->claim.failing.empty()))
-    return Failure{slot->claim.failing, slot->claim.regressed || (reports && last->regressed)};
-  if (reports) return Failure{last->failing, last->regressed};
+    return Failure{slot->claim.failing, slot->claim.regressed};
+  // An unreachable machine counts as down, which holds back failing machines too. Only a regression is remembered.
+  if (machine.presence && !machine.presence->failing.empty()) return Failure{machine.presence->failing, false};
   return std::nullopt;
 }
 
 std::vector<std::string> unhealthy_names(const GroupView& view, WallMillis now) {
   std::vector<std::string> names;
-  for (const MachineView& machine : view.machines)
-    if (failure_of(view, machine) || is_down(view, machine, now)) names.push_back(shown(machine));
+  for (const MachineView* const machine : counted_machines(view, now)) names.push_back(shown(*machine));
   return names;
 }
 
@@ -118,33 +140,36 @@ std::uint64_t machines_that_need_a_person(const GroupView& view) {
   }));
 }
 
-bool is_frozen(const GroupView& view, WallMillis now, std::string_view machine) {
-  std::vector<const MachineView*> counted = freezing_machines(view, now);
-  const auto& limit = view.policy.unhealthy_max;
+std::vector<const MachineView*> regressed_machines(const GroupView& view) {
+  std::vector<const MachineView*> machines;
+  for (const MachineView& machine : view.machines)
+    if (const auto failure = failure_of(view, machine); failure && failure->regressed) machines.push_back(&machine);
+  return machines;
+}
+
+bool exceeds_unhealthy_max(const GroupView& view, WallMillis now, std::string_view machine) {
+  if (!view.policy.unhealthy_max) return false;
+  std::vector<const MachineView*> counted = counted_machines(view, now);
   if (const MachineView* const own = machine_of(view, machine); own != nullptr && failure_of(view, *own)) {
     // A failing machine that does not come back from its reboot still counts against the limit.
     std::erase_if(counted, [&](const MachineView* other) {
-      return !limit || (failure_of(view, *other) && (other->presence || !is_down(view, *other, now)));
+      return failure_of(view, *other) && (other->presence || !is_down(view, *other, now));
     });
   }
-  return counted.size() > (limit ? limit->of(view.machines.size()) : 0);
+  return counted.size() > view.policy.unhealthy_max->of(view.machines.size());
+}
+
+bool is_frozen(const GroupView& view, WallMillis now, std::string_view machine) {
+  const MachineView* const own = machine_of(view, machine);
+  const bool is_exempt = own != nullptr && passes_regressions(view, *own);
+  return (!is_exempt && !regressed_machines(view).empty()) || exceeds_unhealthy_max(view, now, machine);
 }
 
 std::string explain_freeze(const GroupView& view, WallMillis now) {
-  const std::vector<const MachineView*> counted = freezing_machines(view, now);
-  std::string names;
-  for (std::size_t i = 0; i < counted.size() && i < shown_max; ++i) {
-    names += (i == 0 ? "" : ", ") + shown(*counted[i]);
-    if (const auto failure = failure_of(view, *counted[i]); failure && !failure->detail.empty())
-      names += " (" + failure->detail + ")";
-  }
-  if (counted.size() > shown_max) names += " and " + std::to_string(counted.size() - shown_max) + " more";
-  if (!view.policy.unhealthy_max)
-    return names + " began to fail after a reboot; repair the service, or go on with `locksmithctl group set unhealthy_max=" +
-           std::to_string(unhealthy_machines(view, now)) + "`";
-  return std::to_string(counted.size()) + (counted.size() == 1 ? " machine is" : " machines are") +
-         " unhealthy; the policy allows " + amount_text(*view.policy.unhealthy_max) + "; repair " + names +
-         ", or raise unhealthy_max";
+  const std::vector<const MachineView*> regressed = regressed_machines(view);
+  if (regressed.empty()) return explain_limit(view, now);
+  return failures_text(view, regressed) + " began to fail after a reboot; repair " + (regressed.size() == 1 ? "it" : "them") +
+         ", or go on with `locksmithctl accept " + (regressed.size() == 1 ? shown(*regressed.front()) : "HOST") + "`";
 }
 
 FreezeNotice freeze_notice(const GroupView& view, WallMillis now) {
@@ -186,7 +211,10 @@ std::string explain(const GroupView& view, WallMillis now, std::string_view mach
     case GroupState::broken: return "the group's policy cannot be read: " + *view.broken;
     case GroupState::paused:
       return "the group is paused" + (view.policy.paused_by.empty() ? std::string() : " by " + view.policy.paused_by);
-    case GroupState::frozen: return explain_freeze(view, now);
+    case GroupState::frozen: {
+      const MachineView* const own = machine_of(view, machine);
+      return own != nullptr && passes_regressions(view, *own) ? explain_limit(view, now) : explain_freeze(view, now);
+    }
     case GroupState::full:
       return std::to_string(view.slots.size()) + " of " + std::to_string(effective_slots(view)) + " slots are taken" +
              (view.slots.empty() ? std::string() : ", by " + holders_text(view));

@@ -73,7 +73,7 @@ bool Life::may_still_reboot() const {
 }
 
 bool Life::is_looking() const {
-  return stage_ == Stage::admitting || stage_ == Stage::confirming || (stage_ == Stage::rebooting && !wake_at_);
+  return is_readmitting_ || stage_ == Stage::admitting || stage_ == Stage::confirming || (stage_ == Stage::rebooting && !wake_at_);
 }
 
 bool Life::is_healthy() const { return healthy_ && stage_ != Stage::checking && stage_ != Stage::verifying; }
@@ -87,6 +87,9 @@ void Life::enter(Stage stage, Obstacle obstacle) {
   needs_operator_ = obstacle.needs_operator;
   holding_ = false;
   is_stopping_drain_ = false;
+  is_readmitting_ = false;
+  has_passed_ = false;
+  readmission_obstacle_.clear();
   stalled_since_.reset();
   wake_at_.reset();
 }
@@ -101,7 +104,7 @@ void Life::enter_for_good(Stage stage, Effects& out, std::string detail) {
 void Life::be_idle(const Now& now, Effects& out) {
   const Journal before = std::exchange(journal_, Journal{});
   journal_.reason = rebooted_for_;
-  slot_ = {};
+  slot_ = used_slot_ = {};
   drained_ = false;
   asked_ = 0;
   enter(Stage::idle);
@@ -149,6 +152,7 @@ void Life::on(const happened::Began& began, const Now& now, Effects& out) {
 
 void Life::on(const happened::NeedKnown& known, const Now& now, Effects& out) {
   const Need before = std::exchange(need_, known.need);
+  if (need_.wish > before.wish) not_before_.reset();
   if (stage_ != Stage::idle && stage_ != Stage::waiting && stage_ != Stage::queueing) return;  // it is looked at where it matters
   const bool is_same_need = need_.needed && (rebooted_for_ == need_.reason || rebooted_for_ == need_.reason + second_time);
   if (!rebooted_for_.empty() && !is_same_need && need_.problem.empty()) {
@@ -164,6 +168,7 @@ void Life::on(const happened::NeedKnown& known, const Now& now, Effects& out) {
 }
 
 void Life::on(const happened::SlotSeen& seen, const Now& now, Effects& out) {
+  used_slot_ = seen.boot == boot_ ? Revision{} : seen.token;
   const bool at_rest = stage_ == Stage::idle || stage_ == Stage::waiting || stage_ == Stage::queueing;
   if (!at_rest) {
     if (slot_.is_zero() && stage_ != Stage::admitting) slot_ = seen.token;
@@ -235,12 +240,14 @@ void Life::await_shutdown(const Now& now, Effects& out) {
 
 void Life::on(const happened::Looked& looked, const Now& now, Effects& out) {
   if (!is_looking()) return;
+  if (is_readmitting_) return readmit(looked, now, out);
   const bool was_cancelled = std::exchange(saw_shutdown_, looked.goes_down) && !looked.goes_down;
   if (looked.goes_down) return await_shutdown(now, out);
   if (was_cancelled) asked_ = 0;
   need_ = looked.need;
   slot_ = looked.token;
   if (auto why = why_not(looked, now)) return call_off(std::move(*why), now, out);
+  if (!looked.missing_report.empty()) return look_again({Cause::queue, looked.missing_report}, now, out);
   if (asked_ >= options_.requests_max) {
     if (need_.wish.is_zero() || need_.wish == journal_.wish)
       return hold({Cause::reboot,
@@ -250,10 +257,19 @@ void Life::on(const happened::Looked& looked, const Now& now, Effects& out) {
                   now);
     asked_ = 1;
   }
+  if (stage_ == Stage::admitting) return begin_drain(now, out);
+  note_need();
+  request_reboot(now, out);
+}
+
+void Life::note_need() {
   journal_.boot = boot_;
   journal_.wish = need_.wish;
   journal_.reason = need_.reason + (need_.renewed && rebooted_for_.starts_with(need_.reason) ? second_time : "");
-  if (stage_ != Stage::admitting) return request_reboot(now, out);
+}
+
+void Life::begin_drain(const Now& now, Effects& out) {
+  note_need();
   window_fit_.begin(now.wall, now.window_changes);
   drained_ = true;
   refusals_ = asked_ = 0;
@@ -330,12 +346,17 @@ void Life::release(Stage stage, std::string detail, Effects& out) {
 
 void Life::on(const happened::LookFailed& failed, const Now& now, Effects& out) {
   if (!is_looking()) return;
+  if (is_readmitting_) return refuse_readmission(failed.detail, now);
+  look_again({Cause::connection, failed.detail}, now, out);
+}
+
+void Life::look_again(const Obstacle& why, const Now& now, Effects& out) {
   if (is_preparing() && ++refusals_ >= options_.refusals_max) {
-    defer({Cause::connection, failed.detail}, now);
-    return undo(out, failed.detail);
+    defer(why, now);
+    return undo(out, why.detail);
   }
-  cause_ = Cause::connection;
-  detail_ = failed.detail;
+  cause_ = why.cause;
+  detail_ = why.detail;
   wake_in(options_.retry_pause, now);
 }
 
@@ -355,6 +376,13 @@ void Life::fail_try(Effects& out, Obstacle why) {
   undo(out, std::move(why.detail));
 }
 
+void Life::end_attempt(const Now& now, Effects& out) {
+  if (!slot_.is_zero() && !has_used_slot()) return release(Stage::returning, release_detail_, out);
+  if (std::exchange(failed_, false)) not_before_ = now.time + options_.failure_pause;
+  if (slot_.is_zero()) return be_idle(now, out);
+  check_health(now, out);  // the reboot before this attempt has still to prove itself
+}
+
 void Life::on(const happened::HooksDone& done, const Now& now, Effects& out) {
   switch (stage_) {
     case Stage::draining: return end_drain(done, now, out);
@@ -363,15 +391,11 @@ void Life::on(const happened::HooksDone& done, const Now& now, Effects& out) {
       if (!done.ok) {
         stall(Cause::undrain, "post-reboot hooks failed: " + done.detail, now);
         healthy_ = false;
+        if (reboot_again(now, out)) return;
         return wake_in(options_.retry_pause, now);
       }
       healthy_ = true;
-      if (stage_ == Stage::undoing && slot_.is_zero()) {
-        if (failed_) not_before_ = now.time + options_.failure_pause;
-        failed_ = false;
-        return be_idle(now, out);
-      }
-      if (stage_ == Stage::undoing) return release(Stage::returning, release_detail_, out);
+      if (stage_ == Stage::undoing) return end_attempt(now, out);
       healthy_since_.reset();
       enter(Stage::verifying, "after the post-reboot hooks");
       out.emplace_back(todo::CheckHealth{true});
@@ -529,18 +553,17 @@ void Life::on(const happened::Health& health, const Now& now, Effects& out) {
   }
   if (mutants::release_unhealthy) healthy_since_ = now.time - options_.health_hold;
   if (!health.ok && !mutants::release_unhealthy) {
-    const bool is_under_traffic = stage_ == Stage::verifying && health.cause == Cause::health;
-    // The regression holds the others back in place of the slot, and this machine gets the next one.
-    if (is_under_traffic && now.has_regressed && need_.wish > journal_.wish)
-      return release(Stage::releasing, "still failing; another reboot was requested", out);
+    const bool is_under_traffic = stage_ == Stage::verifying && health.cause == Cause::health && health.is_certain;
     // A service that has passed under traffic is not just slow to start.
-    if (is_under_traffic && healthy_since_) needs_operator_ = true;
+    if (is_under_traffic && has_passed_) needs_operator_ = true;
     healthy_since_.reset();
     stall(health.cause, "unhealthy: " + health.detail, now);
+    if (health.cause != Cause::connection && reboot_again(now, out)) return;
     return wake_in(options_.health_pause, now);
   }
   // The hold runs twice, because many faults show only under traffic.
   const Duration hold = mutants::short_hold_under_traffic && stage_ == Stage::verifying ? options_.health_pause : options_.health_hold;
+  has_passed_ = true;
   if (!healthy_since_) healthy_since_ = now.time;
   const Duration held = now.time - *healthy_since_;
   if (held < hold) {
@@ -556,7 +579,7 @@ void Life::on(const happened::Health& health, const Now& now, Effects& out) {
 
 void Life::on(const happened::Released&, const Now& now, Effects& out) {
   if (stage_ != Stage::releasing && stage_ != Stage::returning) return;
-  if (stage_ == Stage::releasing && !journal_.wish.is_zero()) {
+  if (stage_ == Stage::releasing && !journal_.wish.is_zero() && journal_.boot != boot_) {
     out.emplace_back(todo::Fulfil{journal_.wish});
     if (need_.wish == journal_.wish) need_ = {};
   }
@@ -570,8 +593,10 @@ void Life::on(const happened::Released&, const Now& now, Effects& out) {
   be_idle(now, out);
 }
 
-void Life::on(const happened::ReleaseFailed& failed, const Now& now, Effects&) {
+void Life::on(const happened::ReleaseFailed& failed, const Now& now, Effects& out) {
   if (stage_ != Stage::releasing && stage_ != Stage::returning) return;
+  // A daemon that has restarted may learn only now that its slot is from an earlier boot.
+  if (stage_ == Stage::returning && has_used_slot()) return end_attempt(now, out);
   stall(Cause::connection, "cannot release the slot: " + failed.detail, now);
   wake_in(options_.retry_pause, now);
 }

@@ -86,13 +86,13 @@ std::vector<MachineStatus> machine_statuses(const GroupView& view, WallMillis no
   }
   for (const WishView& wish : view.wishes) mark_reboot_needed(machines[wish.machine], wish.wish.at);
 
-  const GroupState state = state_of(view, now);
-  std::optional<GroupState> state_if_failing;  // the same for all failing machines
+  std::map<std::pair<bool, bool>, GroupState> states;  // the same for all machines of one kind
   std::vector<MachineStatus> statuses;
   for (auto& [id, machine] : machines) {
     machine.id = id;
-    if (machine.is_failing && !state_if_failing) state_if_failing = state_of(view, now, id);
-    machine.blocked_by = cause_of(machine, machine.is_failing ? *state_if_failing : state);
+    const std::pair kind(machine.is_failing, machine.has_regressed);
+    if (!states.contains(kind)) states[kind] = state_of(view, now, id);
+    machine.blocked_by = cause_of(machine, states[kind]);
     CONCLAVE_ASSERT(!machine.blocked_by.empty() || !(machine.is_overdue || machine.needs_operator));
     statuses.push_back(std::move(machine));
   }
@@ -106,6 +106,18 @@ bool is_past_pausing(const MachineStatus& machine) {
 }
 
 bool undoes_drain_on_pause(const MachineStatus& machine) { return stage_is_one_of(machine, {"draining", "warning", "undoing"}); }
+
+Result<bool> needs_acceptance(const MachineStatus& machine) {
+  const auto refuse = [&](const std::string& why) { return fail(Errc::invalid_argument, machine.name() + " " + why); };
+  const std::string evict = "free its slot with `locksmithctl evict " + machine.name() + " --force`";
+  if (machine.holds_slot && !machine.is_reporting) return refuse("is not reporting and may still be rebooting; first " + evict);
+  const bool is_back = stage_is_one_of(machine, {"checking", "restoring", "verifying"});
+  if (machine.holds_slot && (machine.blocked_by == "undrain" || (is_back && machine.blocked_by == "cluster")))
+    return refuse("is not held up by a health check (" + machine.detail + "); repair that, or " + evict);
+  if (stage_is_one_of(machine, {"draining", "warning", "confirming", "rebooting", "undoing"}))
+    return refuse("is drained for a reboot; try again when it is back");
+  return machine.has_regressed || (is_back && machine.blocked_by == "health");
+}
 
 Result<std::string> resolve_machine(const GroupView& view, std::string_view name) {
   std::vector<std::string> ids;

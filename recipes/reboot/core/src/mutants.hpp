@@ -28,6 +28,18 @@ CONCLAVE_PLANTED_BUG(short_hold_under_traffic);
 /// An instance that fails after the slot was released does not count against its machine.
 CONCLAVE_PLANTED_BUG(ignore_late_failure);
 
+/// A machine that stops reporting on probation freezes nothing.
+CONCLAVE_PLANTED_BUG(ignore_silence);
+
+/// A health command that fails on probation is no regression.
+CONCLAVE_PLANTED_BUG(ignore_health_command);
+
+/// Any failing machine passes the freeze that a regression has caused.
+CONCLAVE_PLANTED_BUG(exempt_any_failing);
+
+/// A second drain on probation replaces the record of what worked before the first.
+CONCLAVE_PLANTED_BUG(forget_first_baseline);
+
 /// A drain runs to its end although it cannot lead to a reboot.
 CONCLAVE_PLANTED_BUG(finish_hopeless_drain);
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 
 #include "conclave/base/text.hpp"
 #include "json_fields.hpp"
@@ -9,8 +10,8 @@
 namespace conclave::locksmith {
 namespace {
 
-constexpr std::array<std::string_view, 11> deed_names{"took",   "released", "returned", "unlocked", "evicted", "auto-released",
-                                                      "paused", "resumed",  "changed",  "wished",   "forgot"};
+constexpr std::array<std::string_view, 12> deed_names{"took",   "released", "returned", "unlocked", "evicted", "auto-released",
+                                                      "paused", "resumed",  "changed",  "wished",   "forgot",  "accepted"};
 
 /// What was read of others' bytes, or an empty object.
 Json object_of(std::string_view text) {
@@ -92,6 +93,9 @@ std::string to_json(const Presence& presence) {
   set_unless_empty(json, "blocked_by", presence.blocked_by);
   set_unless_empty(json, "failing", presence.failing);
   if (presence.regressed) json["regressed"] = true;
+  if (presence.on_probation) json["on_probation"] = true;
+  if (!presence.cluster.is_zero()) json["cluster"] = std::to_string(presence.cluster.value());
+  if (presence.accepts) json["accepts"] = true;
   return text_of(json);
 }
 
@@ -109,6 +113,12 @@ Presence presence_from_json(std::string_view text) {
   presence.blocked_by = text_in(json, "blocked_by");
   presence.failing = text_in(json, "failing");
   presence.regressed = flag_in(json, "regressed");
+  presence.on_probation = flag_in(json, "on_probation");
+  const std::string cluster = text_in(json, "cluster");
+  std::uint64_t id = 0;
+  std::from_chars(cluster.data(), cluster.data() + cluster.size(), id);
+  presence.cluster = ClusterId(id);
+  presence.accepts = flag_in(json, "accepts");
   return presence;
 }
 

@@ -1,15 +1,41 @@
 #include "conclave/locksmith_core/safeguards.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "json_fields.hpp"
 #include "mutants.hpp"
 
 namespace conclave::locksmith {
+namespace {
+
+std::optional<std::set<std::string>> check_names_in(const Json& list) {
+  if (!list.is_array() || !std::all_of(list.begin(), list.end(), [](const Json& name) { return name.is_string(); })) return {};
+  return list.get<std::set<std::string>>();
+}
+
+/// What is missing or does not pass, and was not accepted. Failures come before unknown results.
+Checks problems_of(const Safeguards& state, Checks checks) {
+  for (const std::string& name : state.baseline.value_or(std::set<std::string>()))
+    if (std::ranges::count(checks, name, &Check::name) == 0)
+      checks.push_back({name, Check::Outcome::failed, name + " existed before the reboot, but is missing now"});
+  Checks problems;
+  for (const Check::Outcome outcome : {Check::Outcome::failed, Check::Outcome::unknown})
+    for (const Check& check : checks)
+      if (check.outcome == outcome && !state.accepted.contains(check.name)) problems.push_back(check);
+  return problems;
+}
+
+}  // namespace
 
 std::string encode(const Safeguards& safeguards) {
-  const Json json{
+  Json json{
       {"cluster", safeguards.cluster.value()}, {"on_probation", safeguards.on_probation}, {"regression", safeguards.regression}};
+  if (safeguards.baseline) json["baseline"] = *safeguards.baseline;
+  if (!safeguards.accepted.empty()) json["accepted"] = safeguards.accepted;
+  if (safeguards.retries_drain) json["retries_drain"] = true;
+  if (!safeguards.watched_boot.empty()) json["watched_boot"] = safeguards.watched_boot;
+  if (safeguards.crashes != 0) json["crashes"] = safeguards.crashes;
   return text_of(json) + "\n";
 }
 
@@ -18,8 +44,61 @@ Result<Safeguards> decode_safeguards(std::string_view text) {
   if (!json) return fail(Errc::corruption, json.error().context);
   if (!(*json)["cluster"].is_number_unsigned() || !(*json)["on_probation"].is_boolean() || !(*json)["regression"].is_string())
     return fail(Errc::corruption, "it lacks cluster, on_probation or regression");
-  return Safeguards{ClusterId((*json)["cluster"].get<std::uint64_t>()), (*json)["on_probation"].get<bool>(),
-                    (*json)["regression"].get<std::string>()};
+  auto baseline = check_names_in(json->value("baseline", Json::array()));
+  auto accepted = check_names_in(json->value("accepted", Json::array()));
+  if (!baseline || !accepted) return fail(Errc::corruption, "baseline and accepted must be lists of strings");
+  if (!json->contains("baseline")) baseline.reset();
+  return Safeguards{.cluster = ClusterId((*json)["cluster"].get<std::uint64_t>()),
+                    .on_probation = flag_in(*json, "on_probation"),
+                    .regression = text_in(*json, "regression"),
+                    .baseline = std::move(baseline),
+                    .accepted = std::move(*accepted),
+                    .retries_drain = flag_in(*json, "retries_drain"),
+                    .watched_boot = text_in(*json, "watched_boot"),
+                    .crashes = integer_in(*json, "crashes")};
+}
+
+Safeguards record_baseline(Safeguards state, const Checks& checks, bool keep) {
+  keep = keep && !mutants::forget_first_baseline;
+  const bool all_count = keep && !state.baseline;
+  if (!keep || !state.baseline) state.baseline.emplace();
+  for (const Check& check : checks) {
+    if (check.outcome == Check::Outcome::passed) state.accepted.erase(check.name);
+    if (check.outcome == Check::Outcome::passed || all_count) state.baseline->insert(check.name);
+  }
+  return state;
+}
+
+Safeguards record_boot(Safeguards state, const std::string& boot) {
+  if (state.watched_boot.empty() || state.watched_boot == boot || mutants::ignore_silence) return state;
+  state.watched_boot = boot;
+  state.regression = ++state.crashes == 1 ? "crashed and restarted" : "crashed and restarted more than once";
+  return state;
+}
+
+Safeguards accept_failures(Safeguards state, const Checks& checks) {
+  state.crashes = 0;
+  for (const Check& problem : problems_of(state, checks)) {
+    // A step that only happens to have no answer at this moment is not what the operator has seen.
+    const bool is_meant =
+        problem.outcome == Check::Outcome::failed || state.regression.empty() || state.regression == problem.detail;
+    if (is_meant) state.accepted.insert(problem.name);
+  }
+  state.regression.clear();
+  return state;
+}
+
+std::optional<Check> first_problem(const Safeguards& state, const Checks& checks) {
+  const Checks problems = problems_of(state, checks);
+  return problems.empty() ? std::nullopt : std::optional(problems.front());
+}
+
+std::optional<Check> first_regression(const Safeguards& state, const Checks& checks) {
+  for (const Check& problem : problems_of(state, checks)) {
+    if (mutants::ignore_health_command && !problem.name.starts_with("step ")) continue;
+    if (!state.baseline || state.baseline->contains(problem.name)) return problem;
+  }
+  return std::nullopt;
 }
 
 Safeguards Probation::begin(Safeguards state) {
@@ -28,17 +107,22 @@ Safeguards Probation::begin(Safeguards state) {
   return state;
 }
 
-Safeguards Probation::record(Safeguards state, const std::string& failing, bool passed_before, Instant now) {
+Safeguards Probation::record(Safeguards state, const Checks& checks, bool connected, Instant now) {
   if (!began_) began_ = now;
-  if (state.regression.empty()) {
-    if (now - *began_ >= probation_time) state.on_probation = false;
-    if (state.on_probation && passed_before) state.regression = failing;
-    return state;
-  }
-  if (!failing.empty()) {
+  if (state.regression.empty() && now - *began_ >= probation_time) state.on_probation = false;
+  if (!state.on_probation) state.crashes = 0;
+  if (state.regression.empty() && !state.on_probation) return state;
+  if (!state.regression.empty()) began_ = now;  // a whole probation follows an acceptance too
+  if (state.crashes > 1) return state;
+  const std::optional<Check> problem = first_regression(state, checks);
+  const bool is_unknown = problem && problem->outcome == Check::Outcome::unknown;
+  unknown_since_ = is_unknown && connected ? std::optional(unknown_since_.value_or(now)) : std::nullopt;
+  if (problem) {
     passing_since_.reset();
-    return state;
+    if (!is_unknown || now - unknown_since_.value_or(now) >= unknown_time_max)
+      state.regression = problem->detail.empty() ? problem->name : problem->detail;
   }
+  if (problem || state.regression.empty()) return state;
   if (!passing_since_) passing_since_ = now;
   if (now - *passing_since_ < hold_) return state;
   passing_since_.reset();

@@ -24,10 +24,14 @@ void Agent::start(std::optional<Journal> journal) {
     own_zone_ = std::move(*zone);
   else
     return host_.give_up(zone.error());
+  set_safeguards(record_boot(safeguards_, options_.machine.boot));
+  if (stop_->raised()) return;
+  if (safeguards_.crashes > options_.safeguards.crashes) host_.notify({"failure", "since the reboot: " + safeguards_.regression});
   on_registered_ = registrar_->on_change(if_running<>([](Agent& self) { self.handle(happened::Woken{}); }));
-  registrar_->start();
+  registrar_->start(journal ? journal->boot : "");
   handle(happened::Began{options_.machine.boot, std::move(journal)});
   follow(shared_from_this());
+  follow_requests(shared_from_this());
   poll(shared_from_this());
   monitor(shared_from_this());
 }
@@ -37,18 +41,25 @@ void Agent::stop() {
   if (leave_queue_) leave_queue_->raise();
   registrar_->stop();
   stop_->raise();
+  if (const auto wait = end_report_wait_) wait->raise();
 }
 
 void Agent::look_now() { poll_now_.tell(); }
 
 void Agent::handle(const Event& event) {
-  if (stop_->raised()) return;
+  if (stop_->raised() || is_leaving_) return;
   for (const Effect& effect : life_.step(event, now())) {
     carry_out(effect);
     if (stop_->raised()) return;
   }
+  update_safeguards();
+  if (stop_->raised()) return;
   arm();
   tell();
+  // No report is worth waiting for if the machine will not go down anyway.
+  const auto wait = end_report_wait_;
+  if (wait && (interrupts_drain(now()) || (local_need_ && !whole_need().needed) || (uses_slot() && life_.slot().is_zero())))
+    wait->raise();
 }
 
 void Agent::carry_out(const Effect& effect) {
@@ -84,16 +95,36 @@ void Agent::act(const todo::LeaveQueue&) {
 
 void Agent::act(const todo::PreHooks&) {
   progress_.clear();
-  host_.run_hooks(true, if_running<Done>([](Agent& self, const Done& done) {
+  is_drain_stopped_ = false;
+  ++epoch_;
+  // The first reboot has not proved itself, and an eviction may end this attempt without any release.
+  if (life_.has_used_slot()) set_safeguards(probation_.begin(safeguards_));
+  if (stop_->raised()) return;
+  host_.check_health(HealthScope::baseline, if_running<Checks>([](Agent& self, const Checks& checks) { self.drain(checks); }));
+}
+
+void Agent::drain(const Checks& before) {
+  if (is_drain_stopped_) return handle(happened::HooksDone{false, "the drain was cancelled"});
+  const HookCall call{.on_probation = safeguards_.on_probation};
+  // A baseline also exists if a crash has interrupted this drain, which may have stopped the services.
+  set_safeguards(record_baseline(safeguards_, before, call.on_probation || safeguards_.baseline.has_value()));
+  if (stop_->raised()) return;
+  host_.run_hooks(call, if_running<Done>([](Agent& self, const Done& done) {
                     if (done.service_objects) self.conditions_.machine.service = done.detail;
+                    self.set_retries_drain(done.timed_out && !self.is_drain_stopped_);
                     self.handle(happened::HooksDone{done.ok, done.detail, done.service_objects});
                   }));
 }
 
-void Agent::act(const todo::StopDrain&) { host_.stop_drain(); }
+void Agent::act(const todo::StopDrain&) {
+  is_drain_stopped_ = true;
+  host_.stop_drain();
+}
 
 void Agent::act(const todo::PostHooks&) {
-  host_.run_hooks(false, if_running<Done>([](Agent& self, const Done& done) {
+  const HookCall call{.before = false, .will_retry = safeguards_.retries_drain && life_.journal().boot == options_.machine.boot};
+  host_.run_hooks(call, if_running<Done>([call](Agent& self, const Done& done) {
+                    if (done.ok) self.set_retries_drain(call.will_retry);
                     self.handle(happened::HooksDone{done.ok, done.detail});
                   }));
 }
@@ -123,6 +154,7 @@ Detached Agent::queue(Self self, Claim claim, Call call) {
   const auto on_wait = [weak = self->weak_from_this(), stop = call.stop](const std::string& why, bool frozen) {
     const auto agent = weak.lock();
     if (!agent || stop->raised()) return;
+    if (frozen && why != agent->waits_for_ && why.find(stopped_reporting) != std::string::npos) notify_silence(agent, why);
     agent->waits_for_ = why;
     agent->queue_is_frozen_ = frozen;
     agent->tell();
@@ -181,6 +213,7 @@ Detached Agent::poll(Self self) {
     if (self->is_at_rest()) {
       self->act(todo::CheckHealth{});
       self->poll_instances();
+      self->poll_probation();
     }
     Waiting waiting(store, Call{store.now() + self->options_.check_pause, self->stop_});
     const Subscription on_asked = self->poll_now_.add([promise = waiting.promise()] { promise->set(true); });
@@ -319,18 +352,22 @@ void Agent::tell() {
   if (life_.stage() == Stage::queueing && status.cause == Cause::queue && queue_is_frozen_)
     status = {Cause::frozen, "the group is frozen: " + waits_for_};
   if (life_.stage() == Stage::draining && !progress_.empty()) status.detail = progress_;
+  if (!slow_report_.empty() && !status.needs_operator) status = {Cause::queue, slow_report_};
   if (!status.detail.starts_with("healthy for ")) presence.detail = status.detail;
   presence.blocked_by = name_of(status.cause);
   presence.needed_since = life_.need().needed ? life_.need().since : 0;
   presence.healthy = life_.is_healthy();
   presence.needs_person = life_.needs_person();
-  presence.failing = failing_.empty() ? safeguards_.regression : failing_;
   presence.regressed = !safeguards_.regression.empty();
+  presence.failing = presence.regressed ? safeguards_.regression : failing_;
+  presence.on_probation = is_observed() && !presence.regressed && !is_leaving_;
+  if (presence.on_probation) presence.cluster = cluster_seen_.is_zero() ? safeguards_.cluster : cluster_seen_;
+  presence.accepts = true;
   presence.since = at.wall;
-  registrar_->tell(presence);
+  registrar_->tell(presence, answered_);
   std::string trouble;
   const std::string in_queue = status.cause == Cause::queue ? waits_for_ : "";
-  for (const std::string& one : {trouble_, at.connection, at.identity, in_queue, doubtful_slot_, failing_})
+  for (const std::string& one : {trouble_, at.connection, at.identity, in_queue, doubtful_slot_, presence.failing})
     if (trouble.empty()) trouble = one;
   if (status.detail.ends_with(trouble)) trouble.clear();
   Shown shown{life_.stage(),     status.detail,      life_.need(),         life_.is_healthy(), life_.slot(), at.window_open,

@@ -1,6 +1,7 @@
 #include <utility>
 
 #include "conclave/locksmith_fleet/agent.hpp"
+#include "mutants.hpp"
 
 /// How an agent gathers the facts that may_go_down() and member_not_back() judge.
 namespace conclave::locksmith::fleet {
@@ -61,6 +62,17 @@ Detached Agent::finish_check(Self self, MachineChecks machine, MemberChecks clus
 
 /// The slow checks come first, so that the quick ones are fresh when the machine acts on them.
 void Agent::act(const todo::Look&) {
+  const bool passes_freeze = !safeguards_.regression.empty() || life_.has_used_slot();
+  const bool has_cluster = uses_slot() || registrar_->is_connected();
+  if (has_cluster && !passes_freeze && life_.stage() != Stage::rebooting && !mutants::trust_old_report) {
+    gather_reports(shared_from_this());
+    return;
+  }
+  missing_report_.clear();
+  check_conditions();
+}
+
+void Agent::check_conditions() {
   host_.check_need(if_running<Need>([](Agent& self, const Need& local) {
     self.local_need_ = local;
     self.host_.check_machine(self.if_running<MachineChecks>([](Agent& agent, const MachineChecks& machine) {
@@ -77,6 +89,7 @@ void Agent::act(const todo::Look&) {
 Detached Agent::look(Self self, bool goes_down, MachineChecks machine, MemberChecks cluster) {
   const Call call{self->group_.store().now() + check_timeout, self->stop_};
   const bool with_slot = needs_slot(self->options_.life.strategy, cluster);
+  const std::string missing_report = self->missing_report_;
   Result<bool> asked = true;
   if (with_slot) {
     auto asking = await_registration(self, call);
@@ -97,7 +110,8 @@ Detached Agent::look(Self self, bool goes_down, MachineChecks machine, MemberChe
     Result<GroupView> group = co_await std::move(reading);
     if (group) self->use_policy(*group);
   }
-  if (!with_slot) co_return self->handle(happened::Looked{self->whole_need(), self->life_.slot(), goes_down});
+  if (!with_slot)
+    co_return self->handle(happened::Looked{self->whole_need(), self->life_.slot(), goes_down, false, {}, missing_report});
   // A check that began while the machine waited may end during the read, and its results are older than the slot.
   const Conditions fresh = self->conditions_;
   auto looking = self->group_.look(call);
@@ -112,16 +126,31 @@ Detached Agent::look(Self self, bool goes_down, MachineChecks machine, MemberChe
     looked.moved = self->left_behind_ && slot == &self->left_behind_->slot;
     looked.members = slot->claim.members;
   }
+  looked.missing_report = missing_report;
   self->handle(looked);
 }
 
 void Agent::act(const todo::CheckHealth& what) {
   if (std::exchange(checking_health_, true)) return;
-  host_.check_health(what.undrained, if_running<Done>([what](Agent& self, const Done& done) {
+  host_.check_health(what.undrained ? HealthScope::all : HealthScope::commands,
+                     if_running<Checks>([what, epoch = epoch_](Agent& self, const Checks& checks) {
                        self.checking_health_ = false;
-                       if (done.ok && what.undrained) return self.check_members_are_back();
-                       self.handle(happened::Health{done.ok, done.detail});
+                       if (epoch != self.epoch_ && self.life_.is_recovering()) return self.act(what);
+                       self.judge_health(checks, what.undrained);
                      }));
+}
+
+void Agent::judge_health(const Checks& checks, bool undrained) {
+  // Between reboots, `healthy` says whether the commands pass, whatever was recorded or accepted.
+  const std::optional<Check> problem = first_problem(life_.is_recovering() ? safeguards_ : Safeguards{}, checks);
+  const bool has_regressed = !safeguards_.regression.empty();
+  if (problem) handle(happened::Health{false, problem->detail, Cause::health, problem->outcome == Check::Outcome::failed});
+  // Until the machine is stuck its services may be starting, and while it is drained its steps cannot show a repair.
+  if (life_.is_stuck() && !has_regressed) set_safeguards(probation_.begin(safeguards_));
+  if (has_regressed ? undrained : life_.is_stuck()) record_checks(checks);
+  if (problem || stop_->raised()) return;
+  if (undrained) return check_members_are_back();
+  handle(happened::Health{});
 }
 
 void Agent::check_members_are_back() {
@@ -139,7 +168,8 @@ Now Agent::now() const {
   Now at{conditions_};
   at.time = group_.store().now();
   at.wall = host_.wall();
-  at.has_regressed = !safeguards_.regression.empty();
+  // A second reboot with the same slot takes the update to no further machine, and may be what ends the freeze.
+  if (at.group == GroupState::frozen && life_.has_used_slot()) at.group = GroupState::full;
   if (uses_slot() && options_.life.strategy != Strategy::off) {
     if (!registrar_->is_settled() || !policy_is_known_) at.connection = not_connected;
     at.identity = registrar_->hindrance().empty() ? other_slot_ : registrar_->hindrance();

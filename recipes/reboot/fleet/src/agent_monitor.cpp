@@ -3,7 +3,7 @@
 
 #include "conclave/locksmith_fleet/agent.hpp"
 
-/// How an agent notices that a drain has become pointless, that a reboot did harm, or that its cluster was replaced.
+/// How an agent notices that a drain has become pointless, that an instance fails, or that its cluster was replaced.
 namespace conclave::locksmith::fleet {
 
 namespace {
@@ -26,12 +26,9 @@ Detached Agent::monitor(Self self) {
     } else if (is_slow_due && self->is_at_rest()) {
       if (!self->conditions_.machine.service.empty()) self->poll_service_gate();
       if (self->safeguards_.on_probation || !self->failing_.empty()) self->poll_instances();
-    } else if (is_slow_due && self->life_.stage() == Stage::verifying) {
-      // Until then a failing instance may still be starting.
-      const bool is_stuck = self->life_.needs_person() || self->life_.need().wish > self->life_.journal().wish;
-      if (is_stuck && self->safeguards_.regression.empty()) self->set_safeguards(self->probation_.begin(self->safeguards_));
-      if (is_stuck || !self->safeguards_.regression.empty()) self->poll_instances();
     }
+    if (is_slow_due && (self->is_at_rest() || self->life_.is_recovering())) self->review_retry();
+    if (is_slow_due) self->poll_probation();
     auto resting = recipes::core::pause(store, interval, Call{Instant::max(), self->stop_});
     (void)co_await std::move(resting);
   }
@@ -61,24 +58,28 @@ void Agent::poll_service_gate() {
 void Agent::poll_instances() {
   if (std::exchange(is_polling_instances_, true)) return;
   host_.check_services(ServiceCheck::check, if_running<Done>([](Agent& self, const Done& check) {
-                         if (check.ok) return self.record_instances({}, false);
-                         if (!self.safeguards_.on_probation) return self.record_instances(check.detail, false);
-                         self.host_.check_services(ServiceCheck::health,
-                                                   self.if_running<Done>([check](Agent& agent, const Done& health) {
-                                                     agent.record_instances(check.detail, !health.ok);
-                                                   }));
+                         self.is_polling_instances_ = false;
+                         if (!self.is_at_rest()) return;  // the drain may have stopped the services
+                         self.failing_ = check.ok ? "" : check.detail;
+                         self.tell();
                        }));
 }
 
-void Agent::record_instances(const std::string& failing, bool passed_before) {
-  is_polling_instances_ = false;
-  if (!is_at_rest() && life_.stage() != Stage::verifying) return;  // the drain may have stopped the services
-  failing_ = failing;
-  const bool had_regressed = !safeguards_.regression.empty();
-  set_safeguards(probation_.record(safeguards_, failing, passed_before, group_.store().now()));
-  if (stop_->raised()) return;
-  if (!had_regressed && !safeguards_.regression.empty() && is_at_rest()) host_.notify({"failure", "since the reboot: " + failing});
-  tell();
+void Agent::review_retry() {
+  if (!safeguards_.retries_drain || !local_need_ || (uses_slot() && !policy_is_known_)) return;
+  const bool is_held_back = conditions_.group == GroupState::paused || queue_is_frozen_ || !conditions_.restore.empty();
+  if (whole_need().needed && options_.life.strategy != Strategy::off && !is_held_back) return;
+  if (std::exchange(is_ending_retry_, true)) return;
+  host_.check_services(ServiceCheck::undrain, if_running<Done>([epoch = epoch_](Agent& self, const Done& done) {
+                         self.is_ending_retry_ = false;
+                         if (done.ok && epoch == self.epoch_) self.set_retries_drain(false);
+                       }));
+}
+
+void Agent::set_retries_drain(bool retries) {
+  Safeguards changed = safeguards_;
+  changed.retries_drain = retries;
+  set_safeguards(std::move(changed));
 }
 
 void Agent::set_safeguards(Safeguards safeguards) {

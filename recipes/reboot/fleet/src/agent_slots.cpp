@@ -72,7 +72,13 @@ Detached Agent::release(Self self, todo::Release what) {
   const bool is_behind = self->left_behind_ && self->left_behind_->slot.token == what.token;
   const Group group = is_behind ? self->left_behind_->group : self->group_;
   Call call{self->group_.store().now() + seconds(10), self->stop_};
-  if (!what.token.is_zero()) {
+  if (!what.token.is_zero() && self->safeguards_.on_probation) {
+    // The next machine must find this one on probation, however soon after the release it dies.
+    self->tell();
+    auto flushing = Registrar::flush(self->registrar_, call);
+    released = co_await std::move(flushing);
+  }
+  if (released && !what.token.is_zero()) {
     ReleaseRequest request;
     request.machine = is_behind ? self->left_behind_->slot.claim.machine : self->options_.machine.machine;
     request.boot = self->options_.machine.boot;

@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include "conclave/locksmith_fleet/group.hpp"
+#include "probation.hpp"
 #include "requests.hpp"
 
 namespace conclave::locksmith::fleet {
@@ -32,7 +33,7 @@ Result<void> may_release(const GroupView& view, const SlotView& slot, const Rele
 }  // namespace
 
 Task<Result<bool>> Group::give_back(Group self, ReleaseRequest request, Call call) {
-  auto settling = await_undone(self, request.machine, call);
+  auto settling = self.slots().settle(request.machine, call);
   Result<bool> settled = co_await std::move(settling);
   if (!settled) co_return settled;
   // A daemon's own release depends on nothing but its slot and the policy.
@@ -44,15 +45,15 @@ Task<Result<bool>> Group::give_back(Group self, ReleaseRequest request, Call cal
   if (found == nullptr || (request.token && found->token != *request.token)) co_return false;
   const SlotView slot = *found;
   if (const auto may = may_release(*view, slot, request); !may) co_return fail(may.error());
-  Txn txn;
-  txn.when(Compare::create_revision_is(slot.key, slot.token));
+  Txn txn = self.slots().release(request.machine, slot.key, slot.token);
   if (request.deed == Deed::auto_released) {
     txn.when(Compare::missing(self.key("due", request.machine))).when(Compare::missing(self.key("alive", request.machine)));
     txn.when(Compare::mod_revision_is(self.budget_, view->policy_revision));
     txn.when(none_since(self.directory("lost"), Compare::Target::create, view->revision));
     txn.then(put(self.key("lost", request.machine), to_json(slot.claim)));
   }
-  txn.then(erase(slot.key)).then(erase(self.key("machine", request.machine))).then(erase(self.key("due", request.machine)));
+  txn.then(erase(self.key("due", request.machine)));
+  if (request.deed == Deed::released) txn.then(erase(self.notified_key()));
   const bool has_rebooted = request.deed == Deed::released || request.deed == Deed::unlocked;
   if (has_rebooted && view->rests_after_release && view->policy.spacing.count() > 0) {
     Write::LeaseGrant grant{LeaseId{}, view->policy.spacing, self.keeper_.owner, "locksmith: spacing"};
@@ -70,6 +71,11 @@ Task<Result<bool>> Group::give_back(Group self, ReleaseRequest request, Call cal
 }
 
 Task<Result<Policy>> Group::change_policy(Group self, Edit edit, Entry entry, bool over_broken, Call call) {
+  if (entry.deed == Deed::resumed) {
+    auto ending = end_restored_probations(self, call);
+    Result<bool> ended = co_await std::move(ending);
+    if (!ended) co_return fail(std::move(ended.error()));
+  }
   while (true) {
     auto asked = execute<RangeResult>(self.store(), newest(row_of(self.budget_)), call);
     auto row = co_await std::move(asked);
@@ -171,8 +177,8 @@ Task<Result<bool>> Group::forget_machine(Group self, std::string machine, std::s
                    "the daemon of " + machine + " is running and would register it again; stop the daemon first");
   Txn txn;
   txn.when(Compare::missing(self.key("machine", machine))).when(Compare::missing(self.key("alive", machine)));
-  txn.then(erase(self.key("known", machine))).then(erase(self.key("lost", machine))).then(erase(self.key("wish", machine)));
-  txn.then(erase(self.key("visitor", machine))).then(erase(self.key("unhealthy", machine)));
+  for (const char* const part : {"known", "lost", "wish", "visitor", "unhealthy", "ask", "accept"})
+    txn.then(erase(self.key(part, machine)));
   if (!view->policy_revision.is_zero()) {
     PutOp touch = put(self.budget_, {});  // what goes by a percentage is decided anew
     touch.ignore_value = true;

@@ -42,10 +42,17 @@ bool set_presence(MachineView& machine, std::optional<Presence> presence) {
     return std::tuple(of.has_value(), of && of->healthy, of && !of->failing.empty(), of && of->regressed);
   };
   const bool changed = health(machine.presence) != health(presence);
-  if (!presence) machine.last_unhealthy = machine.presence;
   machine.presence = std::move(presence);
   machine.has_daemon = true;
   return changed;
+}
+
+/// The health of a daemon that has just written this `unhealthy` record.
+Presence presence_behind(Presence record) {
+  if (!record.on_probation) return record;
+  record.failing = record.detail;
+  record.regressed = false;
+  return record;
 }
 
 /// Whether the event has changed the slots, the queue or the machines in a way that can matter.
@@ -55,7 +62,11 @@ bool apply_event(const Group& group, GroupView& view, const conclave::Event& eve
   const bool exists = event.kind == EventKind::put;
   if (key.part == "alive")
     return set_presence(find_or_add(view, key.name), exists ? std::optional(presence_from_json(kv.value)) : std::nullopt);
-  if (key.part == "unhealthy") return set_presence(find_or_add(view, key.name), exists ? presence_from_json(kv.value) : Presence{});
+  if (key.part == "unhealthy") {
+    MachineView& machine = find_or_add(view, key.name);
+    machine.last_unhealthy = exists ? std::optional(presence_from_json(kv.value)) : std::nullopt;
+    return set_presence(machine, presence_behind(machine.last_unhealthy.value_or(Presence{})));
+  }
   if (key.part == "slot") {
     if (event.is_create()) view.slots.push_back(slot_from(group, kv));
     if (!exists) std::erase_if(view.slots, [&](const SlotView& slot) { return slot.key == kv.key; });
@@ -96,7 +107,6 @@ auto conclusions(const Group& group, const GroupView& view, const std::string& k
 
 Watches Group::watch_health(Waiting& waiting, GroupView view, std::string machine) const {
   const Revision from = view.revision.next();
-  const bool has_limit = view.policy.unhealthy_max.has_value();
   const bool was_frozen = is_frozen(view, store().wall_millis(), machine);
   const auto copy = std::make_shared<GroupView>(std::move(view));
   const auto matters = [group = *this, copy, machine = std::move(machine), was_frozen](const WatchEvents& batch) {
@@ -106,7 +116,6 @@ Watches Group::watch_health(Waiting& waiting, GroupView view, std::string machin
   // A group can have many holders, so they do not watch the updates of presences.
   Watches watches;
   watches.push_back(watch_if(store(), waiting, {.keys = Keys::prefix(directory("unhealthy")), .from = from}, matters));
-  if (!has_limit) return watches;
   watches.push_back(watch_if(store(), waiting, {.keys = Keys::prefix(directory("slot")), .from = from}, matters));
   watches.push_back(watch_if(store(), waiting, {.keys = Keys::prefix(directory("alive")), .from = from, .no_put = true}, matters));
   return watches;

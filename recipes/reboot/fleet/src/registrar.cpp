@@ -21,11 +21,17 @@ std::string text_of(const Presence& presence) { return "host '" + presence.host 
 /// The part of a presence that matters to a freeze, or empty if the machine is well. Each change makes a concurrent grant
 /// start over, so it leaves out a check's output, which may differ every time.
 std::string health_record(const Presence& presence) {
-  if (presence.healthy && presence.failing.empty() && !presence.regressed) return {};
+  if (presence.healthy && presence.failing.empty() && !presence.regressed && !presence.on_probation) return {};
   Presence health;
   health.healthy = presence.healthy;
   if (!presence.failing.empty()) health.failing = "a service failed at its last report";
   health.regressed = presence.regressed;
+  if (presence.on_probation) {
+    // The record counts only once the presence has expired, and then the machine has regressed. Version 0.4.0 reads it so too.
+    health.detail = std::exchange(health.failing, std::string(stopped_reporting));
+    health.regressed = health.on_probation = true;
+    health.cluster = presence.cluster;
+  }
   return to_json(health);
 }
 
@@ -34,17 +40,40 @@ std::string health_record(const Presence& presence) {
 Registrar::Registrar(Group group, KeeperOptions keeper, std::string machine)
     : group_(std::move(group)), keeper_(group_.hub()->keeper(keeper)), ttl_(keeper.ttl), machine_(std::move(machine)) {}
 
-void Registrar::tell(Presence presence) {
+void Registrar::start(std::string former_boot) {
+  former_boot_ = std::move(former_boot);
+  run(shared_from_this());
+}
+
+void Registrar::tell(Presence presence, Revision answered) {
   Presence same = presence;
   same.since = presence_.since;
-  if (same == presence_) return;
-  presence_ = std::move(presence);
+  if (same == presence_ && answered == answered_) return;
+  if (same != presence_) presence_ = std::move(presence);
+  answered_ = answered;
   dirty_ = true;
+  is_stored_ = false;
   changed_.tell();
 }
 
+Task<Result<bool>> Registrar::flush(std::shared_ptr<Registrar> self, Call call) {
+  while (!self->is_stored_ && !self->has_twin_) {
+    Waiting waiting(self->group_.store(), call);
+    const Subscription on_announced = self->announced_.add([promise = waiting.promise()] { promise->set(true); });
+    Result<bool> announced = co_await waiting.wait();
+    if (!announced) co_return fail(announced.error().code, "this machine's report has not reached the cluster");
+  }
+  co_return true;
+}
+
+bool Registrar::is_connected() const {
+  const KeptLeasePtr lease = lease_.lock();
+  return lease && lease->is_alive();
+}
+
 bool Registrar::is_own(const Presence& presence) const {
-  return presence.boot == presence_.boot && presence.host == presence_.host;
+  const bool is_former = !former_boot_.empty() && presence.boot == former_boot_;
+  return (presence.boot == presence_.boot || is_former) && presence.host == presence_.host;
 }
 
 Txn Registrar::announcement(LeaseId lease) const {
@@ -56,16 +85,22 @@ Txn Registrar::announcement(LeaseId lease) const {
     txn.then(erase(group_.key("unhealthy", machine_)));
   else if (health != stored_health_)
     txn.then(put(group_.key("unhealthy", machine_), health));
+  if (presence_.on_probation)
+    txn.then(put(group_.key("probation", machine_), std::to_string(answered_.value()), lease));
+  else
+    txn.then(erase(group_.key("probation", machine_))).then(erase(group_.key("ask", machine_)));
   txn.otherwise(row_of(alive_key()));
   return txn;
 }
 
 void Registrar::settle(std::string hindrance) {
   if (hindrance.empty()) other_until_.reset();
+  has_twin_ = other_until_ && group_.store().now() >= *other_until_;
   const bool same = is_settled_ && hindrance == hindrance_;
   is_settled_ = true;
   hindrance_ = std::move(hindrance);
   if (!same) settled_.tell();
+  announced_.tell();
 }
 
 void Registrar::see_other(const Presence& other) {
@@ -85,6 +120,8 @@ Detached Registrar::run(Self self) {
     auto granting = self->keeper_->lease(call);
     Result<KeptLeasePtr> lease = co_await std::move(granting);
     if (lease) {
+      self->lease_ = *lease;
+      self->stored_health_.clear();  // an operator may have accepted the silence, which deletes the record
       self->dirty_ = true;
       auto serving = serve(self, *lease);
       (void)co_await std::move(serving);
@@ -124,6 +161,8 @@ Task<Result<bool>> Registrar::announce(Self self, LeaseId lease) {
   if (succeeded(*reply)) {
     self->written_ = reply->header.revision;
     self->stored_health_ = std::move(health);
+    self->is_stored_ = !self->dirty_;
+    self->former_boot_.clear();
     self->settle({});
     co_return true;
   }

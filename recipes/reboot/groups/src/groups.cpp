@@ -144,6 +144,11 @@ Result<bool> Group::forget(std::string machine, std::string by, Wait wait) {
                            [machine, by](const fleet::Group& of, Call call) { return of.forget(machine, by, std::move(call)); });
 }
 
+Result<bool> Group::accept(std::string machine, std::string by, Wait wait) {
+  return state_->ask<bool>(bounded(std::move(wait)),
+                           [machine, by](const fleet::Group& of, Call call) { return of.accept(machine, by, std::move(call)); });
+}
+
 void Group::meet(std::function<void(Result<bool>)> done, std::string machine, Wait wait) {
   state_->ask<bool>(
       bounded(std::move(wait)), [machine](const fleet::Group& of, Call call) { return of.meet(machine, std::move(call)); },

@@ -108,23 +108,35 @@ TEST_CASE("no slot is given while the group is paused, resting, frozen or cannot
   CHECK(judge(view, "place-a", now).slot);
 }
 
-TEST_CASE("a failing machine counts for unhealthy_max; without a limit only a regression freezes the group") {
+TEST_CASE("a regression freezes the group whatever unhealthy_max allows, and only regressed machines pass") {
   GroupView view = group(1);
-  view.machines = {machine("a", true), failing("b", false)};
+  if (GENERATE(false, true)) view.policy.unhealthy_max = Amount{Amount::Kind::absolute, 5};
+  view.machines = {failing("a", false), machine("b", true), machine("c", true)};
+  view.waiters = {waiter(10, "a"), waiter(11, "b")};
   CHECK_FALSE(is_frozen(view, now));
   view.machines[1] = failing("b", true);
-  CHECK(explain(view, now, "a") ==
-        "b (web is down) began to fail after a reboot; repair the service, or go on with `locksmithctl group set unhealthy_max=1`");
-  view.policy.unhealthy_max = Amount{Amount::Kind::absolute, 1};
-  CHECK_FALSE(is_frozen(view, now));
-  view.machines.push_back(failing("c", false));
-  CHECK(is_frozen(view, now));
+  CHECK(judge(view, "place-a", now).why_not ==
+        "b (web is down) began to fail after a reboot; repair it, or go on with `locksmithctl accept b`");
+  CHECK(freeze_notice(view, now).exempt == "b");
+  view.machines[2] = failing("c", true);
+  CHECK(judge(view, "place-b", now).slot);
 }
 
-TEST_CASE("failing machines pass the queue of a frozen group, unless other machines are down") {
+TEST_CASE("a machine that stops reporting on probation has regressed, unless it holds a slot") {
+  GroupView view = group(2);
+  view.machines = {machine("a", true)};
+  view.machines[0].last_unhealthy = presence_from_json(R"({"regressed":true,"on_probation":true})");
+  CHECK_FALSE(is_frozen(view, now));
+  view.machines[0].presence.reset();
+  CHECK(is_frozen(view, now));
+  view.slots = {slot(0, "a")};
+  CHECK_FALSE(is_frozen(view, now));
+}
+
+TEST_CASE("failing machines pass a freeze by unhealthy_max, unless other machines are down") {
   GroupView view = group(1);
   view.policy.unhealthy_max = Amount{};
-  view.machines = {machine("a", true), failing("b", false), failing("c", true)};
+  view.machines = {machine("a", true), failing("b", false), failing("c", false)};
   view.waiters = {waiter(10, "a"), waiter(11, "b"), waiter(12, "c")};
   CHECK_FALSE(judge(view, "place-a", now).slot);
   CHECK(judge(view, "place-b", now).slot);

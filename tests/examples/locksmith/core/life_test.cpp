@@ -230,6 +230,7 @@ TEST_CASE("whatever happens in whatever order, nothing is done that was not writ
     std::uint64_t boot = 1;
     const auto boot_name = [&] { return "boot-" + std::to_string(boot); };
     bench.happens(happened::Began{boot_name(), {}});
+    bool has_rebooted = false;  // since it was last idle, by its journal or by its slot
     for (int step = 0; step < 60; ++step) {
       bench.now.time += Duration(prng.below(40'000'000'000));
       bench.now.window_open = prng.chance(3, 4);
@@ -259,10 +260,13 @@ TEST_CASE("whatever happens in whatever order, nothing is done that was not writ
         event = happened::Began{boot_name(), bench.disk};
       }
       const Stage before = bench.life.stage();
+      if (std::holds_alternative<happened::SlotSeen>(event) && of_boot != boot_name()) has_rebooted = true;
       for (const Effect& effect : bench.life.step(event, bench.now)) {
         const std::string name = name_of_effect(effect);
         INFO(name << " in " << name_of(before));
         if (const auto* save = std::get_if<todo::Save>(&effect)) bench.disk = save->journal;
+        if (name == "save checking" && bench.disk->boot != boot_name()) has_rebooted = true;
+        if (name == "save idle") has_rebooted = false;
         if (name == "drain") REQUIRE(bench.disk->stage == Stage::draining);
         if (name == "reboot") {
           REQUIRE(bench.disk->stage == Stage::rebooting);
@@ -272,7 +276,7 @@ TEST_CASE("whatever happens in whatever order, nothing is done that was not writ
         }
         if (name == "released") {
           REQUIRE(bench.disk->stage == Stage::releasing);
-          REQUIRE(bench.disk->boot != boot_name());
+          REQUIRE(has_rebooted);
         }
         if (name == "returned") REQUIRE(bench.disk->stage == Stage::returning);
       }

@@ -89,18 +89,21 @@ class FakeMachine final : public fleet::Host {
   void check_shutdown(bool, std::function<void(bool)> done) override { answer(done, false); }
   void check_machine(std::function<void(MachineChecks)> done) override { answer(done, {}); }
   void check_members(std::vector<std::string>, std::function<void(MemberChecks)> done) override { answer(done, {}); }
-  void run_hooks(bool before, OnDone done) override {
-    if (!before) return answer(done, {});
+  void run_hooks(fleet::HookCall call, OnDone done) override {
+    if (!call.before) return answer(done, {});
     drain_done_ = std::move(done);
   }
   void stop_drain() override { answer(std::exchange(drain_done_, nullptr), {false, "stopped"}); }
   [[nodiscard]] std::string drain_progress() const override { return {}; }
   void check_services(fleet::ServiceCheck what, OnDone done) override {
-    answer(done, is_failing_ && what != fleet::ServiceCheck::gate ? fleet::Done{false, "web is down"} : fleet::Done{});
+    answer(done, is_failing_ && what == fleet::ServiceCheck::check ? fleet::Done{false, "web is down"} : fleet::Done{});
   }
   void warn_users(std::function<void(bool)> done) override { answer(done, false); }
   void reboot(std::function<void(fleet::NoReboot)>) override { wants_reboot_ = true; }
-  void check_health(bool, OnDone done) override { answer(done, {}); }
+  void check_health(fleet::HealthScope scope, std::function<void(Checks)> done) override {
+    const bool fails = is_failing_ && (scope == fleet::HealthScope::monitored || scope == fleet::HealthScope::all);
+    answer(done, Checks{Check{"step web", fails ? Check::Outcome::failed : Check::Outcome::passed, "web is down"}});
+  }
   void notify(const todo::Notify&) override {}
   [[nodiscard]] Result<OffsetAt> zone(const std::string&) override { return fixed_offset(0); }
   void show(const fleet::Shown& shown) override {

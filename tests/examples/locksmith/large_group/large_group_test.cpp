@@ -126,6 +126,19 @@ TEST_CASE("the bytes that a group costs grow in proportion to its size") {
   }
 }
 
+TEST_CASE("a drain asks only five of the machines on probation for a report") {
+  Fleet fleet(9, {});
+  for (std::size_t i = 0; i < 8; ++i) {
+    fleet.machines[i].need_reboot();
+    reboot(fleet.await_drain());
+  }
+  const Revision before = fleet.group.status()->revision;
+  fleet.machines.back().need_reboot();
+  fleet.await_drain();
+  const auto asked = fleet.client.range(recipes::core::rows_of("/conclave/reboot/default//ask/")).value();
+  CHECK(std::ranges::count_if(asked.kvs, [&](const KeyValue& kv) { return kv.mod_revision > before; }) == 5);
+}
+
 TEST_CASE("a regression stops a drain, reaches every waiter, and lets the failing machine pass the queue") {
   Fleet fleet(5, {});
   FakeMachine& first = fleet.machines.front();

@@ -34,7 +34,7 @@ struct MachineView {
   std::optional<Presence> presence;  ///< nothing: its daemon is not heard
   bool was_auto_released = false;    ///< it lost its slot and was not heard since
   bool has_daemon = true;            ///< else it speaks FleetLock, and nobody knows whether it is well
-  /// Its last presence, if that was unhealthy or failing. It outlives the daemon, so a crash does not end a freeze.
+  /// What counts while there is no presence. It outlives the daemon, so a crash ends no freeze, and on probation begins one.
   std::optional<Presence> last_unhealthy{};
   [[nodiscard]] bool is_healthy() const { return presence && presence->healthy; }
 };
@@ -77,7 +77,7 @@ struct GroupView {
 /// Slots in use beyond those there are, after these became fewer.
 [[nodiscard]] std::uint64_t over_committed(const GroupView& view);
 
-/// A machine with a service instance that fails its checks.
+/// A machine that has regressed, or has a service instance that fails its checks.
 struct Failure {
   std::string detail;
   bool regressed = false;
@@ -89,8 +89,11 @@ struct Failure {
 [[nodiscard]] std::vector<std::string> unhealthy_names(const GroupView& view, WallMillis now);
 /// That do nothing before somebody has looked at them.
 [[nodiscard]] std::uint64_t machines_that_need_a_person(const GroupView& view);
-/// More machines are unhealthy than the policy allows or, if it sets no limit, a machine has regressed. If `machine` is failing,
-/// failing machines do not count, because its fix may need a reboot. Unlike state_of(), it also holds for a paused group.
+/// The machines on which something that worked before their reboot is missing or fails, which includes their reporting.
+[[nodiscard]] std::vector<const MachineView*> regressed_machines(const GroupView& view);
+/// If `machine` is failing, failing machines do not count, because its fix may need a reboot.
+[[nodiscard]] bool exceeds_unhealthy_max(const GroupView& view, WallMillis now, std::string_view machine = {});
+/// A machine has regressed and `machine` has not, or exceeds_unhealthy_max(). Unlike state_of(), it also holds for a paused group.
 [[nodiscard]] bool is_frozen(const GroupView& view, WallMillis now, std::string_view machine = {});
 /// For a frozen group: the machines that cause the freeze, and how to end it.
 [[nodiscard]] std::string explain_freeze(const GroupView& view, WallMillis now);

@@ -57,7 +57,6 @@ struct Now : Conditions {
   Instant time{};  ///< of a clock that is never set
   WallMillis wall = 0;
   WallMillis window_changes = 0;  ///< when the window opens or closes next; zero: not foreseen
-  bool has_regressed = false;     ///< the machine has told its group that its reboot broke a service instance
 };
 
 namespace happened {
@@ -87,6 +86,7 @@ struct Looked {
   bool goes_down = false;  ///< a shutdown is under way, whoever asked for it
   bool moved = false;      ///< the slot is from before the machine got another group or id
   std::vector<std::string> members{};  ///< that the slot's claim names
+  std::string missing_report{};        ///< says which machine on probation has not confirmed that it still works
 };
 struct LookFailed {
   std::string detail;
@@ -107,7 +107,10 @@ struct Health {
   bool ok = true;
   std::string detail;
   Cause cause = Cause::health;  ///< if it is not ok
+  bool is_certain = true;       ///< false: a step cannot tell yet
 };
+/// An operator has accepted the checks that fail.
+struct Accepted {};
 struct Released {};
 struct ReleaseFailed {
   std::string detail;
@@ -117,7 +120,8 @@ struct Woken {};
 }  // namespace happened
 using Event = std::variant<happened::Began, happened::NeedKnown, happened::SlotSeen, happened::SlotGone, happened::QueueFailed,
                            happened::Looked, happened::LookFailed, happened::HooksDone, happened::UsersWarned,
-                           happened::RebootFailed, happened::Health, happened::Released, happened::ReleaseFailed, happened::Woken>;
+                           happened::RebootFailed, happened::Health, happened::Released, happened::ReleaseFailed, happened::Woken,
+                           happened::Accepted>;
 
 namespace todo {
 /// Puts it on the disk, for good, before anything that comes after.
@@ -180,6 +184,12 @@ class Life {
   /// The machine is drained, at least in part, and no reboot is under way. Its driver must then keep the need and the conditions
   /// of interrupts_drain() fresh.
   [[nodiscard]] bool is_preparing() const;
+  /// The machine has rebooted and has not yet passed its checks.
+  [[nodiscard]] bool is_recovering() const;
+  /// It has been so for too long, or has failed under traffic, so its services are not just slow to start.
+  [[nodiscard]] bool is_stuck() const { return is_recovering() && needs_operator_; }
+  /// The machine has rebooted since it took the slot that it holds.
+  [[nodiscard]] bool has_used_slot() const { return !slot_.is_zero() && slot_ == used_slot_; }
 
  private:
   using Effects = std::vector<Effect>;
@@ -197,6 +207,7 @@ class Life {
   void on(const happened::Released& released, const Now& now, Effects& out);
   void on(const happened::ReleaseFailed& failed, const Now& now, Effects& out);
   void on(const happened::Woken& woken, const Now& now, Effects& out);
+  void on(const happened::Accepted& accepted, const Now& now, Effects& out);
 
   void enter(Stage stage, std::string detail = {});
   void enter(Stage stage, Obstacle obstacle);
@@ -223,6 +234,17 @@ class Life {
   void hold(Obstacle why, const Now& now);
   /// A health check or a post-reboot hook has failed. It is retried without limit, but after a while an operator is needed.
   void stall(Cause cause, std::string detail, const Now& now);
+  /// After stall(): whether it acts on a request for another reboot, in place of the next retry.
+  bool reboot_again(const Now& now, Effects& out);
+  void readmit(const happened::Looked& looked, const Now& now, Effects& out);
+  void refuse_readmission(std::string why, const Now& now);
+  /// A Look had no result. It is repeated, but a drained machine does not wait for ever.
+  void look_again(const Obstacle& why, const Now& now, Effects& out);
+  /// Notes in the journal what the coming reboot is for.
+  void note_need();
+  void begin_drain(const Now& now, Effects& out);
+  /// Ends an attempt that did not lead to a reboot, once its drain is undone.
+  void end_attempt(const Now& now, Effects& out);
   void release(Stage stage, std::string detail, Effects& out);
   [[nodiscard]] bool keeps_failing() const { return failed_attempts_ >= options_.failed_attempts_max; }
   [[nodiscard]] bool may_still_reboot() const;
@@ -247,6 +269,7 @@ class Life {
   bool needs_operator_ = false;  ///< in this stage
   Need need_;
   Revision slot_;
+  Revision used_slot_;        ///< the last slot that was seen to be from an earlier boot
   Journal journal_;           ///< as it is on the disk
   std::string rebooted_for_;  ///< the reason of the last reboot, until the need was seen gone; then empty
   bool healthy_ = true;
@@ -260,6 +283,9 @@ class Life {
   bool holding_ = false;       ///< see hold()
   bool is_stopping_drain_ = false;  ///< `detail_` says why
   bool is_stopped_ = false;         ///< by a restore of the cluster
+  bool is_readmitting_ = false;     ///< reboot_again() waits for its Look
+  bool has_passed_ = false;         ///< a health check, in this stage
+  std::string readmission_obstacle_;
   std::string release_detail_;
   std::optional<Instant> stalled_since_;  ///< the first failure in this stage
   WindowFit window_fit_;

@@ -18,7 +18,7 @@ struct MachineStatus {
   bool has_daemon = false;
   bool is_reporting = false;
   bool is_healthy = false;  ///< false unless it is reporting
-  bool is_failing = false;  ///< one of its service instances fails its checks, see failure_of()
+  bool is_failing = false;  ///< it has regressed or has a failing instance, see failure_of()
   bool has_regressed = false;
   bool needs_operator = false;
   bool holds_slot = false;
@@ -30,7 +30,7 @@ struct MachineStatus {
   /// overdue or needs an operator.
   std::string blocked_by;
   std::string detail;
-  std::string failure;  ///< names the failing instance
+  std::string failure;  ///< names the regression, or else the failing instance
 
   /// The host name, or else the id.
   [[nodiscard]] const std::string& name() const { return host.empty() ? id : host; }
@@ -47,6 +47,9 @@ struct MachineStatus {
 
 /// Whether the machine is drained, or being drained, and its daemon will undo that because of a pause.
 [[nodiscard]] bool undoes_drain_on_pause(const MachineStatus& machine);
+
+/// Whether `locksmithctl accept` has anything to accept. Errors: invalid_argument, which says what leads on instead.
+[[nodiscard]] Result<bool> needs_acceptance(const MachineStatus& machine);
 
 /// The id of the machine that `name` means: an id, or else a host name. Errors: key_not_found; invalid_argument if several machines
 /// have that host name.

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "conclave/base/ids.hpp"
 #include "conclave/locksmith_core/windows.hpp"
 
 /// What a group keeps in the store beside its policy, as JSON. Reading takes anything: what is missing or of another type is empty.
@@ -54,10 +55,15 @@ struct Presence {
   bool needs_person = false;  ///< it does nothing before somebody has looked; `detail` says at what
   WallMillis needed_since = 0;  ///< when the daemon first saw that a reboot is needed; zero: none is needed
   std::string blocked_by{};     ///< what keeps a needed reboot from going on, as one word (clearance.hpp); `detail` explains it
-  std::string failing{};        ///< names a service instance of the machine that fails its checks; independent of `healthy`
-  bool regressed = false;       ///< the machine began to fail within an hour after its reboot, and still fails
+  std::string failing{};        ///< names the regression, or else a service instance that fails its checks
+  bool regressed = false;       ///< something that worked before the machine's last drain is missing or fails
+  bool on_probation = false;    ///< it has not regressed, but will have if it stops reporting
+  ClusterId cluster{};          ///< in which it is on probation
+  bool accepts = false;         ///< its daemon knows `locksmithctl accept`
   bool operator==(const Presence&) const = default;
 };
+/// The regression of a machine whose presence has expired on probation.
+inline constexpr std::string_view stopped_reporting = "stopped reporting";
 [[nodiscard]] std::string to_json(const Presence& presence);
 [[nodiscard]] Presence presence_from_json(std::string_view text);
 
@@ -84,6 +90,7 @@ enum class Deed : std::uint8_t {
   changed,  ///< the policy
   wished,   ///< that a machine reboots
   forgot,   ///< a machine
+  accepted,  ///< a machine as it is
 };
 [[nodiscard]] std::string_view name_of(Deed deed);
 

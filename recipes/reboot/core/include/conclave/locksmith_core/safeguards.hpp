@@ -1,21 +1,45 @@
 #pragma once
 
+#include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "conclave/base/ids.hpp"
 #include "conclave/base/result.hpp"
 #include "conclave/base/time.hpp"
 
-/// The two reasons for which a daemon holds reboots back after the event: its cluster was replaced, or its last reboot broke a
-/// service instance. Both are on its disk, so that a crash or an upgrade does not end them.
+/// The two reasons for which a daemon holds reboots back after the event: its cluster was replaced, or its last reboot broke
+/// something that worked before. Both are on its disk, so that a crash or an upgrade does not end them.
 namespace conclave::locksmith {
+
+/// The result of one health command, or of one step's `health`.
+struct Check {
+  enum class Outcome : std::uint8_t {
+    passed,
+    failed,
+    unknown,  ///< the step cannot tell yet
+    skipped,  ///< it exists, but was not run
+  };
+  std::string name;  ///< the same after a reboot, such as "step 20-discovery"
+  Outcome outcome = Outcome::passed;
+  std::string detail{};          ///< why it did not pass; shown without the name
+  bool broken_by_drain = false;  ///< this machine's last drain made it fail, so another machine's drain may do so too
+};
+using Checks = std::vector<Check>;
 
 struct Safeguards {
   ClusterId cluster{};        ///< whose pauses and slots the daemon trusts; zero: it has met none yet
   bool on_probation = false;  ///< the machine has rebooted recently
-  std::string regression{};   ///< the instance that began to fail on probation, until it is healthy again
+  std::string regression{};   ///< what began to fail on probation, until it is repaired or accepted
+  /// The checks that passed before the drain. Without a record, as after a drain by 0.4.0, every check counts.
+  std::optional<std::set<std::string>> baseline{};
+  std::set<std::string> accepted{};  ///< the checks whose failure an operator has accepted
+  bool retries_drain = false;        ///< the last drain timed out, and its steps may stay drained for the next attempt
+  std::string watched_boot{};        ///< the boot on probation, until a drain or a clean stop; another boot then means a crash
+  std::int64_t crashes = 0;          ///< in this probation
   bool operator==(const Safeguards&) const = default;
 };
 [[nodiscard]] std::string encode(const Safeguards& safeguards);
@@ -24,22 +48,36 @@ struct Safeguards {
 
 /// It begins anew with each start of the daemon, so no clock that can be set shortens it.
 inline constexpr Duration probation_time = std::chrono::hours(1);
+/// A step that cannot tell for this long, although the cluster is reachable, has failed.
+inline constexpr Duration unknown_time_max = std::chrono::minutes(1);
 
-/// Decides whether a failing instance is put down to the machine's last reboot.
+/// Records what works before a drain. `keep`: the last reboot has not proved itself, so what worked before it still counts.
+[[nodiscard]] Safeguards record_baseline(Safeguards state, const Checks& checks, bool keep);
+/// At the start of the daemon. A crash on probation is a regression, and passing checks do not end that of a second one.
+[[nodiscard]] Safeguards record_boot(Safeguards state, const std::string& boot);
+/// Ends a regression. Whatever fails or is missing now is ignored until it passes before a drain.
+[[nodiscard]] Safeguards accept_failures(Safeguards state, const Checks& checks);
+/// Why a machine that has rebooted must keep its slot: a check that is missing or does not pass, and was not accepted.
+[[nodiscard]] std::optional<Check> first_problem(const Safeguards& state, const Checks& checks);
+/// The same among the checks of the baseline.
+[[nodiscard]] std::optional<Check> first_regression(const Safeguards& state, const Checks& checks);
+
+/// Decides when a regression begins and ends, and when the probation is over.
 class Probation {
  public:
-  /// A regression ends when all instances have passed for `hold`: one that fails under traffic often passes without it.
+  /// A regression ends when the baseline has passed for `hold`: a service that fails under traffic often passes without it.
   explicit Probation(Duration hold) : hold_(hold) {}
 
   /// The machine is back from a reboot.
   [[nodiscard]] Safeguards begin(Safeguards state);
-  /// `failing` names an instance that fails now, or is empty. `passed_before`: one that fails passed before the reboot.
-  [[nodiscard]] Safeguards record(Safeguards state, const std::string& failing, bool passed_before, Instant now);
+  /// `connected`: the daemon reaches the cluster, so an outage does not explain a check whose result is unknown.
+  [[nodiscard]] Safeguards record(Safeguards state, const Checks& checks, bool connected, Instant now);
 
  private:
   Duration hold_;
   std::optional<Instant> began_;
   std::optional<Instant> passing_since_;
+  std::optional<Instant> unknown_since_;
 };
 
 }  // namespace conclave::locksmith

@@ -17,13 +17,29 @@ struct Done {
   bool ok = true;
   std::string detail;
   bool service_objects = false;  ///< it is not ok because a service cannot spare the machine
+  bool timed_out = false;        ///< it is not ok because a step was still running at the timeout
 };
 
-/// The questions for the steps that monitor services. They are cheap, and may be asked during a drain.
+/// The calls for the steps that monitor services. They are cheap, and may be made during a drain.
 enum class ServiceCheck : std::uint8_t {
-  gate,    ///< can the services spare this machine?
-  check,   ///< do all of its instances pass their checks?
-  health,  ///< do those pass that passed before its last reboot?
+  gate,     ///< can the services spare this machine?
+  check,    ///< do all of its instances pass their checks?
+  accept,   ///< stop expecting what does not work now
+  undrain,  ///< end what HookCall::will_retry has left drained
+};
+
+/// Which checks to run. The result always lists every health command and step, the others as skipped.
+enum class HealthScope : std::uint8_t {
+  baseline,   ///< before a drain: the commands. Steps count as passed, because their `drain` records what works
+  commands,   ///< the commands; on a drained machine, only those that the drain did not break
+  monitored,  ///< the commands, and the steps that may be polled
+  all,
+};
+
+struct HookCall {
+  bool before = true;         ///< drain; otherwise undrain
+  bool on_probation = false;  ///< of a drain: the steps add to their record of what works, and do not replace it
+  bool will_retry = false;    ///< of an undrain: the drain timed out, so a step may keep new work away until the next attempt
 };
 
 /// Why a reboot that was asked for does not come.
@@ -49,7 +65,7 @@ class Host {
   /// Need not probe any member if none runs on this machine and `claimed` is empty.
   virtual void check_members(std::vector<std::string> claimed, std::function<void(MemberChecks)> done) = 0;
   /// Before the reboot (drain) or after it. Commands that take too long are stopped and have failed.
-  virtual void run_hooks(bool before, std::function<void(Done)> done) = 0;
+  virtual void run_hooks(HookCall call, std::function<void(Done)> done) = 0;
   /// Ends the drain that runs, if any. Its `done` is still called.
   virtual void stop_drain() = 0;
   /// What the running step of the drain has said last; may be empty.
@@ -58,8 +74,8 @@ class Host {
   virtual void warn_users(std::function<void(bool anybody)> done) = 0;
   /// Called back unless the machine reboots, presently.
   virtual void reboot(std::function<void(NoReboot)> failed) = 0;
-  /// `undrained`: the post-reboot hooks have run, so the checks that fail on a drained machine are included.
-  virtual void check_health(bool undrained, std::function<void(Done)> done) = 0;
+  /// Calls may overlap.
+  virtual void check_health(HealthScope scope, std::function<void(Checks)> done) = 0;
   virtual void notify(const todo::Notify& notice) = 0;
   [[nodiscard]] virtual Result<OffsetAt> zone(const std::string& name) = 0;
   /// Something that people may want to know has changed.
@@ -105,6 +121,8 @@ class Agent : public std::enable_shared_from_this<Agent> {
 
   /// `journal`: what save() wrote last.
   void start(std::optional<Journal> journal);
+  /// Like stop(), but first tells the group that the silence to come is on purpose. Calls `done` within two seconds.
+  void leave(std::function<void()> done) { sign_off(shared_from_this(), std::move(done)); }
   /// Nothing is done any more, and no answer waited for.
   void stop();
   /// The machine's own need is looked at now and not at the next time.
@@ -151,10 +169,30 @@ class Agent : public std::enable_shared_from_this<Agent> {
   void poll_need();
   void poll_service_gate();
   void poll_instances();
-  void record_instances(const std::string& failing, bool passed_before);
+  /// Undrains the steps that wait for another attempt, if none is in sight.
+  void review_retry();
+  void set_retries_drain(bool retries);
   /// Stops the agent if they cannot be saved.
   void set_safeguards(Safeguards safeguards);
   void check_cluster_id(const GroupView& view);
+
+  /// Whether a failure now counts as a regression: the machine is on probation, and no drain has stopped its services.
+  [[nodiscard]] bool is_observed() const;
+  /// Runs the checks of the probation, and answers the requests that came before.
+  void poll_probation();
+  static Detached judge_probation(Self self, Checks checks, Revision asked, std::uint64_t epoch);
+  /// Brings the stored safeguards in line with the stage.
+  void update_safeguards();
+  void record_checks(const Checks& checks);
+  static Detached follow_requests(Self self);
+  static Task<Result<bool>> accept(Self self, KeyValue request);
+  static Detached gather_reports(Self self);
+  /// The rest of a Look.
+  void check_conditions();
+  void drain(const Checks& before);
+  void judge_health(const Checks& checks, bool undrained);
+  static Detached notify_silence(Self self, std::string freeze);
+  static Detached sign_off(Self self, std::function<void()> done);
 
   static Detached follow(Self self);
   static Task<Result<bool>> await_change(Self self, GroupView view, bool with_health);
@@ -193,6 +231,16 @@ class Agent : public std::enable_shared_from_this<Agent> {
   bool is_polling_need_ = false;
   bool is_polling_gate_ = false;
   bool is_polling_instances_ = false;
+  bool is_polling_probation_ = false;
+  bool is_ending_retry_ = false;
+  bool is_drain_stopped_ = false;
+  bool is_leaving_ = false;
+  std::uint64_t epoch_ = 0;     ///< grows with each drain and acceptance, which outdate the checks that are running
+  Revision asked_;              ///< the last request for a report
+  Revision answered_;           ///< the last one before checks that had a result
+  std::string missing_report_;  ///< see happened::Looked
+  std::string slow_report_;     ///< the same while the wait goes on, once it is worth showing
+  std::shared_ptr<recipes::core::Signal> end_report_wait_;  ///< set during that wait
   std::shared_ptr<Registrar> registrar_;
   std::shared_ptr<recipes::core::Signal> stop_ = std::make_shared<recipes::core::Signal>();
   std::shared_ptr<recipes::core::Signal> leave_queue_;

@@ -8,6 +8,7 @@
 
 #include "conclave/locksmith_core/group_view.hpp"
 #include "conclave/recipes_core/place.hpp"
+#include "conclave/recipes_core/reboot_slots.hpp"
 
 /// A group of machines in the store: a reboot lock (docs/internals/recipes.md) with a policy, an order, machines that are known, and a
 /// history. Coroutines over the port of the recipes, so that they run on a client's thread and in the simulation.
@@ -33,6 +34,8 @@ struct Taken {
 
 /// Tells a waiter why it waits. `frozen`: a freeze holds it back, which look_own() does not report.
 using OnWait = std::function<void(const std::string& why, bool frozen)>;
+/// Finds a time zone by its name.
+using ZoneLoader = std::function<Result<OffsetAt>(const std::string& name)>;
 using Watches = std::vector<recipes::core::WatchHold>;
 
 struct ReleaseRequest {
@@ -44,7 +47,7 @@ struct ReleaseRequest {
   std::optional<Revision> token;  ///< only this slot and no later one
 };
 
-/// A value: its calls outlive it. Slots are given as a reboot lock gives them, in one write that holds only if the policy is
+/// A value: its calls outlive it. Slots are given by RebootSlots, in one write that holds only if the policy is
 /// unchanged and nobody got one since it was read; so never are more given than the policy allows at that revision, and none twice.
 class Group {
  public:
@@ -55,6 +58,7 @@ class Group {
   [[nodiscard]] Group sibling(std::string name) const { return Group(hub_, keeper_, std::move(name)); }
   [[nodiscard]] Store& store() const { return hub_->store(); }
   [[nodiscard]] const HubPtr& hub() const { return hub_; }
+  [[nodiscard]] recipes::core::RebootSlots slots() const { return {hub_, keeper_, budget_}; }
 
   /// One read; writes nothing, and makes no group.
   [[nodiscard]] Task<Result<GroupView>> look(Call call) const { return look_at(*this, std::move(call)); }
@@ -70,6 +74,11 @@ class Group {
   /// ends at the call's deadline is no error: `why_not` tells what was missing. Told as it waits: `on_wait`, with why.
   [[nodiscard]] Task<Result<Taken>> take(Claim claim, bool wait, OnWait on_wait, Call call) const {
     return take_slot(*this, std::move(claim), wait, std::move(on_wait), std::move(call));
+  }
+  /// Like take(), which leaves the windows to its caller, but only while a window is open. It is one attempt for outlast_outages():
+  /// a refusal is the error deadline_passed, which comes early if the window has closed during the wait in the queue.
+  [[nodiscard]] Task<Result<SlotView>> take_in_window(Claim claim, ZoneLoader zones, Call call) const {
+    return take_slot_in_window(*this, std::move(claim), std::move(zones), std::move(call));
   }
   /// Whether there was a slot to give back. invalid_argument if the request's deed is not allowed now, saying why.
   [[nodiscard]] Task<Result<bool>> release(ReleaseRequest request, Call call) const {
@@ -97,6 +106,11 @@ class Group {
     return forget_machine(*this, std::move(machine), std::move(by), std::move(call));
   }
 
+  /// Accepts the machine as it is now, and waits until its daemon has done so. False if there is nothing to accept.
+  [[nodiscard]] Task<Result<bool>> accept(std::string machine, std::string by, Call call) const {
+    return accept_machine(*this, std::move(machine), std::move(by), std::move(call));
+  }
+
   /// A machine that has no daemon, and speaks FleetLock instead, counts as one of the group's from now on.
   [[nodiscard]] Task<Result<bool>> meet(std::string machine, Call call) const {
     return meet_machine(*this, std::move(machine), std::move(call));
@@ -111,28 +125,21 @@ class Group {
   [[nodiscard]] std::string key(std::string_view part, std::string_view machine) const {
     return directory(part) + std::string(machine);
   }
-  [[nodiscard]] std::string slot_key(std::uint64_t number) const;
   [[nodiscard]] std::string rest_key() const { return budget_ + "//rest"; }
   /// A key and not a field of the policy, because daemons of 0.2.0 refuse a policy with a field that they do not know.
   [[nodiscard]] std::string rest_after_release_key() const { return budget_ + "//rest-after-release"; }
   [[nodiscard]] std::string resumed_key() const { return budget_ + "//resumed"; }
+  [[nodiscard]] std::string notified_key() const { return budget_ + "//notified"; }
   [[nodiscard]] std::string frozen_key() const { return budget_ + "//frozen"; }
 
  private:
-  struct Terms;  ///< leases that a slot needs by the policy
-  [[nodiscard]] Txn conversion(const PlacePtr& place, const GroupView& view, std::uint64_t number, const std::string& value,
-                               const Claim& claim, const Terms& terms) const;
+  class Admission;
   [[nodiscard]] Op entry_op(Entry entry) const;
 
   static Task<Result<GroupView>> look_at(Group self, Call call);
   static Task<Result<GroupView>> look_at_own(Group self, std::string machine, Call call);
   static Task<Result<Taken>> take_slot(Group self, Claim claim, bool wait, OnWait on_wait, Call call);
-  static Task<Result<Taken>> keep(Group self, SlotView slot, Call call);
-  static Task<Result<Taken>> wait_for_slot(Group self, PlacePtr place, Claim claim, OnWait on_wait, Call call);
-  static Task<Result<Taken>> convert(Group self, PlacePtr place, GroupView view, std::uint64_t number, Claim claim, Call call);
-  static Task<Result<bool>> arrange(Group self, Policy policy, std::shared_ptr<Terms> terms, Call call);
-  static Task<Result<bool>> await_undone(Group self, std::string machine, Call call);
-  static Detached undo(Group self, PlacePtr place, std::uint64_t number, std::string value, Claim claim);
+  static Task<Result<SlotView>> take_slot_in_window(Group self, Claim claim, ZoneLoader zones, Call call);
   static Task<Result<bool>> give_back(Group self, ReleaseRequest request, Call call);
   static Task<Result<Policy>> change_policy(Group self, Edit edit, Entry entry, bool over_broken, Call call);
   static Task<Result<std::vector<Entry>>> read_history(Group self, std::uint64_t count, Call call);
@@ -140,6 +147,7 @@ class Group {
   static Task<Result<bool>> make_wish(Group self, std::string machine, Wish wish, Call call);
   static Task<Result<bool>> remove_wish(Group self, std::string machine, Revision made, Call call);
   static Task<Result<bool>> forget_machine(Group self, std::string machine, std::string by, Call call);
+  static Task<Result<bool>> accept_machine(Group self, std::string machine, std::string by, Call call);
   static Task<Result<bool>> meet_machine(Group self, std::string machine, Call call);
   static Task<Result<bool>> remove_group(Group self, Call call);
 

@@ -17,10 +17,14 @@ class Registrar : public std::enable_shared_from_this<Registrar> {
  public:
   Registrar(Group group, KeeperOptions keeper, std::string machine);
 
-  void start() { run(shared_from_this()); }
+  /// A presence of this host under `former_boot` is replaced at once.
+  void start(std::string former_boot = {});
   void stop() { stop_->raise(); }
-  /// Written when it differs from what stands there.
-  void tell(Presence presence);
+  /// Written when it differs from what stands there. `answered`: the last request for a report that the presence answers.
+  void tell(Presence presence, Revision answered = {});
+  /// Waits until the group has what tell() was given, or another machine is known to use the id.
+  [[nodiscard]] static Task<Result<bool>> flush(std::shared_ptr<Registrar> self, Call call);
+  [[nodiscard]] bool is_connected() const;
 
   /// Whether the group was asked: the machine is heard, or hindrance() tells why it is not.
   [[nodiscard]] bool is_settled() const { return is_settled_; }
@@ -47,6 +51,11 @@ class Registrar : public std::enable_shared_from_this<Registrar> {
   std::string machine_;
   Presence presence_;
   std::string stored_health_;  ///< the value of the machine's `unhealthy` key; empty if there is none, or in doubt
+  Revision answered_;
+  std::string former_boot_;
+  KeptLeasePtr::weak_type lease_;
+  bool is_stored_ = false;  ///< the group has `presence_`
+  bool has_twin_ = false;
   bool dirty_ = false;
   bool is_settled_ = false;
   Revision written_;  ///< the modification of the key that may be overwritten; zero: there is none
@@ -57,6 +66,7 @@ class Registrar : public std::enable_shared_from_this<Registrar> {
   std::shared_ptr<recipes::core::Signal> stop_ = std::make_shared<recipes::core::Signal>();
   recipes::core::Listeners<> changed_;
   recipes::core::Listeners<> settled_;
+  recipes::core::Listeners<> announced_;
 };
 
 }  // namespace conclave::locksmith::fleet

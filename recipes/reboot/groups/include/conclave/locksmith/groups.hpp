@@ -71,6 +71,9 @@ class Group {
   Result<bool> evict(std::string machine, std::string by, std::string why = {}, Wait wait = {});
   /// The machine is no longer known to the group. invalid_argument if it has a slot or its daemon lives.
   Result<bool> forget(std::string machine, std::string by, Wait wait = {});
+  /// Accepts a machine as it is now: whatever fails there neither counts as a regression nor keeps its slot. Waits until its daemon
+  /// has done so. False if there is nothing to accept; invalid_argument, saying what to do instead, if it cannot help.
+  Result<bool> accept(std::string machine, std::string by, Wait wait = {});
   /// A machine without a daemon of ours counts as one of the group's from now on.
   void meet(std::function<void(Result<bool>)> done, std::string machine, Wait wait = {});
   /// Removes the group with its policy, machines and history; false if there was none. invalid_argument while a machine has a slot,

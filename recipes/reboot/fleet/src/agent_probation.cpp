@@ -1,0 +1,220 @@
+#include <algorithm>
+#include <utility>
+
+#include "conclave/locksmith_fleet/agent.hpp"
+#include "probation.hpp"
+#include "reading.hpp"
+#include "requests.hpp"
+
+/// How an agent notices that its reboot did harm, and makes sure that the reboots of others did none (decision 0312).
+namespace conclave::locksmith::fleet {
+
+using namespace recipes::core;
+
+namespace {
+
+constexpr Duration probation_request_timeout = seconds(10);
+/// Outlasts the lease of a dead machine, and two rounds of slow checks.
+constexpr Duration report_timeout = std::chrono::minutes(2);
+constexpr Duration sign_off_timeout = seconds(2);
+
+bool may_fail_for_a_drain(const Check& check) { return check.broken_by_drain && check.outcome == Check::Outcome::failed; }
+
+bool is_another_drained(const GroupView& view, const std::string& own) {
+  return std::ranges::any_of(view.slots, [&](const SlotView& slot) {
+    const MachineView* const holder = machine_of(view, slot.claim.machine);
+    const std::string stage = holder != nullptr && holder->presence ? holder->presence->state : "";
+    return slot.claim.machine != own && stage != name_of(Stage::queueing) && stage != name_of(Stage::admitting);
+  });
+}
+
+/// Waits for the answer to a call of the host, which never comes if the daemon stops.
+template <class T>
+Task<Result<T>> host_answer(Store& store, std::shared_ptr<Signal> stop, std::function<void(std::function<void(T)>)> begin) {
+  if (stop->raised()) co_return fail(Errc::cancelled, "the daemon has stopped");
+  Waiting waiting(store, Call{Instant::max(), stop});
+  const auto answer = std::make_shared<T>();
+  begin([answer, promise = waiting.promise()](T value) {
+    *answer = std::move(value);
+    promise->set(true);
+  });
+  Result<bool> answered = co_await waiting.wait();
+  if (!answered) co_return fail(std::move(answered.error()));
+  co_return std::move(*answer);
+}
+
+}  // namespace
+
+bool Agent::is_observed() const {
+  const Stage stage = life_.stage();
+  return safeguards_.on_probation && (is_at_rest() || stage == Stage::releasing || stage == Stage::returning ||
+                                      (stage == Stage::admitting && !life_.is_preparing()));
+}
+
+void Agent::update_safeguards() {
+  Safeguards next = safeguards_;
+  next.watched_boot = is_observed() && !is_leaving_ ? options_.machine.boot : "";
+  if (is_at_rest() && !next.on_probation) next.baseline.reset();
+  if (life_.stage() == Stage::rebooting) next.crashes = 0;  // this reboot may bring the fix
+  set_safeguards(std::move(next));
+}
+
+void Agent::poll_probation() {
+  if (stop_->raised() || !is_observed() || std::exchange(is_polling_probation_, true)) return;
+  host_.check_health(HealthScope::monitored, if_running<Checks>([asked = asked_, epoch = epoch_](Agent& self, Checks checks) {
+                       judge_probation(self.shared_from_this(), std::move(checks), asked, epoch);
+                     }));
+}
+
+Detached Agent::judge_probation(Self self, Checks checks, Revision asked, std::uint64_t epoch) {
+  Store& store = self->group_.store();
+  const bool has_regressed = !self->safeguards_.regression.empty();
+  // A command such as `ceph health` fails on every machine while one is drained, and would interrupt each drain.
+  Checks own = checks;
+  for (Check& check : own)
+    if (may_fail_for_a_drain(check)) check.outcome = Check::Outcome::skipped;
+  bool is_valid = true;
+  if (!has_regressed && first_regression(self->safeguards_, checks) && std::ranges::any_of(checks, may_fail_for_a_drain)) {
+    auto looking = self->group_.look(Call{store.now() + probation_request_timeout, self->stop_});
+    Result<GroupView> view = co_await std::move(looking);
+    is_valid = view.has_value();
+    if (view && is_another_drained(*view, self->options_.machine.machine)) checks = std::move(own);
+  }
+  const bool passes = !first_regression(self->safeguards_, checks);
+  if (is_valid && !has_regressed && !passes) {  // a shutdown may stop the services before it stops the daemon
+    auto asking = host_answer<bool>(store, self->stop_, [self](auto done) { self->host_.check_shutdown(false, std::move(done)); });
+    const Result<bool> goes_down = co_await std::move(asking);
+    is_valid = goes_down && !*goes_down;
+  }
+  self->is_polling_probation_ = false;
+  if (self->stop_->raised()) co_return;
+  if (is_valid && epoch == self->epoch_ && self->is_observed() && !self->is_leaving_) {
+    if (passes) self->answered_ = asked;
+    self->record_checks(checks);
+  }
+  if (asked != self->asked_ && !self->asked_.is_zero()) self->poll_probation();
+}
+
+void Agent::record_checks(const Checks& checks) {
+  const bool had_regressed = !safeguards_.regression.empty();
+  set_safeguards(probation_.record(safeguards_, checks, registrar_->is_connected(), group_.store().now()));
+  update_safeguards();
+  if (stop_->raised()) return;
+  // A machine that is stuck after its boot has sent its notice already.
+  if (!had_regressed && !safeguards_.regression.empty() && !life_.is_recovering())
+    host_.notify({"failure", "since the reboot: " + safeguards_.regression});
+  tell();
+}
+
+Detached Agent::follow_requests(Self self) {
+  Store& store = self->group_.store();
+  const std::string& machine = self->options_.machine.machine;
+  const std::vector<RangeOp> query{row_of(self->group_.key("ask", machine)), row_of(self->group_.key("accept", machine))};
+  while (!self->stop_->raised() && !store.is_closed()) {
+    auto reading = read_ranges(store, query, Call{store.now() + probation_request_timeout, self->stop_});
+    Result<Ranges> read = co_await std::move(reading);
+    Result<bool> served = read.has_value();
+    if (read) {
+      self->asked_ = read->parts[0].kvs.empty() ? Revision{} : read->parts[0].kvs.front().mod_revision;
+      if (self->answered_ > self->asked_) self->answered_ = {};  // a restore may have set the revisions back
+      if (self->asked_ != self->answered_) self->poll_probation();
+    }
+    if (read && first_value(read->parts[1]) == self->options_.machine.boot) {
+      auto accepting = accept(self, read->parts[1].kvs.front());
+      served = co_await std::move(accepting);
+    }
+    if (self->stop_->raised()) co_return;
+    if (served.value_or(false)) {
+      Waiting waiting(store, Call{Instant::max(), self->stop_});
+      for (const RangeOp& row : query)
+        waiting.on_events({.keys = row.keys, .from = read->header.revision.next(), .keys_only = true});
+      served = co_await waiting.wait();
+    }
+    if (served.value_or(false)) continue;
+    auto resting = pause(store, self->options_.life.retry_pause, Call{Instant::max(), self->stop_});
+    (void)co_await std::move(resting);
+  }
+}
+
+/// False if it has to be tried again. What a drain has stopped must not be accepted.
+Task<Result<bool>> Agent::accept(Self self, KeyValue request) {
+  Store& store = self->group_.store();
+  if (!self->is_at_rest() && !self->life_.is_recovering()) co_return false;
+  const std::uint64_t epoch = self->epoch_;
+  // A step that cannot narrow what it expects still fails below, and is then accepted as a whole.
+  auto telling = host_answer<Done>(store, self->stop_,
+                                   [self](auto done) { self->host_.check_services(ServiceCheck::accept, std::move(done)); });
+  (void)co_await std::move(telling);
+  HealthScope scope = self->life_.is_recovering() ? HealthScope::commands : HealthScope::monitored;
+  if (self->life_.stage() == Stage::verifying) scope = HealthScope::all;
+  auto checking =
+      host_answer<Checks>(store, self->stop_, [self, scope](auto done) { self->host_.check_health(scope, std::move(done)); });
+  Result<Checks> checks = co_await std::move(checking);
+  if (!checks || epoch != self->epoch_) co_return false;
+  ++self->epoch_;
+  self->set_safeguards(accept_failures(self->safeguards_, *checks));
+  self->handle(happened::Accepted{});
+  // Only this part is repeated, so that nothing is accepted that begins to fail later.
+  const Call call{Instant::max(), self->stop_};
+  while (!self->stop_->raised() && !store.is_closed()) {
+    auto flushing = Registrar::flush(self->registrar_, call);
+    (void)co_await std::move(flushing);
+    Txn txn;
+    txn.when(Compare::mod_revision_is(request.key, request.mod_revision)).then(erase(request.key));
+    auto writing = execute(store, write_of(std::move(txn)), Call{store.now() + probation_request_timeout, self->stop_});
+    Result<Reply> reply = co_await std::move(writing);
+    if (reply) break;
+    auto resting = pause(store, self->options_.life.retry_pause, call);
+    (void)co_await std::move(resting);
+  }
+  co_return true;
+}
+
+Detached Agent::gather_reports(Self self) {
+  const Call call{self->group_.store().now() + report_timeout};
+  if (const auto earlier = std::exchange(self->end_report_wait_, call.stop)) earlier->raise();
+  self->missing_report_ = "waiting for fresh reports from the machines that have rebooted recently";
+  const auto on_wait = self->if_running<std::string>([](Agent& agent, const std::string& name) {
+    agent.slow_report_ = agent.missing_report_ = "waiting for a fresh report from " + name + ", which has rebooted recently";
+    agent.tell();
+  });
+  auto waiting = await_reports(self->group_, self->options_.machine.machine, on_wait, call);
+  Result<bool> reported = co_await std::move(waiting);
+  if (reported.value_or(false) && !self->slow_report_.empty()) {  // the other answers have aged during that wait
+    auto repeating = await_reports(self->group_, self->options_.machine.machine, on_wait,
+                                   Call{self->group_.store().now() + report_timeout, call.stop});
+    reported = co_await std::move(repeating);
+  }
+  if (self->stop_->raised() || self->end_report_wait_ != call.stop) co_return;
+  self->end_report_wait_.reset();
+  self->slow_report_.clear();
+  const bool has_failed = !reported && !call.stop->raised();
+  if (has_failed && self->uses_slot()) co_return self->handle(happened::LookFailed{reported.error().message()});
+  // Without a slot the machine does not depend on the cluster.
+  if (has_failed || reported.value_or(false)) self->missing_report_.clear();
+  self->check_conditions();
+}
+
+/// A dead machine sends no notice, so the first waiter that stores the text of the freeze does.
+Detached Agent::notify_silence(Self self, std::string freeze) {
+  Store& store = self->group_.store();
+  Txn txn;
+  txn.when(Compare::value_is(self->group_.notified_key(), freeze)).otherwise(put(self->group_.notified_key(), freeze));
+  auto writing = execute(store, write_of(std::move(txn)), Call{store.now() + probation_request_timeout, self->stop_});
+  Result<Reply> reply = co_await std::move(writing);
+  if (reply && !succeeded(*reply) && !self->stop_->raised()) self->host_.notify({"failure", freeze});
+}
+
+Detached Agent::sign_off(Self self, std::function<void()> done) {
+  self->is_leaving_ = true;
+  self->update_safeguards();
+  if (!self->stop_->raised() && self->safeguards_.on_probation) {
+    self->tell();
+    auto flushing = Registrar::flush(self->registrar_, Call{self->group_.store().now() + sign_off_timeout, self->stop_});
+    (void)co_await std::move(flushing);
+  }
+  self->stop();
+  done();
+}
+
+}  // namespace conclave::locksmith::fleet
