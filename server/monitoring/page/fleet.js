@@ -5,7 +5,7 @@ import { Mirror } from "./mirror.js";
 import { groupsOf, nameOf, rebootSource } from "./reboot_state.js";
 import { groupBy, memoized } from "./records.js";
 import { registryOf, registrySource } from "./registry.js";
-import { schedulersSource } from "./schedulers.js";
+import { schedulersSource, schedulesSource } from "./schedulers.js";
 
 const REJUDGE_MS = 5000;
 const NO_REGISTRY = registryOf([]);
@@ -14,7 +14,9 @@ const PARTS = {
   reboots: { source: rebootSource, prefix: "/conclave/reboot/" },
   services: { source: registrySource, prefix: "/conclave/service" },
   jobs: { source: schedulersSource, prefix: "/conclave/scheduler/" },
+  schedules: { source: schedulesSource, prefix: "/conclave/scheduler/" },
 };
+const MACHINE_PARTS = ["reboots", "services", "jobs"];
 
 /**
  * @typedef {object} FleetMachine
@@ -33,13 +35,13 @@ class Fleet {
   #machinesOf = memoized(machinesOf);
   #denied = new Set();  // not tried again before a reload, because each refusal is a line in the audit log
 
-  constructor(shared) {
-    this.#mirrors = new Map(Object.entries(PARTS).map(([part, { source }]) => [part, shared(...source())]));
+  constructor(shared, parts) {
+    this.#mirrors = new Map(parts.map((part) => [part, shared(...PARTS[part].source())]));
   }
 
-  /** @param {"reboots" | "services" | "jobs"} part */
+  /** @param {keyof PARTS} part */
   sees(part) {
-    return !this.#denied.has(part);
+    return this.#mirrors.has(part) && !this.#denied.has(part);
   }
 
   seesAll(part) {
@@ -52,6 +54,10 @@ class Fleet {
 
   get schedulers() {
     return this.sees("jobs") ? this.#mirrors.get("jobs").model : NONE;
+  }
+
+  get failedSchedules() {
+    return this.sees("schedules") ? this.#mirrors.get("schedules").model : NONE;
   }
 
   /** Deadlines pass without a write, so the result also expires with time. */
@@ -81,8 +87,9 @@ class Fleet {
   }
 }
 
-export const fleetSource = () => ["fleet", (shared) => new Fleet(shared)];
-export const fleetNeeds = () => `any of ${Object.values(PARTS).map(({ prefix }) => prefix).join(", ")}`;
+export const fleetSource = () => ["fleet", (shared) => new Fleet(shared, MACHINE_PARTS)];
+export const overviewSource = () => ["overview", (shared) => new Fleet(shared, Object.keys(PARTS))];
+export const fleetNeeds = () => `any of ${MACHINE_PARTS.map((part) => PARTS[part].prefix).join(", ")}`;
 
 /** @returns {FleetMachine[]} */
 function machinesOf(registry, schedulers, groups) {

@@ -6,7 +6,7 @@ import { fleetNeeds, fleetSource } from "./fleet.js";
 import { moment, plural } from "./format.js";
 import { groupBy, memoized } from "./records.js";
 import { clashSection, endpoint, firstProblem, health, instanceFilter, instanceTable, outages, stateLabel } from "./registry.js";
-import { deadlineOf, groupLink, historySection, obstacleOf, rebootState, rolloutOf, rollouts } from "./rollout.js";
+import { deadlineOf, explainedByRollouts, explainedIn, groupLink, historySection, rebootState, rolloutOf, rollouts, waitOf } from "./rollout.js";
 import { schedulerLinks } from "./schedulers.js";
 import { active, alarm, caution, firstOf, good, joined, line, link, note, pagedTable, quiet, searchFor, section } from "./widgets.js";
 
@@ -33,16 +33,18 @@ function schedulerAgent(machine, { state, jobs }) {
 function rebootCell({ reboots }, namesGroup) {
   return reboots.length > 0 && reboots.map((reboot) => [
     line(rebootState(reboot), namesGroup && quiet(" (", groupLink(reboot.group), ")")),
-    deadlineOf(reboot) && line(quiet("deadline ", deadlineOf(reboot))),
+    !reboot.needsOperator && deadlineOf(reboot) && line(quiet("deadline ", deadlineOf(reboot))),
     !reboot.inProgress && !reboot.needsReboot && reboot.rebootedAt && line(quiet("rebooted ", moment(reboot.rebootedAt))),
   ]);
 }
 
-function servicesCell(machine, matching) {
+function servicesCell(machine, matching, explained) {
+  const causes = machine.reboots.filter((reboot) => explained.has(reboot)).map(({ regressed, failure, detail }) => (regressed ? failure : detail));
+  const isExplained = (instance) => causes.some((cause) => cause.includes(readable(instance.service)));
   const service = ([name, own]) => line(link("services", { name }, readable(name)), " ", own.length === 1 ? stateLabel(own[0]) : health(own));
   return matching.length + machine.rivals.length > 0 && [
     firstOf([...groupBy(matching, (instance) => instance.service)], SERVICES_SHOWN, service),
-    line(firstProblem(matching) ?? (machine.rivals.length > 0 && alarm("id clash"))),
+    line(firstProblem(matching.filter((instance) => !isExplained(instance))) ?? (machine.rivals.length > 0 && alarm("id clash"))),
     discoveryAgent(machine) === "restarting" && line(caution("its agent is restarting")),
   ];
 }
@@ -52,15 +54,15 @@ const jobsCell = (machine) => machine.agents.length > 0 && firstOf(machine.agent
   line(quiet(joined(firstOf(agent.jobs, JOBS_SHOWN, ({ name }) => name)))),
 ]);
 
-const waitCell = ({ reboots }) => reboots.map((reboot) => line(obstacleOf(reboot)));
+const waitCell = ({ reboots }, explained) => reboots.map((reboot) => line(waitOf(reboot, explained)));
 
 /** Lower for what an operator should see first. */
 function rankOf({ reboots, instances, rivals, agents }) {
   return [
-    reboots.some(({ inProgress }) => inProgress) || [...instances, ...agents].some(({ state }) => state === "rebooting"),
+    reboots.some(({ inProgress, regressed }) => inProgress || regressed) || [...instances, ...agents].some(({ state }) => state === "rebooting"),
     reboots.some(({ isDown, isFailing, needsOperator }) => isDown || isFailing || needsOperator)
       || [...instances, ...agents].some(({ state }) => ["unhealthy", "absent", "gone"].includes(state)),
-    rivals.length > 0 || instances.some((instance) => instance.rivals.length > 0) || reboots.some(({ cause, waitIsOrdinary }) => cause && !waitIsOrdinary),
+    rivals.length > 0 || instances.some((instance) => instance.rivals.length > 0) || reboots.some(({ isObstructed }) => isObstructed),
     reboots.some(({ turn }) => turn > 0),
     reboots.some(({ needsReboot }) => needsReboot),
     true,
@@ -79,6 +81,7 @@ function list(fleet, parameters) {
   const { groups, machines } = fleet;
   const matches = ({ instances, rivals }) => instances.some(passes) || (tag === "" && (state === "" || (state === "clash" && rivals.length > 0)));
   const items = byUrgency(machines).filter((machine) => matches(machine) && (found(machine.name) || jobsOf(machine).some(({ name }) => found(name))));
+  const explained = explainedByRollouts(groups);
   const headlines = [outages(fleet.registry), rollouts(groups)];
   return [headlines.some(Boolean) && section("", headlines), clashSection(fleet.registry), section("",
     el("p", { id: "summary" }, plural(machines.length, "machine")),
@@ -87,17 +90,19 @@ function list(fleet, parameters) {
       empty: machines.length === 0 ? "A machine is listed once it runs locksmithd, registers a service or runs a scheduler's agent." : "No machine matches the filter.",
       columns: [["machine", "text"], ["reboot", "text wide"], ["waits for", "text wide"], ["services", "text wide"], ["jobs", "text wide"]],
       row: (machine) => [link("machines", { name: encode(machine.name), tag, state }, machine.name),
-        rebootCell(machine, groups.length > 1) || nothing(fleet, "reboots"), waitCell(machine),
-        servicesCell(machine, machine.instances.filter(passes)) || nothing(fleet, "services"), jobsCell(machine) || nothing(fleet, "jobs")],
+        rebootCell(machine, groups.length > 1) || nothing(fleet, "reboots"), waitCell(machine, explained),
+        servicesCell(machine, machine.instances.filter(passes), explained) || nothing(fleet, "services"), jobsCell(machine) || nothing(fleet, "jobs")],
     }, parameters),
     schedulerLinks(fleet.schedulers))];
 }
 
 function rebootDetails(reboot) {
   const fact = (label, value) => Boolean(value) && el("p", {}, quiet(`${label}: `), value);
-  return [el("p", {}, rebootState(reboot)), fact("Waits for", obstacleOf(reboot)), fact("Failing", reboot.failure), fact("Reason", reboot.reason),
+  const explained = explainedIn([reboot.group]);
+  return [rolloutOf(reboot.group), fact("State", rebootState(reboot)), fact("Waits for", waitOf(reboot, explained)),
+    fact("Failing", !explained.has(reboot) && reboot.failure), fact("Reason", reboot.reason),
     fact("Needed since", Number.isFinite(reboot.neededSince) && moment(reboot.neededSince)), fact("Deadline", deadlineOf(reboot)),
-    fact("Last reboot", reboot.rebootedAt && moment(reboot.rebootedAt)), rolloutOf(reboot.group)];
+    fact("Last reboot", reboot.rebootedAt && moment(reboot.rebootedAt))];
 }
 
 function serviceDetails(machine, parameters) {

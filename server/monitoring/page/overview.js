@@ -3,14 +3,14 @@
 import { drawCharts } from "./charts.js";
 import { el } from "./dom.js";
 import { feed } from "./feed.js";
-import { fleetSource } from "./fleet.js";
+import { overviewSource } from "./fleet.js";
 import { clock, duration, moment, plural, size } from "./format.js";
 import { accessHint, answering, drawMembers, heardBy, inOrder, leaderNow, members, own } from "./members.js";
 import { rebootingMembers } from "./reboot_state.js";
 import { groupBy } from "./records.js";
 import { health, outages } from "./registry.js";
 import { deadlineOf, hostLink, rollouts } from "./rollout.js";
-import { schedulerLinks } from "./schedulers.js";
+import { scheduleFailures, schedulerLinks } from "./schedulers.js";
 import { active, alarm, caution, good, joined, link, note, quiet, section, table } from "./widgets.js";
 
 const EVENTS_MAX = 30;
@@ -102,18 +102,19 @@ function alarms(rebooting, fleetTrouble) {
     step && el("p", {}, quiet("The leader reports: "), step));
 }
 
-/** Empty if no service is down and no rollout is stuck. */
-function troubleOf({ registry: { down }, groups }) {
+/** Empty if no service is down, no schedule has failed and no rollout is stuck. */
+function troubleOf({ registry: { down }, groups, failedSchedules }) {
   const stuck = groups.filter(({ whole, isStuck }) => whole && isStuck);
   return [down.length > 0 && `${plural(down.length, "service is", "services are")} down.`,
+    failedSchedules.length > 0 && `${plural(failedSchedules.length, "schedule has", "schedules have")} failed.`,
     stuck.length > 0 && `${plural(stuck.length, "rollout is", "rollouts are")} stuck.`].filter(Boolean).join(" ");
 }
 
-function fleetSummary({ registry, schedulers, groups, machines }) {
-  return machines.length + schedulers.length > 0 && [
+function fleetSummary({ registry, schedulers, groups, machines, failedSchedules }) {
+  return machines.length + schedulers.length + failedSchedules.length > 0 && [
     el("p", {}, link("machines", {}, plural(machines.length, "machine")), registry.services.size > 0
       && [", ", link("services", {}, plural(registry.services.size, "service")), ". Instances: ", health(registry.instances)]),
-    schedulerLinks(schedulers), outages(registry), rollouts(groups),
+    schedulerLinks(schedulers), scheduleFailures(failedSchedules), outages(registry), rollouts(groups),
   ];
 }
 
@@ -185,7 +186,7 @@ function draw(fleet, notices) {
 /** @type {import("./app.js").View} */
 export const overviewView = {
   title: () => "Overview",
-  source: fleetSource,
+  source: overviewSource,
   sourceIsOptional: true,
   needs: () => "reboots, services or jobs",
   draw: (fleet, _, notices) => (own === null ? [note("Waiting for the member to respond.")] : draw(fleet, notices)),

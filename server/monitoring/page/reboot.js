@@ -6,7 +6,7 @@ import { count, isTime, moment, plural } from "./format.js";
 import { compare } from "./ranges.js";
 import { groupsOf, nameOf, rebootSource } from "./reboot_state.js";
 import { numberOf, textOf } from "./records.js";
-import { ailmentOf, deadlineOf, freezeReason, groupLink, historySection, hostLink, obstacleOf, rebootState, rolloutOf } from "./rollout.js";
+import { deadlineOf, explainedIn, groupLink, historySection, hostLink, limitReason, obstacleOf, rebootState, rolloutOf, waitOf } from "./rollout.js";
 import { alarm, caution, firstOf, joined, leaseLink, line, link, note, pagedTable, quiet, searchFor, section } from "./widgets.js";
 
 const MACHINES_SHOWN = 5;
@@ -27,15 +27,18 @@ const who = (machine) => [hostLink(machine), machine.reason && quiet(` (${machin
 const neededSince = ({ neededSince: since }) => isTime(since) && quiet("needed since ", moment(since));
 
 function policyOf(group) {
-  const { policy, broken, frozen, holders, known, unhealthy } = group;
+  const { policy, broken, frozen, holders, known } = group;
   if (broken) return alarm("unreadable: no slot is given");
   const limit = policy.percent === undefined ? count(numberOf(policy.slots, 1)) : `${textOf(policy.percent)}% of ${plural(known, "machine")}`;
-  const howMany = `${plural(unhealthy.length, "machine is", "machines are")} unhealthy`;
   return [line(`${count(holders.length)} in use, limit ${limit}`),
     policy.paused === true && line(caution("paused", policy.paused_by && ` by ${textOf(policy.paused_by)}`)),
-    unhealthy.length > 0 && line(frozen ? [alarm("frozen"), `: ${freezeReason(group)}`] : caution(howMany)),
-    firstOf(unhealthy, MACHINES_SHOWN, (machine) => line(quiet(nameOf(machine), ailmentOf(machine))))];
+    frozen && line(alarm("frozen"))];
 }
+
+const ailmentOf = ({ isFailing, failure, presence }) => (isFailing ? ` is failing: ${failure}` : presence ? " is unhealthy" : " is not reporting");
+
+const ailments = (group) => [group.exceedsLimit && line(limitReason(group)),
+  firstOf(group.unhealthy.filter(({ regressed }) => !regressed), MACHINES_SHOWN, (machine) => line(quiet(nameOf(machine), ailmentOf(machine))))];
 
 function row(group) {
   const name = groupLink(group);
@@ -43,9 +46,10 @@ function row(group) {
   // The last column has the obstacle of a machine that needs an operator.
   const entry = (machine, ...facts) => line(who(machine), line(joined(facts)), !machine.needsOperator && machine.cause !== "queue" && line(obstacleOf(machine)));
   const holder = (machine) => entry(machine, quiet("since ", moment(machine.slot.fields.at_ms)), rebootState(machine));
-  return [name, policyOf(group), firstOf(group.holders, MACHINES_SHOWN, holder),
+  return [name, [policyOf(group), ailments(group)], firstOf(group.holders, MACHINES_SHOWN, holder),
     firstOf(group.waiting, MACHINES_SHOWN, (machine) => entry(machine, neededSince(machine))),
-    firstOf(group.needOperator, MACHINES_SHOWN, (machine) => line(alarm(nameOf(machine)), ": ", obstacleOf(machine)))];
+    [firstOf(group.needOperator, MACHINES_SHOWN, (machine) => line(alarm(nameOf(machine)), ": ", machine.regressed ? machine.failure : obstacleOf(machine))),
+      group.isStuck && line(link("reboot", { name: group.name }, "Show what to do"))]];
 }
 
 function list(groups, parameters) {
@@ -64,9 +68,9 @@ function list(groups, parameters) {
   ];
 }
 
-function machineRow(machine) {
+function machineRow(machine, explained) {
   const since = [machine.slot?.fields.at_ms, machine.neededSince, machine.presence?.fields.since_ms].find(isTime);
-  return [who(machine), rebootState(machine), obstacleOf(machine) || machine.failure,
+  return [who(machine), rebootState(machine), waitOf(machine, explained) || (!explained.has(machine) && machine.failure),
     [since && moment(since), deadlineOf(machine) && line(quiet("deadline ", deadlineOf(machine)))],
     leaseLink((machine.slot ?? machine.waiter ?? machine.presence)?.lease)];
 }
@@ -75,10 +79,11 @@ function one(groups, parameters) {
   const group = groups.find(({ name }) => name === parameters.name);
   if (group === undefined) return [section("", note("No such group is listed. ", link("reboot", {}, "Show all groups.")))];
   if (!group.whole) return [section("", note("Only some of this group's keys could be read."))];
+  const explained = explainedIn([group]);
   return [section("", rolloutOf(group)),
     section("Slots", policyOf(group), note(link("key", { key: `/conclave/reboot/${group.name}` }, "Show the whole policy"))),
     section("Machines", pagedTable({
-      id: "places", items: group.machines, empty: NOTHING_TO_DO, row: machineRow,
+      id: "places", items: group.machines, empty: NOTHING_TO_DO, row: (machine) => machineRow(machine, explained),
       columns: [["machine", "text"], ["state", "text"], ["waits for", "text"], ["since", "text"], ["lease", "text lease"]],
     }, parameters)),
     historySection(group)];

@@ -1,5 +1,5 @@
-// What the keys of a reboot group say about it and its machines (examples/locksmith/internals.md). The rules are those of machine_status.cpp and
-// group_view.cpp in recipes/reboot/core, so that the page shows the same causes as locksmithctl and the metrics.
+// What the keys of a reboot group say about it and its machines (examples/locksmith/internals.md). The page must work when no daemon is alive, so it
+// repeats rules of locksmith's C++ code. tests/server/monitoring/dashboard/agreement.py compares the results with those of locksmithctl.
 
 import { readable } from "./bytes.js";
 import { isTime } from "./format.js";
@@ -9,14 +9,13 @@ import { numberOf, objectsOf, oldestFirst, textOf } from "./records.js";
 
 /** Daemons of version 0.2.0 report no need; these stages imply one. */
 const STAGES_WITH_NEED = ["waiting", "queueing", "admitting", "draining", "warning", "confirming", "rebooting"];
+const STAGES_GOING_DOWN = ["draining", "warning", "confirming", "rebooting"];
 /** A daemon with the strategy `reboot` passes these without a slot. */
-const STAGES_IN_PROGRESS = ["draining", "warning", "confirming", "rebooting", "checking", "restoring", "verifying", "undoing"];
-/** An operator has asked for these waits. */
-const ORDINARY_CAUSES = ["queue", "window", "paused", "inhibitor"];
-/** Services and members need some time after a boot, and a waiter repeats its checks only now and then. */
+const STAGES_IN_PROGRESS = [...STAGES_GOING_DOWN, "checking", "restoring", "verifying", "undoing"];
+/** These waits are planned, or their cause is the group's. */
+const ORDINARY_CAUSES = ["", "queue", "window", "paused", "frozen", "policy", "inhibitor", "unknown"];
+/** Services and members need some time after a boot. */
 const SETTLE_MS = 60000;
-/** The first check after the undrain can come before the agents have noticed it. */
-const UNDRAIN_SETTLE_MS = 10000;
 /** A slot without a deadline must not excuse its member for ever. */
 const DEFAULT_DEADLINE_MS = 30 * 60000;
 
@@ -32,7 +31,7 @@ const DEFAULT_DEADLINE_MS = 30 * 60000;
  * @property {StoredRecord} [wish]
  * @property {object} group
  * @property {string} cause a word of `blocked_by`, or empty
- * @property {boolean} waitIsOrdinary the cause needs nobody's attention
+ * @property {boolean} isObstructed its wait is neither planned nor likely to end by itself
  * @property {boolean} isRebooting it is down as planned, and not overdue
  * @property {number} turn its place in the queue, from 1; 0 if it has none
  */
@@ -59,9 +58,11 @@ function machinesOf(under) {
 
 /** A slot keeps the failure while its machine reboots for a fix. Of an unreachable machine, only a regression is remembered. */
 function failureOf({ slot, presence, lastUnhealthy }) {
-  const reports = [slot, presence ?? (lastUnhealthy?.fields.regressed === true && lastUnhealthy)].filter(Boolean).map(({ fields }) => fields)
-    .filter(({ failing, regressed }) => failing || regressed === true);
-  return { isFailing: reports.length > 0, failure: textOf(reports[0]?.failing), regressed: reports.some(({ regressed }) => regressed === true) };
+  const [last, claim] = [(presence ?? lastUnhealthy)?.fields ?? {}, slot?.fields ?? {}];
+  const failure = (text, regressed) => ({ isFailing: regressed || Boolean(text), failure: textOf(text), regressed });
+  // A machine that holds a slot is expected to stop reporting.
+  if (last.regressed === true && !(slot && last.on_probation === true)) return failure(last.failing, true);
+  return claim.failing || claim.regressed === true ? failure(claim.failing, claim.regressed === true) : failure(presence?.fields.failing, false);
 }
 
 function withState(machine) {
@@ -77,7 +78,7 @@ function withState(machine) {
     stage, detail: textOf(reported.detail), healthy: reported.healthy === true, needsOperator: reported.needs_person === true,
     needsReboot: daemonNeeds || Boolean(machine.waiter || machine.wish), neededSince: Math.min(...needs.filter(isTime)),
     overdue, reason: textOf(claim.reason ?? claim.note), turn: 0, inProgress: Boolean(machine.slot) || STAGES_IN_PROGRESS.includes(stage),
-    isDown: machine.known && reported.healthy !== true && (machine.slot ? overdue : machine.hasDaemon),
+    isGoingDown: STAGES_GOING_DOWN.includes(stage), isDown: machine.known && reported.healthy !== true && (machine.slot ? overdue : machine.hasDaemon),
     isRebooting: !overdue && (machine.presence ? stage === "rebooting" : Boolean(machine.slot) && machine.known),
   });
 }
@@ -85,15 +86,30 @@ function withState(machine) {
 function causeOf(machine, inQueue) {
   const reported = textOf(machine.presence?.fields.blocked_by);
   if (machine.stage === "queueing" && ["queue", "paused", "frozen"].includes(reported)) return inQueue;
-  // Daemons of version 0.3.0 blame the cluster while they wait for the reboot of another voter.
-  if (reported === "cluster" && machine.detail.endsWith("holds a reboot slot")) return inQueue;
   if (reported) return reported;
-  // Without a detail, the machine passes its checks and waits for the end of the hold.
-  if (machine.slot && machine.stage === "checking" && !machine.healthy && !["", "after the boot"].includes(machine.detail)) return "health";
+  if (machine.slot && machine.stage === "checking" && !machine.healthy) return "health";
   if (machine.overdue) return machine.stage === "away" ? "away" : "overdue";
-  if (machine.slot) return "";
-  if (machine.waiter || machine.stage === "queueing") return inQueue;
-  return machine.needsReboot && !machine.presence ? "away" : "";
+  if (!machine.slot && (machine.waiter || machine.stage === "queueing")) return inQueue;
+  if (!machine.slot && machine.needsReboot && !machine.presence) return "away";
+  return machine.needsOperator || machine.stage === "waiting" ? "unknown" : "";
+}
+
+function isObstructed({ cause, detail, stage, presence }) {
+  if (ORDINARY_CAUSES.includes(cause)) return false;
+  // The other machine's own group shows it if that reboot does not end.
+  if (cause === "service") return !detail.includes(" is rebooting");
+  if (cause === "cluster" && detail.endsWith("holds a reboot slot")) return false;
+  if (!["checking", "verifying"].includes(stage)) return true;
+  const passesChecks = ["", "after the boot"].includes(detail);
+  return !passesChecks && Date.now() - numberOf(presence.fields.since_ms, 0) >= SETTLE_MS;
+}
+
+/** Regressed machines come first. An obstructed waiter counts only if nothing else explains why no machine reboots. */
+function blockersOf(all) {
+  const blockers = all.filter((machine) => machine.regressed || machine.needsOperator || machine.overdue || (machine.inProgress && machine.isObstructed));
+  const othersCanGo = all.some(({ inProgress, cause }) => inProgress || cause === "queue");
+  return (blockers.length > 0 || othersCanGo ? blockers : all.filter((machine) => machine.isObstructed))
+    .sort((a, b) => b.regressed - a.regressed || compare(a.id, b.id));
 }
 
 /** The policy's unhealthy_max as a number of machines. */
@@ -103,14 +119,14 @@ function unhealthyMax({ unhealthy_max: amount }, machines) {
   return percent ? Math.floor((machines * Number(number)) / 100) : Number(number);
 }
 
-/** Failing machines do not hold back one of their kind, which may need the reboot for its fix. */
+/** A machine is not held back by others of its kind, because its fix may need a reboot. */
 function freezeOf(policy, known) {
-  const hasLimit = policy.unhealthy_max !== undefined;
-  const limit = hasLimit ? unhealthyMax(policy, known.length) : 0;
+  const limit = unhealthyMax(policy, known.length);
   const unhealthy = known.filter(({ isDown, isFailing }) => isDown || isFailing);
-  const freezing = hasLimit ? unhealthy : known.filter(({ regressed }) => regressed);
-  const down = freezing.filter(({ isFailing, isDown, presence }) => hasLimit && (!isFailing || (isDown && !presence)));
-  return { unhealthy, freezing, frozen: freezing.length > limit, frozenForFailing: down.length > limit };
+  const down = unhealthy.filter(({ isFailing, isDown, presence }) => !isFailing || (isDown && !presence));
+  const hasRegression = known.some(({ regressed }) => regressed);
+  const isFrozenFor = ({ isFailing, regressed }) => (hasRegression && !regressed) || (isFailing ? down : unhealthy).length > limit;
+  return { unhealthy, isFrozenFor, frozen: isFrozenFor({}), exceedsLimit: unhealthy.length > limit };
 }
 
 /** A group as objectsOf() gives it, with its machines sorted into lists. Overdue holders can freeze it, so the result depends on the time. */
@@ -126,10 +142,10 @@ function stateOf({ name, whole, record, parts }) {
     resting: parts.some(({ part }) => part === "rest"), history: under("history/").sort((a, b) => compare(b.key, a.key)),
     holders: all.filter(({ slot }) => slot).sort((a, b) => oldestFirst(a.slot, b.slot)),
     notQueued: others.filter(({ waiter, needsReboot }) => needsReboot && !waiter),
-    needOperator: all.filter(({ needsOperator }) => needsOperator),
+    needOperator: all.filter(({ needsOperator, regressed }) => needsOperator || regressed),
     isMoving: all.some(({ inProgress }) => inProgress), hasWork: all.some(({ inProgress, needsReboot }) => inProgress || needsReboot),
   };
-  const isFrozenFor = ({ isFailing }) => (isFailing ? group.frozenForFailing : group.frozen);
+  const { isFrozenFor } = group;
   group.queued = others.filter(({ waiter }) => waiter)
     .sort((a, b) => isFrozenFor(a) - isFrozenFor(b) || priority(b) - priority(a) || oldestFirst(a.waiter, b.waiter));
   group.queued.forEach((machine, i) => (machine.turn = i + 1));
@@ -137,43 +153,20 @@ function stateOf({ name, whole, record, parts }) {
   for (const machine of all) {
     const inQueue = group.broken ? "policy" : group.paused ? "paused" : isFrozenFor(machine) ? "frozen" : "queue";
     Object.assign(machine, { group, cause: causeOf(machine, inQueue), rebootedAt: reboots.get(machine.id) });
+    machine.isObstructed = isObstructed(machine);
   }
+  group.blockers = blockersOf(all);
+  group.isStuck = group.blockers.length > 0 || group.broken || group.frozen;
   return group;
 }
 
-const isRecent = (ms, limitMs = SETTLE_MS) => isTime(ms) && Date.now() - ms < limitMs;
-
-function waitIsOrdinary({ cause, detail, stage, presence, needsOperator, overdue }, someReboot) {
-  if (needsOperator || overdue) return false;
-  // The other machine's own group shows it if that reboot does not end.
-  if (cause === "service") return someReboot && detail.includes(" is rebooting");
-  if (stage === "verifying" && cause === "health") return isRecent(presence.fields.since_ms, UNDRAIN_SETTLE_MS);
-  const isStarting = (stage === "checking" && cause === "health") || (["checking", "verifying"].includes(stage) && cause === "cluster");
-  return ORDINARY_CAUSES.includes(cause) || (isStarting && isRecent(presence.fields.since_ms));
-}
-
-/** A rollout is stuck if it will not finish unless somebody repairs something. A blocked waiter does not stop it while others can go. */
-function judge(group, someReboot) {
-  for (const machine of group.all) machine.waitIsOrdinary = waitIsOrdinary(machine, someReboot);
-  const othersCanGo = group.isMoving || group.all.some(({ cause }) => cause === "queue");
-  const isBlocked = ({ cause, waitIsOrdinary: ordinary }) => cause !== "" && cause !== "frozen" && !ordinary;
-  group.blockers = group.all.filter((machine) => machine.needsOperator || (isBlocked(machine) && (machine.inProgress || !othersCanGo)));
-  group.isStuck = group.blockers.length > 0 || (group.hasWork && (group.broken || group.frozen));
-}
-
 /** The groups in the model of rebootSource(), by name. */
-export function groupsOf(objects) {
-  const groups = objects.map(stateOf).sort((a, b) => compare(a.name, b.name));
-  const someReboot = groups.some(({ isMoving, history }) => isMoving || isRecent(history[0]?.fields.at_ms));
-  for (const group of groups) judge(group, someReboot);
-  return groups;
-}
+export const groupsOf = (objects) => objects.map(stateOf).sort((a, b) => compare(a.name, b.name));
 
 /** The conclave members that are expected to be down, by name, each with its machine. */
 export function rebootingMembers(groups, memberCount) {
   // A daemon that is back before its member waits for it. The report of `rebooting` can be lost with the member that should take it.
-  const isExpected = ({ isRebooting, overdue, stage, cause, waitIsOrdinary: ordinary }) =>
-    isRebooting || (!overdue && ["confirming", "checking"].includes(stage) && (cause === "" || ordinary));
+  const isExpected = (machine) => machine.isRebooting || (["confirming", "checking"].includes(machine.stage) && !machine.group.blockers.includes(machine));
   const isInTime = ({ slot: { fields } }) => isTime(fields.deadline_ms) || Date.now() - numberOf(fields.at_ms, 0) < DEFAULT_DEADLINE_MS;
   // A slot names all members if its daemon cannot tell which of them runs on the machine.
   const membersOf = ({ slot: { fields } }) => (Array.isArray(fields.members) && fields.members.length < Math.max(2, memberCount) ? fields.members : []);

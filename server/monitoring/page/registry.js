@@ -21,7 +21,7 @@ const REBOOTS = "/conclave/service-reboot/";
  * @property {string} service a byte string, like `id`
  * @property {string} id
  * @property {string} machine as text
- * @property {"up" | "draining" | "unhealthy" | "rebooting" | "absent"} state
+ * @property {"up" | "draining" | "unhealthy" | "idle role" | "rebooting" | "absent"} state
  * @property {boolean} [isMissing] only its service's roster lists it, so it is rebooting or absent, and its record is empty
  * @property {string[]} tags
  * @property {object} meta
@@ -72,21 +72,33 @@ function missingInstances(records, mirror) {
 }
 
 const drainsForReboot = ({ meta }) => meta.reboot_reason !== undefined && meta.maintenance_reason === undefined;
+const isWell = ({ state }) => state === "up" || state === "idle role";
 const takesTraffic = ({ state, record }) => state === "up" && record.fields.weight !== 0;
 
 /** After a reboot, the agent is often up before the service. */
 const isStarting = (instance) => drainsForReboot(instance) && Date.now() - Date.parse(textOf(instance.meta.never_passed)) < STARTING_MS;
-const neverPassed = (instance) => instance.state !== "up" && instance.meta.never_passed !== undefined && !isStarting(instance);
+const neverPassed = (instance) => !isWell(instance) && instance.meta.never_passed !== undefined && !isStarting(instance);
+/** A drain hides a failing check in the record's state. */
+const shownState = (instance) => (neverPassed(instance) ? "unhealthy" : instance.state);
+
+/** Instances with the same machine, address and port are roles of one server, such as primary and replica. Only one of them has to pass. */
+function withIdleRoles(instances) {
+  const fails = ({ state, meta }) => state === "unhealthy" || (state === "draining" && meta.failing !== undefined);
+  const serverOf = ({ service, machine, record: { fields } }) => JSON.stringify([service, machine, fields.address, fields.port]);
+  const machines = new Set(instances.filter(fails).map(({ machine }) => machine));
+  const working = new Set(instances.filter((each) => machines.has(each.machine) && each.hasAgent && !each.isMissing && !fails(each)).map(serverOf));
+  return instances.map((each) => (fails(each) && working.has(serverOf(each)) ? { ...each, state: "idle role" } : each));
+}
 
 /** Higher for what an operator should see first. */
-const trouble = ({ state, rivals }) => (state === "unhealthy" || state === "absent" ? 3 : rivals.length > 0 ? 2 : state === "up" ? 0 : 1);
+const trouble = ({ state, rivals }) => (state === "unhealthy" || state === "absent" ? 3 : rivals.length > 0 ? 2 : isWell({ state }) ? 0 : 1);
 
 /** {instances, rivals, services, machines}: lists and maps of Instances, each with those in trouble first. `down`: the services without traffic. */
 export function registryOf([...records], mirror) {
   const all = [...records.filter(({ key }) => !key.startsWith(ROSTER)).map(instanceOf).filter(Boolean), ...missingInstances(records, mirror)];
   const rivals = all.filter(({ isRival }) => isRival);
   const rivalsOf = groupBy(rivals, ({ service, id }) => `/conclave/service/${service}//${id}`);
-  const instances = all.filter(({ isRival }) => !isRival);
+  const instances = withIdleRoles(all.filter(({ isRival }) => !isRival));
   for (const instance of instances) instance.rivals = rivalsOf.get(instance.record.key) ?? [];
   instances.sort((a, b) => trouble(b) - trouble(a) || compare(a.record.key, b.record.key));
   const machines = groupBy(instances, ({ machine }) => machine);
@@ -102,16 +114,16 @@ export const registryNeeds = () => "the prefix /conclave/service";
 /** A test of an instance against the parameters `tag` and `state`. */
 export function instanceFilter({ tag = "", state = "" }) {
   const wanted = readable(tag).trim().toLowerCase();
-  const hasState = (instance) => (state === "never-passed" ? neverPassed(instance) : state === "clash" ? instance.rivals.length > 0 : instance.state === state);
+  const hasState = (instance) => (state === "never-passed" ? neverPassed(instance) : state === "clash" ? instance.rivals.length > 0 : shownState(instance) === state);
   return (instance) => (state === "" || hasState(instance)) && (wanted === "" || instance.tags.some((each) => each.toLowerCase() === wanted));
 }
 
 /** "12 up, 1 unhealthy" and so on. */
 export function health(instances) {
-  const number = (state) => instances.filter((instance) => instance.state === state && !neverPassed(instance)).length;
+  const number = (state) => instances.filter((instance) => shownState(instance) === state).length;
   const isPlanned = instances.every((instance) => instance.state !== "draining" || drainsForReboot(instance));
   const parts = [[number("up"), "up", good], [number("draining"), "draining", isPlanned ? active : caution], [number("unhealthy"), "unhealthy", alarm],
-    [number("rebooting"), "rebooting", active], [number("absent"), "absent", alarm], [instances.filter(neverPassed).length, "never passed", alarm]];
+    [number("rebooting"), "rebooting", active], [number("absent"), "absent", alarm], [number("idle role"), "in an idle role", quiet]];
   return joined(parts.map(([n, name, style]) => n > 0 && el("span", { class: "count" }, style(`${count(n)} ${name}`))));
 }
 
@@ -124,7 +136,7 @@ const failure = ({ record, meta }) => (record.valid ? textOf(meta.failing) : "it
 
 /** The reason of the first of these instances that has one. */
 export function firstProblem(instances) {
-  const failing = instances.find((instance) => instance.state !== "up" && failure(instance) !== "");
+  const failing = instances.find((instance) => !isWell(instance) && failure(instance) !== "");
   if (failing) return [quiet(`${readable(failing.id)}: `), failure(failing)];
   const clashing = instances.find(({ rivals }) => rivals.length > 0);
   return clashing && alarm(`id clash: ${readable(clashing.id)}`);
@@ -152,8 +164,8 @@ function checks(instance) {
   const { meta, record, rivals } = instance;
   const since = Date.parse(textOf(meta.never_passed));
   return [
-    failure(instance) !== "" && line(alarm("failing: "), failure(instance)),
-    neverPassed(instance) && isTime(since) && line(quiet("first failed at ", moment(since))),
+    failure(instance) !== "" && line(instance.state === "idle role" ? quiet("another role is active: ") : alarm("failing: "), failure(instance)),
+    neverPassed(instance) && isTime(since) && line(quiet("has not passed since its first check at ", moment(since))),
     failure(instance) === "" && meta.failed !== undefined && line(quiet("last failure: ", textOf(meta.failed))),
     rivals.length > 0 && line(alarm("id clash with "), joined(firstOf(rivals, 3, ({ machine }) => machineLink(machine)))),
     instance.state === "absent" && line(quiet("Its machine or agent is down. ", el("code", {}, "conclave-discovery forget"), " removes a retired machine.")),
@@ -163,15 +175,15 @@ function checks(instance) {
 }
 
 export function stateLabel(instance) {
-  if (neverPassed(instance)) return alarm(instance.state === "draining" ? "draining, never passed" : "never passed");
-  return ({ up: good, draining: drainsForReboot(instance) ? active : caution, rebooting: active }[instance.state] ?? alarm)(instance.state);
+  const state = shownState(instance);
+  return ({ up: good, draining: drainsForReboot(instance) ? active : caution, rebooting: active, "idle role": quiet }[state] ?? alarm)(state);
 }
 
 /** A page of instances. `other` is the column that differs between them: "machine" or "service". */
 export function instanceTable(instances, other, parameters) {
   return pagedTable({
     id: "instances", items: instances, empty: "No instance matches the filter.",
-    columns: [["instance", "text"], ["state", "word"], [other, "text"], ["address", "text"], ["tags", "text"], ["health checks", "text"], ["lease", "text lease"]],
+    columns: [["instance", "text"], ["state", "word"], [other, "text"], ["address", "text wide"], ["tags", "text"], ["health checks", "text"], ["lease", "text lease"]],
     row: (instance) => [readable(instance.id), stateLabel(instance), other === "machine" ? machineLink(instance.machine) : serviceLink(instance.service),
       endpoint(instance), tagList(instance.tags), checks(instance), leaseLink(instance.record.lease)],
   }, parameters);

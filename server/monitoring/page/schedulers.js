@@ -1,27 +1,31 @@
-// The agents of the schedulers, their jobs, and the addresses of the schedulers' own pages (examples/scheduler/internals.md).
+// The agents of the schedulers, their jobs, failed schedules, and the addresses of the schedulers' own pages (examples/scheduler/internals.md).
 
 import { readable } from "./bytes.js";
 import { el } from "./dom.js";
+import { moment } from "./format.js";
 import { listEntries } from "./listing.js";
 import { Mirror } from "./mirror.js";
 import { compare, subtract } from "./ranges.js";
 import { groupBy, objectsOf, textOf } from "./records.js";
-import { firstOf, joined, note } from "./widgets.js";
+import { alarm, firstOf, joined, note } from "./widgets.js";
 
 const PREFIX = "/conclave/scheduler/";
 const SCHEDULERS_MAX = 20;
 const PAGES_SHOWN = 3;
+const SCHEDULES_SHOWN = 5;
 
-/** Leaves out the history, jobs, schedules and specs, which can be huge. A scheduler that appears later is followed whole until the next load. */
-async function withoutBacklog(ranges, signal) {
+/** Leaves out these ranges of each scheduler's folder. A scheduler that appears later is followed whole until the next load. */
+const without = (skipped) => async (ranges, signal) => {
   const { entries } = await listEntries(ranges, { prefix: PREFIX, separator: "//", from: "", rows: SCHEDULERS_MAX }, signal);
-  return entries.filter(({ kv }) => !kv)
-    .flatMap(({ name }) => [{ begin: `${name}history/`, end: `${name}key0` }, { begin: `${name}schedule/`, end: `${name}spec0` }]).reduce(subtract, ranges);
-}
+  return entries.filter(({ kv }) => !kv).flatMap(({ name }) => skipped.map(([begin, end]) => ({ begin: name + begin, end: name + end }))).reduce(subtract, ranges);
+};
+/** The history, jobs, schedules and specs can be huge. */
+const withoutBacklog = without([["history/", "key0"], ["schedule/", "spec0"]]);
+const onlySchedules = without([["", "history/"], ["history0", "schedule/"], ["schedule0", "~"]]);
 
 function agentState({ live, reboot, drain, gone, jobs }) {
   if (!live) return reboot && jobs.length === 0 ? "rebooting" : gone || jobs.length > 0 ? "gone" : null;
-  if (live.fields.reboots === true || live.fields.leaving === true || drain) return jobs.length > 0 ? "draining" : "drained";
+  if (live.fields.reboots === true || live.fields.last_resort === true || live.fields.leaving === true || drain) return jobs.length > 0 ? "draining" : "drained";
   return "ready";
 }
 
@@ -43,6 +47,23 @@ function schedulersOf(records) {
 }
 
 export const schedulersSource = () => ["schedulers", () => new Mirror([PREFIX], schedulersOf, withoutBacklog)];
+
+/** The schedules that are not paused, and whose last run failed or never started. */
+function failedSchedulesOf(records) {
+  return objectsOf(records).flatMap(({ name: scheduler, parts }) => {
+    const byPart = new Map(parts.map(({ part, fields }) => [part, fields]));
+    return parts.filter(({ part, fields }) => part.startsWith("schedule/") && fields.paused !== true).map(({ part }) => {
+      const name = part.slice("schedule/".length);
+      const runs = byPart.get(`history/${name}`)?.runs;
+      return { scheduler: readable(scheduler), name: readable(name), run: Array.isArray(runs) ? runs.at(-1) : null };
+    }).filter(({ run }) => ["failed", "not_started"].includes(run?.result));
+  });
+}
+
+export const schedulesSource = () => ["schedules", () => new Mirror([PREFIX], failedSchedulesOf, onlySchedules)];
+
+export const scheduleFailures = (failed) => el("div", { id: "schedules" }, firstOf(failed, SCHEDULES_SHOWN, ({ scheduler, name, run }) =>
+  el("p", {}, alarm(`Schedule ${name} failed`), ` in scheduler ${scheduler} at `, moment(run.ended_ms), run.reason && `: ${textOf(run.reason)}`)));
 
 const isLoopback = ({ hostname }) => /^(localhost|127\.[\d.]+|\[::1\])$/.test(hostname);
 

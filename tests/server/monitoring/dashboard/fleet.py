@@ -91,7 +91,7 @@ def check_ordinary_waits(page, store):
     register(store, "a", state="draining", meta={"reboot_reason": "", "never_passed": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(soon / 1000))})
     for host, state, cause, detail, shown in (
             ("b", "waiting", "service", "service web needs 1 instance taking traffic, and would have 0: a:web is rebooting", "a:web is rebooting"),
-            ("b", "waiting", "cluster", "this machine runs conclave member n2, and a (member n1) holds a reboot slot", "its turn"),
+            ("b", "waiting", "cluster", "this machine runs conclave member n2, and a (member n1) holds a reboot slot", "holds a reboot slot"),
             ("b", "waiting", "window", "the window opens in 2h", "opens in 2h"),
             ("a", "checking", "", "", "checking health"),
             ("a", "verifying", "health", "the scheduler's agent is still drained", "still drained")):
@@ -120,21 +120,50 @@ def check_trouble(page, store, picture):
     store.put(GROUP, {})
 
     report(store, "a", "idle", failing="a:web: status 500", regressed=True)
-    register(store, "a", state="unhealthy", meta={"failing": "status 500"})
+    register(store, "a", state="unhealthy", meta={"failing": "status 500", "never_passed": "2020-01-01T00:00:00Z"})
+    page.go("#/machines")
+    row_shows(page, "a", "regressed", "see above", "web unhealthy")
+    page.shows(".finding", "--group default need-reboot a", "--group default accept a")
+    assert page.text("#view").count("status 500") == 1 and "never" not in page.text("#view"), page.text("#view")
+    picture("stuck")
+    page.go("#/")
     register(store, "b", state="draining")
     register(store, "c", weight=0)
-    page.shows("#fleet", "Service web is down", "frozen: 1 machine began to fail after a reboot", "a is failing: a:web: status 500", "1 of 3 machines done")
+    page.shows("#fleet", "Service web is down", "a regressed after its reboot: a:web: status 500", "1 of 3 machines done")
     page.shows("#alarms", "1 service is down. 1 rollout is stuck.")
     assert CALM not in page.text("#alarms")
     picture("trouble")
     page.go("#/machines")
     add_claim(store, "default", "queue/p5/1-2", "a")
-    row_shows(page, "a", "waits, 1st in line, failing since its reboot", "its turn")
+    row_shows(page, "a", "regressed", "its turn")
     row_shows(page, "b", "waits, 2nd in line", "the group is frozen")
     store.delete(f"{GROUP}//queue/p5/1-2")
     store.delete_prefix("/conclave/service/")
     page.shows("#outages", "Service web is down, or its agents are cut off: 3 absent")
     fill(store)
+
+
+def check_schedules(page, store):
+    failed = {"result": "failed", "reason": NASTY, "ended_ms": ago(5)}
+    page.go("#/")
+    for record, runs in (({"paused": True}, [failed]), ({}, [failed, {"result": "succeeded"}]), ({}, 7)):
+        store.put_all([(f"{SCHEDULER}schedule/report", {}), (f"{SCHEDULER}history/report", {"runs": [failed]})])
+        page.shows("#alarms", "1 schedule has failed.")
+        page.shows("#schedules", "Schedule report failed", NASTY)
+        store.put_all([(f"{SCHEDULER}schedule/report", record), (f"{SCHEDULER}history/report", {"runs": runs})])
+        page.shows("#alarms", CALM)
+
+
+def check_roles(page, store):
+    """The idle role of a server is no problem while its other role passes."""
+    page.go("#/machines")
+    role = {"address": "127.0.0.1", "port": 80, "owner": "c:7/1", "state": "unhealthy", "meta": {"failing": "status 503", "never_passed": ""}}
+    store.put("/conclave/service/web//c:primary", role)
+    row_shows(page, "c", "", "", "web 1 up, 1 in an idle role")
+    assert warnings(page) == []
+    store.put("/conclave/service/web//c:primary", {**role, "port": 81})
+    row_shows(page, "c", "", "", "web 1 up, 1 unhealthy")
+    store.delete("/conclave/service/web//c:primary")
 
 
 def check_missed_poll(page):
@@ -246,6 +275,8 @@ def main(conclaved, directory=None):
         check_rollout(page, picture)
         check_ordinary_waits(page, store)
         check_trouble(page, store, picture)
+        check_schedules(page, store)
+        check_roles(page, store)
         check_stored_text(page, store)
         check_missed_poll(page)
         reboot_own_member(page, cluster, store, picture)

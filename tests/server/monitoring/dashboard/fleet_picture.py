@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Takes fleet.png for the documentation: the machines of the demo, while the second one reboots.
+"""Takes fleet.png and fleet-stuck.png for the documentation: the demo while its second machine reboots, and after its bad update.
 
     fleet_picture.py BIN_DIRECTORY DIRECTORY
 
@@ -25,11 +25,16 @@ FREEZE = """const view = document.getElementById("view");
 
 def main(programs, directory):
     with Page() as page:
-        demo = page.spawn("demo", ["env", f"PYTHONPATH={DEMO_PATH}", sys.executable, "-B", "-m", "demo", programs])
+        demo = page.spawn("demo", ["env", f"PYTHONPATH={DEMO_PATH}", sys.executable, "-B", "-m", "demo", programs, "--keep"])
         try:
-            page.open(wait_for("the dashboard", lambda: re.search(r"http://\S+/ui#/machines", demo.log()), TIMEOUT)[0])
+            url = wait_for("the dashboard", lambda: re.search(r"http://\S+/ui#/machines", demo.log()), TIMEOUT)[0]
+            page.open(url)
             wait_for("the second reboot", lambda: page.run(FREEZE, ["1 of 3 machines done", "web rebooting", "its turn"]), TIMEOUT)
             take_picture(page, directory, "fleet", WIDTH)
+            wait_for("the bad update", lambda: "The bad update stopped" in demo.log(), 2 * TIMEOUT)
+            page.open(url.replace("#", "?stuck#"))
+            wait_for("the stuck rollout", lambda: page.run(FREEZE, ["regressed", "web unhealthy"]), TIMEOUT)
+            take_picture(page, directory, "fleet-stuck", WIDTH)
         finally:
             demo.stop()
 

@@ -7,6 +7,7 @@ import json
 import os
 import sys
 
+from agreement import check_agreement
 from harness import Cluster
 from page import NASTY, Page, Store
 from sample import ago
@@ -58,7 +59,7 @@ def main(conclaved, directory=None):
         assert "(3 days ago)" in db[3] and "a gate command fails: 2 alerts are firing" in db[3], db
         assert "paused by ann: incident" in old[1] and "a health check fails: exit code 1" in old[2] and "the window opens in 2h" in old[3], old
         assert "batch1" in batch[3] and "the windows never meet" in batch[4], batch
-        assert "frozen: 1 machine is unhealthy, and the policy allows 10%" in web[1] and "web1 is not reporting" in web[1], web
+        assert "frozen1 machine is unhealthy, and the policy allows 10%" in web[1] and "web1 is not reporting" in web[1], web
         assert "the group is frozen" in web[3], web
         page.shows("#idle summary", "1 idle group")
         take_picture(page, directory, "groups", 1200)
@@ -73,6 +74,7 @@ def main(conclaved, directory=None):
         add_daemon(store, "web", "web1", "waiting", blocked_by=NASTY, detail=NASTY, needed_since_ms=NASTY)
         page.shows("#places", f"{NASTY}: {NASTY}")
         assert page.run("return document.images.length") == 0
+        check_agreement(page, cluster, store)
         assert not page.complaints(), json.dumps(page.complaints())
 
 

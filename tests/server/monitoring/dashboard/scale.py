@@ -103,8 +103,8 @@ def measure(page, member, views):
 
 def check_no_rereads(page, cluster, store):
     """Changes, filters, other views and a restart of the member do not make the page read the registry again."""
-    page.open(f"{cluster[0].url}/ui#/machines")
-    page.until("the fleet", page.is_live)
+    page.open(f"{cluster[0].url}/ui#/")
+    page.shows("#fleet", "2,000 machines")
     page.go("#/services")
     page.until("the services", page.is_live)
     page.run("""const real = window.fetch;

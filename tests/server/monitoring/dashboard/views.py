@@ -24,7 +24,7 @@ def check_services(page, store):
     page.go("#/services")
     page.lists("services", ["postgres", "shop", "api", "billing", "metrics"])
     page.shows("#summary", "7 instances")
-    assert page.rows("services")[0][1:] == ["1", "1 never passed", "sql", "replica: command sh: exited with code 2: 900 s behind"]
+    assert page.rows("services")[0][1:] == ["1", "1 unhealthy", "sql", "replica: command sh: exited with code 2: 900 s behind"]
     page.until("the clash", lambda: page.rows("clashes") == [["api", "api-1", "web1 at 10.0.0.1:9000", "web2 at 10.0.0.2:9000"]])
     for values, names in (({"q": "SH"}, ["shop"]), ({"tag": "grpc"}, ["api"]), ({"tag": "grp"}, []), ({"state": "never-passed"}, ["postgres"]),
                           ({"state": "clash"}, ["api"]), ({"tag": "stable", "state": "unhealthy"}, []), ({"tag": "canary", "state": "unhealthy"}, ["shop"])):

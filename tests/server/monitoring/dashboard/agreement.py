@@ -1,0 +1,87 @@
+"""The dashboard and locksmithctl draw the same conclusions from the same keys, and offer the same commands. reboot.py runs this."""
+import json
+import random
+import subprocess
+from collections.abc import Iterator
+from typing import Any
+
+from harness import Cluster
+from page import Page, Store
+from sample import ago
+
+GROUPS = 120
+# Each is a stage, a cause, a detail, and whether the machine holds a slot. A machine without a stage is not reporting.
+SITUATIONS = [
+    ("", "", "", False), ("", "", "", True), ("idle", "", "", False), ("off", "", "", False),
+    ("queueing", "queue", "", False), ("queueing", "frozen", "", False), ("queueing", "", "", False),
+    ("waiting", "", "of 0.2.0", False), ("waiting", "gate", "busy", False), ("waiting", "window", "closed", False), ("waiting", "restore", "", False),
+    ("waiting", "need", "persists", False), ("waiting", "service", "x is rebooting", False), ("waiting", "service", "x is absent", False),
+    ("waiting", "cluster", "x holds a reboot slot", False), ("admitting", "queue", "waiting for a fresh report from x", True),
+    ("draining", "", "jobs", True), ("rebooting", "reboot", "no reply", True), ("checking", "", "", True), ("checking", "health", "fails", True),
+    ("restoring", "undrain", "fails", True), ("verifying", "cluster", "n1 is down", True), ("verifying", "health", "fails", False),
+]
+POLICIES: list[object] = [{}] * 4 + [{"unhealthy_max": "0"}, {"unhealthy_max": "1"}, {"unhealthy_max": "50%"}, {"paused": True}, "no JSON"]
+FAILURES: list[dict[str, object]] = [{}] * 4 + [{"failing": "legacy"}, {"failing": "web", "regressed": True}]
+SILENCE = {"failing": "stopped reporting", "regressed": True, "on_probation": True}
+
+CONCLUSIONS = """
+const module = (name) => import(new URL(name, document.querySelector("script[type=module]").src));
+return Promise.all([module("feed.js"), module("reboot_state.js"), module("rollout.js")]).then(([{feed}, {groupsOf}, {rolloutOf}]) =>
+  Object.fromEntries(groupsOf(feed.source.model).map((group) => [group.name, {
+    frozen: group.frozen, stuck: group.isStuck,
+    commands: [...rolloutOf(group).querySelectorAll(".finding .command")].map((each) => each.textContent),
+    machines: Object.fromEntries(group.all.map((each) => [each.id, [each.cause, each.failure, each.regressed, each.needsReboot]])),
+  }])));"""
+
+
+def machine_keys(draw: random.Random, number: int) -> Iterator[tuple[str, object]]:
+    """Times lie far from every threshold, so that a slow run sees the same."""
+    machine, host = draw.choice(["id", "id", "-it's "]) + str(number), draw.choice([f"h{number}", f"h{number}", "twin", "--all"])
+    stage, cause, detail, holds_slot = draw.choice(SITUATIONS + SITUATIONS[:2] * 2)
+    claim = {"machine": machine, "host": host, "at_ms": ago(5)}
+    yield f"known/{machine}", {"host": host}
+    yield f"unhealthy/{machine}", draw.choice([*FAILURES[3:], SILENCE])
+    if stage:
+        yield f"alive/{machine}", {"host": host, "state": stage, "blocked_by": cause, "detail": detail, "healthy": draw.random() < 0.7,
+                                   "needs_person": draw.random() < 0.15, "since_ms": ago(draw.choice([60, -60])), **draw.choice(FAILURES)}
+    if holds_slot:
+        yield f"slot/{number:03}", {**claim, "deadline_ms": ago(draw.choice([60, -60, -60])), **draw.choice(FAILURES)}
+    if stage == "queueing":
+        yield f"queue/p5/1-{number}", claim
+    if draw.random() < 0.2:
+        yield f"wish/{machine}", {"at_ms": ago(5)}
+
+
+def group_keys(name: str) -> Iterator[tuple[str, object]]:
+    draw = random.Random(name)
+    yield f"/conclave/reboot/{name}", draw.choice(POLICIES)
+    for number in range(draw.randint(1, 4)):
+        yield from ((f"/conclave/reboot/{name}//{part}", value) for part, value in machine_keys(draw, number))
+
+
+def conclusions_of_locksmithctl(cluster: Cluster, group: str) -> dict[str, Any]:
+    def run(*words: str) -> subprocess.CompletedProcess[str]:
+        ran = subprocess.run([cluster.program("locksmithctl"), "--endpoints", cluster.endpoints(), "--timeout", "60s", "--group", group, *words],
+                             capture_output=True, text=True, timeout=120, check=False)
+        assert ran.returncode in (0, 3), ran
+        return ran
+
+    status = run("status", "--check")
+    machines = json.loads(run("machines", "-o", "json").stdout)["machines"]
+    return {"frozen": "the group is frozen" in status.stderr, "stuck": "Stuck:" in status.stdout,
+            "commands": [line.split("#")[0].strip() for line in status.stdout.splitlines() if line.startswith("  locksmithctl ")],
+            "machines": {each["machine"]: [each["blocked_by"] or "", each["failing"] or "", each["regressed"], each["reboot_needed"]] for each in machines}}
+
+
+def check_agreement(page: Page, cluster: Cluster, store: Store) -> None:
+    names = [f"drawn-{number}" for number in range(GROUPS)]
+    store.put_all([pair for name in names for pair in group_keys(name)])
+    page.go("#/reboot")
+    page.reload()
+    page.until("the groups", page.is_live)
+    shown = page.run(CONCLUSIONS)
+    for name in names:
+        expected = conclusions_of_locksmithctl(cluster, name)
+        assert shown[name] == expected, f"page: {shown[name]}\nlocksmithctl: {expected}\nkeys: {list(group_keys(name))}"
+    verbs = {command.split()[3] for name in names for command in shown[name]["commands"]}
+    assert verbs == {"accept", "need-reboot", "evict", "forget", "resume", "group"}, verbs
