@@ -33,6 +33,7 @@ AgentOptions agent_options(Prng& prng, std::string name) {
   AgentOptions options;
   options.name = std::move(name);
   options.ttl = agent_ttl;
+  options.last_resort_after = seconds(2);
   options.record.capacity = {2000, 512, prng.between(1, 4)};
   options.record.labels["zone"] = std::to_string(prng.below(2));
   options.report_running_after = milliseconds(prng.below(600));
@@ -146,6 +147,8 @@ Detached SchedulerProgram::misfortunes(LifePtr life) {
       life->agent->drain_for_reboot(true);
       auto draining = pause(life->store, prng_.between(milliseconds(10), seconds(3)), Call{});
       (void)co_await std::move(draining);
+      // The reboot never comes, and the jobs must finish all the same.
+      life->agent->set_reboot_postponed(life->agent->held() != 0);
       life->agent->drain_for_reboot(false);
     }
   }
