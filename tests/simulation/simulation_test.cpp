@@ -113,7 +113,9 @@ TEST_CASE("in the reboots world voters go down one at a time, and a member that 
 TEST_CASE("the rollout world keeps its rules, and really meets the cases that they are about", "[later]") {
   rollout::Report report;
   const Scenario counted = [&](World& world, const RunOptions& options) { rollout::run_counted(world, options, report); };
-  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+  // Which seeds stop at which defect changes with any change to the timing of the programs.
+  const auto lacks_a_defect = [&] { return std::ranges::min(report.stopped_by) == 0; };
+  for (std::uint64_t seed = 1; seed <= 36 || (seed <= 100 && lacks_a_defect()); ++seed) {
     CAPTURE(seed);
     REQUIRE(run_once(counted, seed, RunOptions{}).violation.value_or("") == "");
   }
@@ -127,6 +129,14 @@ TEST_CASE("the rollout world keeps its rules, and really meets the cases that th
   CHECK(report.failures_in_hold >= 5);
   CHECK(report.failures_after_hold >= 10);
   CHECK(report.stopped_rollouts >= 5);
+  for (const std::uint64_t stopped : report.stopped_by) CHECK(stopped >= 1);
+  CHECK(report.reboots_for_fix >= 2);
+  CHECK(report.acceptances >= 2);
+  CHECK(report.reboots_with_old_failure >= 10);
+  CHECK(report.reboots_of_primary >= 5);
+  CHECK(report.maintenances_after_reboot >= 2);
+  CHECK(report.retirements >= 1);
+  CHECK(report.drain_timeouts >= 2);
   CHECK(report.waits_for_job >= 5);
   CHECK(report.placements_with_choice >= 30);
   CHECK(report.runs_due_while_down >= 5);

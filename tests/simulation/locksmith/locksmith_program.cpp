@@ -29,6 +29,7 @@ fleet::AgentOptions some_options(const SimMachine& machine, Prng& prng) {
   options.machine.boot = machine.boot_id();
   options.machine.host = "host " + machine.id;
   options.windows = machine.windows;
+  options.safeguards = machine.safeguards;
   options.check_pause = seconds(1);
   options.presence_ttl = milliseconds(2000 + prng.below(3000));
   return options;

@@ -22,9 +22,11 @@ void SimHost::later(Duration most, std::function<void()> work) {
 
 void SimHost::check_saved(const Journal& journal) const {
   shared_.world.trace().note("journal", {static_cast<std::uint64_t>(journal.stage), machine_.boot});
-  const bool same_boot = journal.boot == machine_.boot_id();
+  if (journal.stage == Stage::checking && journal.boot != machine_.boot_id()) machine_.is_recovering = true;
+  if (journal.stage == Stage::idle) machine_.is_recovering = false;
   if (journal.stage == Stage::restoring) {
-    require(!same_boot, [&] { return "machine " + machine_.id + " is restored in the boot that it took its slot under"; });
+    require(machine_.is_recovering,
+            [&] { return "machine " + machine_.id + " is restored in the boot that it took its slot under"; });
     const Duration well = well_since_ ? shared_.world.now() - *well_since_ : Duration::zero();
     require(well_since_ && well >= health_hold_ * 9 / 10, [&] {
       return "machine " + machine_.id + " gives its slot back after " + std::to_string(well.count()) + " ns of good health";
@@ -48,6 +50,11 @@ Result<void> SimHost::save(const std::string& bytes) {
   check_saved(*journal);
   machine_.disk = bytes;
   if (!machine_.honest && prng_.chance(1, 25)) return fail(Errc::io_error, "it dies after");
+  return {};
+}
+
+Result<void> SimHost::save_safeguards(const Safeguards& safeguards) {
+  machine_.safeguards = decode_safeguards(encode(safeguards)).value();
   return {};
 }
 
@@ -102,8 +109,8 @@ void SimHost::show(const fleet::Shown& shown) {
   if (shown.blocked_by == Cause::queue && shown.stage == Stage::waiting) ++fleet_.held_for_cluster;
 }
 
-void SimHost::run_hooks(bool before, std::function<void(Done)> done) {
-  later(seconds(1), [this, before, done = std::move(done)] {
+void SimHost::run_hooks(fleet::HookCall call, std::function<void(Done)> done) {
+  later(seconds(1), [this, before = call.before, done = std::move(done)] {
     if (!machine_.honest && prng_.chance(1, 8)) return done({false, "no"});
     machine_.drained = before;
     machine_.drained_at = shared_.world.now();
@@ -143,12 +150,13 @@ void SimHost::reboot(std::function<void(NoReboot)> failed) {
   shared_.world.after(prng_.between(Duration(1), seconds(held_up ? 20 : 2)), "goes down", hooks_.go_down);
 }
 
-void SimHost::check_health(bool, std::function<void(Done)> done) {
+void SimHost::check_health(fleet::HealthScope, std::function<void(Checks)> done) {
   later(milliseconds(100), [this, done = std::move(done)] {
+    using Outcome = locksmith::Check::Outcome;
     const bool well = machine_.well;
     if (!well) well_since_.reset();
     if (well && !well_since_) well_since_ = shared_.world.now();
-    done({well, well ? "" : "unwell"});
+    done({locksmith::Check{"command probe", well ? Outcome::passed : Outcome::failed, well ? "" : "unwell"}});
   });
 }
 

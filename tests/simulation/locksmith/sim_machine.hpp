@@ -17,12 +17,14 @@ struct SimMachine {
   std::string group;  ///< which it changes only while it is down
   std::uint64_t boot = 1;
   std::string disk;         ///< the journal
+  locksmith::Safeguards safeguards;
   bool drained = false;     ///< pre-reboot hooks were run to the end and not undone
   std::uint64_t needs = 0;  ///< the kernel that it needs a reboot for; zero: none
   std::uint64_t kernels = 0;
   std::set<std::string> rebooted_for;  ///< reasons
   bool well = true;
   bool going_down = false;  ///< a reboot was accepted and comes
+  bool is_recovering = false;  ///< from a reboot; a second reboot that is called off does not end that
   bool down = false;
   bool honest = false;  ///< nothing fails any more
   std::uint64_t reboots = 0;
@@ -73,14 +75,14 @@ class SimHost final : public locksmith::fleet::Host {
 
   [[nodiscard]] locksmith::WallMillis wall() const override;
   Result<void> save(const std::string& journal) override;
+  Result<void> save_safeguards(const locksmith::Safeguards& safeguards) override;
   void check_need(std::function<void(locksmith::Need)> done) override;
   void check_shutdown(bool or_scheduled, std::function<void(bool goes_down)> done) override;
   void check_machine(std::function<void(locksmith::MachineChecks)> done) override;
   void check_members(std::vector<std::string> claimed, std::function<void(locksmith::MemberChecks)> done) override;
   void notify(const locksmith::todo::Notify&) override {}
-  void run_hooks(bool before, std::function<void(locksmith::fleet::Done)> done) override;
+  void run_hooks(locksmith::fleet::HookCall call, std::function<void(locksmith::fleet::Done)> done) override;
   // These machines have no services, and their drains are short. The world `rollout` has both.
-  Result<void> save_safeguards(const locksmith::Safeguards&) override { return {}; }
   void stop_drain() override {}
   [[nodiscard]] std::string drain_progress() const override { return {}; }
   void check_services(locksmith::fleet::ServiceCheck, std::function<void(locksmith::fleet::Done)> done) override {
@@ -88,7 +90,7 @@ class SimHost final : public locksmith::fleet::Host {
   }
   void warn_users(std::function<void(bool)> done) override;
   void reboot(std::function<void(locksmith::fleet::NoReboot)> failed) override;
-  void check_health(bool undrained, std::function<void(locksmith::fleet::Done)> done) override;
+  void check_health(locksmith::fleet::HealthScope scope, std::function<void(locksmith::Checks)> done) override;
   [[nodiscard]] Result<locksmith::OffsetAt> zone(const std::string& name) override;
   void show(const locksmith::fleet::Shown& shown) override;
   void give_up(const Error&) override { hooks_.crash(); }

@@ -11,6 +11,8 @@ constexpr milliseconds instance_ttl = seconds(10);
 constexpr milliseconds drain_time = seconds(15);
 constexpr Duration check_interval = seconds(5);
 constexpr Duration guard_timeout = seconds(5);
+
+constexpr std::uint16_t database_port = 5432;
 }  // namespace
 
 DiscoveryProcess::DiscoveryProcess(recipes::core::HubPtr hub, World& world, MachineState& machine)
@@ -18,9 +20,26 @@ DiscoveryProcess::DiscoveryProcess(recipes::core::HubPtr hub, World& world, Mach
       world_(world),
       machine_(machine),
       owner_(machine.name + ":" + std::to_string(world.steps()) + "/1"),
-      guard_(std::make_shared<discovery::RebootGuard>(hub_->store(), machine.name)) {
-  for (Instance& instance : machine.instances) {
-    const auto view = std::make_shared<recipes::core::View>(hub_->store(), discovery::key_of(machine.name_of(instance)));
+      guard_(std::make_shared<discovery::RebootGuard>(hub_->store(), machine.name)) {}
+
+std::string DiscoveryProcess::endpoint_of(const Instance& instance) const {
+  return instance.role.empty() ? "" : machine_.name + ":" + std::to_string(database_port);
+}
+
+void DiscoveryProcess::read_files() {
+  for (Instance& instance : machine_.instances) {
+    const auto served = std::ranges::find(served_, &instance, &Served::instance);
+    if (machine_.suffers(instance, Defect::vanished_instance)) {
+      instance.passes = false;
+      if (served == served_.end()) continue;
+      if (served->registration)
+        spawn(recipes::core::Registration::end(served->registration, {hub_->store().now() + guard_timeout}), [](const auto&) {});
+      served_.erase(served);
+      refresh();
+      continue;
+    }
+    if (served != served_.end()) continue;
+    const auto view = std::make_shared<recipes::core::View>(hub_->store(), discovery::key_of(machine_.name_of(instance)));
     view->start();
     served_.push_back({&instance, view, discovery::InstanceHealth()});
     served_.back().health.set_checks({discovery::Thresholds{}});
@@ -28,13 +47,16 @@ DiscoveryProcess::DiscoveryProcess(recipes::core::HubPtr hub, World& world, Mach
 }
 
 void DiscoveryProcess::tick() {
+  read_files();
   if (world_.now() < next_check_) return;
-  has_started_ = std::ranges::all_of(served_, [](const Served& served) { return served.view->confirmed_at().has_value(); });
+  has_started_ =
+      has_started_ || std::ranges::all_of(served_, [](const Served& served) { return served.view->confirmed_at().has_value(); });
   if (!has_started_) return;
   next_check_ = world_.now() + check_interval;
   for (Served& served : served_) {
     Instance& instance = *served.instance;
-    instance.passes = !instance.is_broken && world_.now() >= instance.sick_until;
+    instance.passes = machine_.should_serve(instance) && !machine_.suffers(instance, Defect::failing_instance) &&
+                      world_.now() >= std::max(instance.sick_until, machine_.services_stopped_until);
     served.health.note(0, instance.passes ? "" : "status 500", hub_->store().now(), "now");
   }
   refresh();
@@ -45,9 +67,14 @@ void DiscoveryProcess::refresh() {
   discovery::LocalMachine local{.wants_claim = machine_.discovery_file.wants_claim()};
   for (Served& served : served_) {
     publish(served);
-    local.instances.push_back(
-        {machine_.name_of(*served.instance), served.instance->service.minimum, served.health.report().is_healthy != false});
+    const Instance& instance = *served.instance;
+    const bool can_serve = served.health.report().is_healthy != false && !machine_.is_in_maintenance;
+    local.instances.push_back({machine_.name_of(instance), instance.service.minimum, can_serve, endpoint_of(instance)});
+    returned_.insert(machine_.name_of(instance));
   }
+  if (local.wants_claim) returned_.clear();
+  local.missing = missing_instances(machine_.discovery_file.passing, status());
+  std::erase_if(local.missing, [this](const discovery::InstanceName& name) { return returned_.contains(name); });
   discovery::RebootGuard::update(guard_, std::move(local));
 }
 
@@ -55,12 +82,15 @@ void DiscoveryProcess::publish(Served& served) {
   using namespace recipes::core;
   const std::optional<bool> is_healthy = served.health.report().is_healthy;
   if (!is_healthy.has_value()) return;
-  const std::optional<std::string>& drain = machine_.discovery_file.reason;
+  discovery::Maintenance maintenance{.for_reboot = machine_.discovery_file.reason};
+  if (machine_.is_in_maintenance) maintenance.by_operator = "new disk";
+  const bool drain = maintenance.is_active();
   ServiceRecord record;
+  if (!served.instance->role.empty()) record.port = database_port;
   record.address = machine_.name;
   record.owner = owner_;
   record.state = drain ? ServiceState::draining : *is_healthy ? ServiceState::up : ServiceState::unhealthy;
-  discovery::store_maintenance({.for_reboot = drain}, record.meta);
+  discovery::store_maintenance(maintenance, record.meta);
   // A delayed write of the previous process can replace the registration.
   const bool is_new = !served.registration || served.registration->state() == Registered::replaced;
   if (std::exchange(served.wanted, record) == record && !is_new) return;
@@ -71,6 +101,7 @@ void DiscoveryProcess::publish(Served& served) {
     served.registration->report(true);  // it writes nothing before one good report
   }
   // Each call may cause a write, and none of these may show as up an instance that is not.
+  if (maintenance.by_operator) served.registration->set_record(record);
   if (drain) served.registration->set_draining(true);
   served.registration->report(*is_healthy);
   served.registration->set_record(record);
@@ -94,8 +125,11 @@ discovery::AgentStatus DiscoveryProcess::status() const {
     const auto stored = row ? recipes::core::service_from_json(row->value) : std::nullopt;
     const bool is_published = stored && stored->owner == owner_ && stored->state == served.wanted.state;
     const discovery::HealthReport& report = served.health.report();
-    status.instances.push_back({name.service, name, report.is_healthy, served.health.has_passed(), is_published, report.failing});
+    status.instances.push_back({name.service + served.instance->role, name, report.is_healthy, served.health.has_passed(),
+                                is_published, report.failing, machine_.is_in_maintenance, endpoint_of(*served.instance)});
   }
+  if (machine_.is_in_maintenance)
+    for (const discovery::PassingInstance& instance : machine_.discovery_file.passing) status.drained.insert(instance.name);
   return status;
 }
 

@@ -2,6 +2,7 @@
 
 #include <memory>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "conclave/discovery_core/instance_health.hpp"
@@ -36,7 +37,10 @@ class DiscoveryProcess {
     std::shared_ptr<recipes::core::Registration> registration{};
     recipes::core::ServiceRecord wanted{};
   };
+  /// Serves the instances whose files exist.
+  void read_files();
   void publish(Served& served);
+  [[nodiscard]] std::string endpoint_of(const Instance& instance) const;
 
   recipes::core::HubPtr hub_;
   World& world_;
@@ -44,6 +48,7 @@ class DiscoveryProcess {
   std::string owner_;
   discovery::RebootGuard::Ptr guard_;
   std::vector<Served> served_;
+  std::set<discovery::InstanceName> returned_;  ///< served since the last drain
   bool has_started_ = false;
   Instant next_check_{};
 };

@@ -10,32 +10,57 @@ Incidents::Incidents(EngineWorld& shared, std::deque<Machine>& machines, Operato
       commands_(commands),
       nemesis_(nemesis),
       prng_(shared.world.stream(8998)),
-      kinds_{Kind::sickness, Kind::sickness,  Kind::pause,     Kind::eviction,      Kind::withdrawal,
-             Kind::crash,    Kind::partition, Kind::power_cut, Kind::cluster_faults},
+      kinds_{Kind::sickness,  Kind::sickness,  Kind::pause,          Kind::eviction,    Kind::withdrawal, Kind::crash,
+             Kind::partition, Kind::power_cut, Kind::cluster_faults, Kind::maintenance, Kind::switchover},
       interval_(prng_.between(seconds(20), seconds(150))),
-      has_long_jobs_(prng_.chance(2, 3)) {
+      has_long_jobs_(prng_.chance(2, 3)),
+      remedy_(static_cast<Remedy>(prng_.below(3))),
+      forgets_retired_(prng_.chance(1, 2)) {
   prng_.shuffle(kinds_);
   kinds_.resize(prng_.between(2, kinds_.size()));
 }
 
 void Incidents::set_up() {
+  // With unhealthy_max=0, an old failure or a machine that is not forgotten rightly stops the group for ever.
+  const bool can_be_strict = std::ranges::none_of(machines_, [this](Machine& machine) {
+    return machine.state().instances.back().service.name == neglected_service || (machine.state().may_retire && !forgets_retired_);
+  });
   std::set<std::string> groups;
   for (Machine& machine : machines_) {
-    commands_.add_schedule(machine.state());
+    if (!machine.state().may_retire) commands_.add_schedule(machine.state());
     if (!groups.insert(machine.state().group).second) continue;
     locksmith::Policy policy;
     if (prng_.chance(1, 4)) policy.slots.number = 2;
     if (prng_.chance(1, 4)) policy.order = locksmith::Order::priority;
-    if (prng_.chance(1, 4)) policy.unhealthy_max = locksmith::Amount{};
+    if (prng_.chance(1, 4)) policy.spacing = seconds(20);
+    if (prng_.chance(1, 2))
+      policy.unhealthy_max =
+          locksmith::Amount{locksmith::Amount::Kind::absolute, can_be_strict && prng_.chance(1, 2) ? 0 : machines_.size()};
     commands_.set_policy(machine.state().group, policy);
   }
 }
 
-void Incidents::tick() {
+void Incidents::tick(bool with_faults) {
+  if (with_faults) draw_faults();
+  const auto runs = [this](const char* role) {
+    return std::ranges::any_of(machines_,
+                               [role](Machine& machine) { return machine.state().is_up && machine.state().role == role; });
+  };
+  if (runs("replica") && !runs("primary")) swap_roles();
+  for (Machine& machine : machines_) {
+    const MachineState& state = machine.state();
+    if (state.is_busy && state.pending && shared_.world.now().time_since_epoch() % seconds(30) < tick_interval)
+      commands_.submit_job(seconds(80), state.name);
+    if (state.broken && about_every(seconds(has_ended_ ? 30 : 200))) apply_remedy(machine);
+    if (state.is_blamed_for_crashes() && about_every(seconds(60))) commands_.accept(machine.state());
+    if (state.may_retire) retire_when_due(machine);
+  }
+}
+
+void Incidents::draw_faults() {
   const bool is_updated = std::ranges::none_of(machines_, [](Machine& machine) { return machine.state().pending.has_value(); });
   if (about_every(seconds(is_updated ? 20 : 600))) release_update();
   if (about_every(seconds(20))) commands_.submit_job(seconds(prng_.between(1, has_long_jobs_ && prng_.chance(1, 2) ? 150 : 5)));
-  if (about_every(seconds(200))) repair_held_machines();
   const auto any_kind = [this] { return kinds_[prng_.below(kinds_.size())]; };
   if (about_every(interval_)) {
     Machine& machine = any_machine();
@@ -47,14 +72,23 @@ void Incidents::tick() {
       inflict(any_kind(), machine);
 }
 
+std::optional<Duration> Incidents::draw_delay() {
+  if (prng_.chance(1, 8)) return std::nullopt;
+  if (prng_.chance(1, 5)) return prng_.between(Duration::zero(), hold_under_traffic);
+  // The next machine takes the slot, drains and reboots within seconds of the release.
+  return hold_under_traffic + prng_.between(Duration::zero(), seconds(prng_.chance(3, 4) ? 25 : 120));
+}
+
 void Incidents::release_update() {
   Update update{++version_};
-  if (prng_.chance(1, 2))
-    update.breaks_after = prng_.chance(1, 3) ? prng_.between(seconds(0), seconds(25)) : prng_.between(seconds(25), seconds(70));
-  note(shared_.world, "operator", "releases version " + std::to_string(version_) + (update.breaks_after ? ", which is bad" : ""));
+  if (prng_.chance(2, 3)) {
+    update.defect = static_cast<Defect>(prng_.below(defect_count));
+    update.breaks_after = draw_delay();
+  }
+  note(shared_.world, "operator", "releases version " + std::to_string(version_) + (update.defect ? ", which is bad" : ""));
   const bool at_once = prng_.chance(2, 3);
   for (Machine& machine : machines_) {
-    machine.state().pending = update;
+    if (!machine.state().is_retired) machine.state().pending = update;
     if (at_once) machine.signal_locksmith();
   }
 }
@@ -77,6 +111,8 @@ void Incidents::inflict(Kind kind, Machine& machine) {
     case Kind::crash: return machine.crash_a_program();
     case Kind::partition: return machine.partition(span);
     case Kind::power_cut: return machine.cut_power();
+    case Kind::maintenance: return machine.maintain(span);
+    case Kind::switchover: return swap_roles();
     case Kind::cluster_faults:
       note(world, "cluster", "has faults for " + std::to_string(span / 2 / seconds(1)) + " s");
       for (Machine& other : machines_) other.state().disturb_until(world.now() + span / 2 + shared_.swarm.fault_lasts_max);
@@ -91,22 +127,50 @@ void Incidents::sicken(MachineState& machine) {
   instance.sick_until = shared_.world.now() + span;
 }
 
-void Incidents::repair_held_machines() {
+void Incidents::swap_roles() {
   for (Machine& machine : machines_) {
     MachineState& state = machine.state();
-    if (!state.instances.front().is_broken || state.status.stage != locksmith::Stage::verifying) continue;
-    note(shared_.world, "operator", "repairs " + state.name);
-    state.running.breaks_after.reset();
-    state.instances.front().is_broken = false;
+    if (state.role.empty()) continue;
+    state.role = state.role == "primary" ? "replica" : "primary";
+    note(shared_.world, state.name, "becomes the " + state.role);
   }
 }
 
+void Incidents::retire_when_due(Machine& machine) {
+  const MachineState& state = machine.state();
+  if (state.is_retired && forgets_retired_ && about_every(seconds(60))) commands_.forget(state);
+  // Its daemon must be able to say that it leaves on purpose.
+  const bool is_well = state.is_settled(shared_.world.now()) && !state.broken && !state.status.regressed;
+  if (!state.is_retired && state.boot > 1 && state.status.stage == locksmith::Stage::idle && state.is_up && is_well &&
+      about_every(seconds(20)))
+    machine.retire();
+}
+
+void Incidents::apply_remedy(Machine& machine) {
+  MachineState& state = machine.state();
+  const bool is_dead = state.broken == Defect::dead_machine;
+  if (remedy_ == Remedy::accept && !state.is_accepted && (!is_dead || state.died_at_rest)) {
+    note(shared_.world, "operator", "accepts " + state.name);
+    commands_.accept(state);
+    // A defect that is no regression leaves nothing to accept.
+    if (state.status.regressed || (state.is_up && !state.is_at_rest()) || prng_.chance(2, 3)) return;
+  }
+  // No fix arrives by a reboot if the machine is dead, or if its services cannot be shown to spare it.
+  if (remedy_ == Remedy::repair || is_dead || state.is_gate_closed) return machine.repair();
+  if (remedy_ != Remedy::reboot || !state.is_up || (state.is_drained() && state.drained_in_boot == state.boot)) return;
+  note(shared_.world, "operator", "installs a fix on " + state.name + " and requests a reboot");
+  state.pending = !has_ended_ && prng_.chance(1, 2) ? state.running : Update{};  // the fix may not help
+  state.pending->version = ++version_;
+  commands_.request_reboot(state);
+}
+
 void Incidents::end() {
+  has_ended_ = true;
   const Update fix{++version_};
   note(shared_.world, "operator", "releases the last version");
   for (Machine& machine : machines_) {
     MachineState& state = machine.state();
-    if (state.pending || state.running.breaks_after) state.pending = fix;
+    if (!state.is_retired && (state.pending || state.running.defect)) state.pending = fix;
     commands_.set_paused(state.group, false);
   }
 }

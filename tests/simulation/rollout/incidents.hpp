@@ -20,16 +20,33 @@ class Incidents {
 
   /// Creates the groups and the schedules.
   void set_up();
-  void tick();
+  /// Without `with_faults`, only the databases, the busy machine's users and the operator go on.
+  void tick(bool with_faults);
   /// Resumes all groups, and replaces bad updates with a good one.
   void end();
-  /// Repairs the machines that an update broke during their hold. The others must get their fix by a reboot.
-  void repair_held_machines();
 
  private:
-  enum class Kind : std::uint8_t { sickness, pause, eviction, withdrawal, crash, partition, power_cut, cluster_faults };
+  enum class Kind : std::uint8_t {
+    sickness,
+    pause,
+    eviction,
+    withdrawal,
+    crash,
+    partition,
+    power_cut,
+    cluster_faults,
+    maintenance,
+    switchover
+  };
+  enum class Remedy : std::uint8_t { repair, accept, reboot };
 
+  void draw_faults();
   void release_update();
+  [[nodiscard]] std::optional<Duration> draw_delay();
+  /// The operator helps only a machine that an update has broken, so a good update must finish by itself.
+  void apply_remedy(Machine& machine);
+  void retire_when_due(Machine& machine);
+  void swap_roles();
   void inflict(Kind kind, Machine& machine);
   void sicken(MachineState& machine);
   [[nodiscard]] Machine& any_machine() { return machines_[prng_.below(machines_.size())]; }
@@ -46,6 +63,9 @@ class Incidents {
   std::vector<Kind> kinds_;
   Duration interval_;  ///< between incidents
   bool has_long_jobs_;
+  Remedy remedy_;
+  bool forgets_retired_;
+  bool has_ended_ = false;
   std::uint64_t version_ = 0;
 };
 

@@ -10,6 +10,7 @@ LocksmithProcess::LocksmithProcess(const recipes::core::HubPtr& hub, Steps& step
   options.machine.machine = options.machine.host = machine_.name;
   options.machine.boot = machine_.name + "-boot-" + std::to_string(machine_.boot);
   options.safeguards = machine_.safeguards;
+  if (machine_.is_busy) options.life.failure_pause = seconds(60);
   const locksmith::fleet::Group group(hub, {seconds(10), machine_.name}, machine_.group);
   agent_ = std::make_shared<locksmith::fleet::Agent>(group, *this, std::move(options));
   agent_->start(machine_.journal.empty() ? std::nullopt : std::optional(locksmith::decode_journal(machine_.journal).value()));
@@ -32,7 +33,8 @@ void LocksmithProcess::soon(std::function<void()> work) {
 locksmith::WallMillis LocksmithProcess::wall() const { return steps_.world.now().time_since_epoch() / milliseconds(1); }
 
 Result<void> LocksmithProcess::save(const std::string& journal) {
-  if (locksmith::decode_journal(journal).value().stage == locksmith::Stage::releasing) oracle_.check_release(machine_);
+  if (locksmith::decode_journal(journal).value().stage == locksmith::Stage::releasing)
+    oracle_.regressions().check_release(machine_);
   machine_.journal = journal;
   return {};
 }
@@ -62,10 +64,20 @@ void LocksmithProcess::check_members(std::vector<std::string>, std::function<voi
   soon([done = std::move(done)] { done({}); });
 }
 
-void LocksmithProcess::run_hooks(bool before, std::function<void(Done)> done) {
-  if (!before) return run(steps_.undrain(), std::move(done));
+void LocksmithProcess::run_hooks(locksmith::fleet::HookCall call, std::function<void(Done)> done) {
+  machine_.has_passed_under_traffic = false;
+  if (!call.before) return run(steps_.undrain(call.will_retry), std::move(done));
+  oracle_.regressions().check_drain(machine_);
   is_drain_killed_ = false;
-  run([this, drain = steps_.drain()] { return is_drain_killed_ ? Exit(Done{false, "killed"}) : drain(); }, std::move(done));
+  const Instant deadline = steps_.world.now() + seconds(machine_.is_busy ? 40 : 600);  // hook-timeout
+  const auto bounded = [this, deadline, drain = steps_.drain(call.on_probation)]() -> Exit {
+    if (is_drain_killed_) return Done{false, "killed"};
+    machine_.drain_ended = steps_.world.now();
+    if (steps_.world.now() < deadline) return drain();
+    ++steps_.report.drain_timeouts;
+    return Done{.ok = false, .detail = "timed out", .timed_out = true};
+  };
+  run(bounded, std::move(done));
 }
 
 void LocksmithProcess::check_services(locksmith::fleet::ServiceCheck what, std::function<void(Done)> done) {
@@ -73,7 +85,8 @@ void LocksmithProcess::check_services(locksmith::fleet::ServiceCheck what, std::
   switch (what) {
     case ServiceCheck::gate: return run(steps_.gate(), std::move(done));
     case ServiceCheck::check: return run(steps_.check(), std::move(done));
-    case ServiceCheck::health: return run(steps_.discovery_health(), std::move(done));
+    case ServiceCheck::accept: return run(steps_.accept(), std::move(done));
+    case ServiceCheck::undrain: return run(steps_.undrain(false), std::move(done));
   }
 }
 
@@ -86,16 +99,27 @@ void LocksmithProcess::reboot(std::function<void(locksmith::fleet::NoReboot)>) {
   machine_.is_shutting_down = true;
 }
 
-void LocksmithProcess::check_health(bool undrained, std::function<void(Done)> done) {
-  if (undrained) return run(in_sequence({steps_.scheduler_health(), steps_.discovery_health()}), std::move(done));
-  soon([done = std::move(done)] { done({}); });  // there is no health-command by default
+void LocksmithProcess::check_health(locksmith::fleet::HealthScope scope, std::function<void(locksmith::Checks)> done) {
+  soon([this, scope, done = std::move(done)] {
+    using locksmith::fleet::HealthScope;
+    using Outcome = locksmith::Check::Outcome;
+    locksmith::Checks checks{steps_.scheduler_health(), steps_.discovery_health()};
+    if (scope == HealthScope::baseline || scope == HealthScope::commands)
+      for (locksmith::Check& step : checks) step = {step.name, scope == HealthScope::baseline ? Outcome::passed : Outcome::skipped};
+    const bool fails = machine_.broken == Defect::failing_health_command;
+    checks.insert(checks.begin(),
+                  {"command probe", fails ? Outcome::failed : Outcome::passed, fails ? "'probe' exited with 1" : ""});
+    if (scope == HealthScope::all && std::ranges::count(checks, Outcome::passed, &locksmith::Check::outcome) == std::ssize(checks))
+      machine_.has_passed_under_traffic = true;
+    done(std::move(checks));
+  });
 }
 
 void LocksmithProcess::show(const locksmith::fleet::Shown& shown) {
   machine_.status = shown;
   note(steps_.world, machine_.name,
        std::string(name_of(shown.stage)) + " (" + std::string(name_of(shown.blocked_by)) + ") " + shown.detail +
-           (shown.failing.empty() ? "" : ", failing") + (shown.regressed ? ", regressed" : ""));
+           (shown.failing.empty() ? "" : ", failing: " + shown.failing) + (shown.regressed ? ", regressed" : ""));
 }
 
 }  // namespace conclave::sim::rollout

@@ -9,7 +9,7 @@
 
 namespace conclave::sim::rollout {
 
-/// A locksmithd: the real agent with its default options, and its view of a simulated machine.
+/// A locksmithd: the real agent and its view of a simulated machine.
 class LocksmithProcess final : public locksmith::fleet::Host {
  public:
   using Done = locksmith::fleet::Done;
@@ -17,6 +17,10 @@ class LocksmithProcess final : public locksmith::fleet::Host {
 
   void tick();
   void look_now() { agent_->look_now(); }
+  /// As on SIGTERM.
+  void shut_down() {
+    agent_->leave([] {});
+  }
   /// Call it before the process is killed, or the agent would react to the failure of its requests.
   void stop() { agent_->stop(); }
 
@@ -27,13 +31,13 @@ class LocksmithProcess final : public locksmith::fleet::Host {
   void check_shutdown(bool or_scheduled, std::function<void(bool)> done) override;
   void check_machine(std::function<void(locksmith::MachineChecks)> done) override;
   void check_members(std::vector<std::string> claimed, std::function<void(locksmith::MemberChecks)> done) override;
-  void run_hooks(bool before, std::function<void(Done)> done) override;
+  void run_hooks(locksmith::fleet::HookCall call, std::function<void(Done)> done) override;
   void stop_drain() override { is_drain_killed_ = true; }
   [[nodiscard]] std::string drain_progress() const override { return steps_.last_line; }
   void check_services(locksmith::fleet::ServiceCheck what, std::function<void(Done)> done) override;
   void warn_users(std::function<void(bool)> done) override;
   void reboot(std::function<void(locksmith::fleet::NoReboot)> failed) override;
-  void check_health(bool undrained, std::function<void(Done)> done) override;
+  void check_health(locksmith::fleet::HealthScope scope, std::function<void(locksmith::Checks)> done) override;
   void notify(const locksmith::todo::Notify&) override {}
   [[nodiscard]] Result<locksmith::OffsetAt> zone(const std::string&) override { return locksmith::fixed_offset(0); }
   void show(const locksmith::fleet::Shown& shown) override;

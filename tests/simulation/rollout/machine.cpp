@@ -18,27 +18,69 @@ Machine::Machine(EngineWorld& shared, MachineState& state, Oracle& oracle, Repor
 
 void Machine::tick() {
   if (state_.is_shutting_down) shut_down();
-  if (shared_.world.now() >= start_at_ && !state_.is_shutting_down) {
-    if (!state_.is_up) boot();
-    discovery_.start(shared_.world, state_);
-    scheduler_.start(state_, executor_);
-    locksmith_.start(steps_, oracle_);
-  }
+  const bool can_run = !state_.is_shutting_down && !state_.is_retired && state_.broken != Defect::dead_machine;
+  const bool starts = can_run && shared_.world.now() >= start_at_;
+  if (starts && !state_.is_up) boot();
+  if (can_run && state_.is_up) break_when_due();
   if (!state_.is_up) return;
-  break_under_traffic();
+  if (starts) start_programs();
   executor_.tick(scheduler_.client().now(), scheduler_.running() != nullptr);
   if (auto* const process = discovery_.running()) process->tick();
   if (auto* const process = scheduler_.running()) process->refresh();
   if (auto* const process = locksmith_.running()) process->tick();
 }
 
-void Machine::break_under_traffic() {
+void Machine::start_programs() {
+  if (state_.broken != Defect::dead_discovery_agent) discovery_.start(shared_.world, state_);
+  if (state_.broken != Defect::dead_scheduler_agent) scheduler_.start(state_, executor_);
+  locksmith_.start(steps_, oracle_);
+}
+
+void Machine::break_when_due() {
   const std::optional<Duration> delay = state_.running.breaks_after;
-  if (!delay || state_.discovery_file.reason || shared_.world.now() < state_.serving_since + *delay) return;
-  if (std::exchange(state_.instances.front().is_broken, true)) return;
-  note(shared_.world, state_.name, "the update breaks an instance");
+  if (!state_.running.defect || state_.broken) return;
+  if (delay && (state_.is_drained() || shared_.world.now() < state_.serving_since + *delay)) return;
+  state_.broken = state_.running.defect;
+  note(shared_.world, state_.name, "the update leaves it with " + describe(*state_.broken));
   if (state_.status.stage == locksmith::Stage::verifying) ++report_.failures_in_hold;
   if (state_.is_at_rest()) ++report_.failures_after_hold;
+  if (state_.broken == Defect::dead_discovery_agent) discovery_.kill();
+  if (state_.broken == Defect::dead_scheduler_agent) scheduler_.kill();
+  if (state_.broken != Defect::dead_machine) return;
+  state_.died_at_rest = state_.is_at_rest();
+  kill_everything();
+}
+
+void Machine::end_defect() {
+  if (state_.broken && kills_a_program(*state_.broken)) state_.disturb_until(std::max(start_at_, shared_.world.now()));
+  state_.broken.reset();
+  state_.died_at_rest = state_.is_accepted = false;
+}
+
+void Machine::repair() {
+  note(shared_.world, "operator", "repairs " + state_.name);
+  state_.running.defect.reset();
+  end_defect();
+}
+
+void Machine::maintain(Duration span) {
+  if (!state_.is_up || std::exchange(state_.is_in_maintenance, true)) return;
+  note(shared_.world, state_.name, "is in maintenance");
+  if (state_.boot > 1) ++report_.maintenances_after_reboot;
+  state_.services_stopped_until = shared_.world.now() + span;
+  if (auto* const process = discovery_.running()) process->refresh();
+  shared_.world.after(span + detection_max, "maintenance ends", [this] {
+    note(shared_.world, state_.name, "is back from maintenance");
+    state_.is_in_maintenance = false;
+    if (auto* const process = discovery_.running()) process->refresh();
+  });
+}
+
+void Machine::retire() {
+  note(shared_.world, state_.name, "is retired");
+  ++report_.retirements;
+  state_.is_retired = state_.is_shutting_down = true;
+  state_.pending.reset();
 }
 
 void Machine::signal_locksmith() {
@@ -48,25 +90,31 @@ void Machine::signal_locksmith() {
 void Machine::kill_locksmith() {
   if (auto* const process = locksmith_.running()) process->stop();
   locksmith_.kill();
+  state_.has_passed_under_traffic = false;
 }
 
 void Machine::shut_down() {
   if (!power_off_at_) {
-    power_off_at_ = shared_.world.now() + prng_.between(tick_interval, seconds(3));
+    power_off_at_ = shared_.world.now() + prng_.between(state_.is_retired ? seconds(2) : tick_interval, seconds(3));
+    if (locksmith_.running() != nullptr && (state_.is_retired || prng_.chance(2, 3))) locksmith_.running()->shut_down();
     if (scheduler_.running() != nullptr && prng_.chance(2, 3)) scheduler_.running()->shut_down();
   }
   if (shared_.world.now() >= *power_off_at_) power_off();
 }
 
 void Machine::power_off() {
-  if (state_.pending) {
-    state_.running = *std::exchange(state_.pending, std::nullopt);
-    state_.instances.front().is_broken = false;
-  }
+  kill_everything();
+  if (!state_.pending) return;
+  state_.running = *std::exchange(state_.pending, std::nullopt);
+  end_defect();
+}
+
+void Machine::kill_everything() {
   kill_locksmith();
   discovery_.kill();
   scheduler_.kill();
   executor_.kill_all();
+  if (!state_.is_shutting_down) ++state_.crashes;
   state_.is_up = state_.is_shutting_down = false;
   state_.status = {};
   power_off_at_.reset();
@@ -98,7 +146,7 @@ void Machine::cut_power() {
   if (!state_.is_up || state_.is_shutting_down) return;
   note(shared_.world, state_.name, "loses power");
   // The rules promise nothing about an update that arrives without a drain.
-  if (state_.pending && !state_.discovery_file.reason) state_.pending->breaks_after.reset();
+  if (state_.pending && !state_.discovery_file.reason) state_.pending->defect.reset();
   power_off();
   state_.disturb_until(start_at_);
 }

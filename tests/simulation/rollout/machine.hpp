@@ -15,6 +15,13 @@ class Machine {
   /// Makes locksmithd check the need now, as its signal does.
   void signal_locksmith();
 
+  /// Takes the running update's defect away, as an operator does by hand.
+  void repair();
+  /// Stops its services for `span`, within a maintenance that lasts a little longer.
+  void maintain(Duration span);
+  /// Shuts it down cleanly and for good.
+  void retire();
+
   // Faults.
   void crash_a_program();
   void cut_power();
@@ -28,7 +35,10 @@ class Machine {
   void shut_down();
   void power_off();
   void boot();
-  void break_under_traffic();
+  void start_programs();
+  void break_when_due();
+  void end_defect();
+  void kill_everything();
 
   EngineWorld& shared_;
   MachineState& state_;

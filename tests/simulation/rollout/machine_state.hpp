@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -9,6 +10,7 @@
 #include "conclave/discovery_core/reboot_step.hpp"
 #include "conclave/locksmith_fleet/agent.hpp"
 #include "core/world.hpp"
+#include "rollout/defect.hpp"
 
 namespace conclave::sim::rollout {
 
@@ -16,6 +18,10 @@ namespace conclave::sim::rollout {
 inline constexpr Duration tick_interval = milliseconds(200);
 /// After a fault, the programs get this long to reconnect and register again before a time limit applies to them.
 inline constexpr Duration settle_time = seconds(25);
+/// Its checks have never passed.
+inline constexpr const char* neglected_service = "legacy";
+/// The ids of the jobs that keep one machine busy begin with this.
+inline constexpr const char* pinned_job_prefix = "pinned-";
 
 struct Service {
   std::string name;
@@ -25,15 +31,15 @@ struct Service {
 
 struct Instance {
   Service service;
+  std::string role{};  ///< "primary" or "replica": its check passes only while the machine has this role
   Instant sick_until{};
-  bool is_broken = false;      ///< by an update
-  bool passes = false;         ///< its latest check
-  bool passed_before = false;  ///< when the latest drain began
+  bool passes = false;  ///< its latest check
 };
 
 struct Update {
   std::uint64_t version = 0;
-  std::optional<Duration> breaks_after{};  ///< this much traffic breaks the machine's first instance
+  std::optional<Defect> defect{};
+  std::optional<Duration> breaks_after{};  ///< this much traffic; nothing: at the boot
 };
 
 /// The facts about a machine that outlive its processes.
@@ -41,28 +47,45 @@ struct MachineState {
   std::string name;
   std::string group;
   std::vector<Instance> instances{};
-  bool can_lead = false;  ///< the scheduler
+  bool can_lead = false;    ///< the scheduler
+  bool is_busy = false;     ///< it gets overlapping jobs that outlast its hook timeout
+  bool may_retire = false;  ///< the services can do without it
   Update running{};
   std::optional<Update> pending{};  ///< the machine needs a reboot for it
   std::uint64_t boot = 1;
   bool is_up = true;
   bool is_shutting_down = false;
   std::vector<std::string> running_jobs{};
+  std::optional<Defect> broken{};  ///< the running update's defect, once it has struck
+  std::string role{};
+  bool is_in_maintenance = false;
+  Instant services_stopped_until{};  ///< for the maintenance
+  bool is_retired = false;
 
   // Its files.
   std::string journal{};
   locksmith::Safeguards safeguards{};
   locksmith::fleet::Shown status{};
   discovery::RebootState discovery_file{};
+  std::set<discovery::InstanceName> regressed_instances{};
   bool drains_jobs = false;
+  bool postpones_reboot = false;
+  bool scheduler_worked = false;
+  bool scheduler_saw_drain = false;
 
   // Its history, for the oracle.
   std::uint64_t drained_in_boot = 0;
   Instant drain_began{};
+  Instant drain_ended{};
   Instant claim_began{};
   Instant serving_since{};
-  Instant check_failed_at{};  ///< the step's `check`
-  Instant settled_at{};       ///< see settle_time
+  std::set<Defect> worked_before{};       ///< the defects that would break something that worked before the drain
+  bool has_passed_under_traffic = false;  ///< all checks, as the running locksmithd has seen since the undrain
+  std::uint64_t crashes = 0;              ///< of the whole machine; its daemon cannot tell a power cut from a bad kernel
+  bool died_at_rest = false;
+  bool is_accepted = false;  ///< `accept` has succeeded since the defect struck
+  bool is_gate_closed = false;
+  Instant settled_at{};  ///< see settle_time
 
   [[nodiscard]] bool is_drained() const { return drains_jobs || discovery_file.wants_claim(); }
   /// The latest drain has not led to a reboot, so it can still be undone.
@@ -71,9 +94,24 @@ struct MachineState {
     using locksmith::Stage;
     return is_up && (status.stage == Stage::idle || status.stage == Stage::waiting || status.stage == Stage::queueing);
   }
-  [[nodiscard]] discovery::InstanceName name_of(const Instance& instance) const { return {instance.service.name, name}; }
+  /// Only an operator ends this regression.
+  [[nodiscard]] bool is_blamed_for_crashes() const {
+    return crashes > 1 && status.failing.find("more than once") != std::string::npos;
+  }
+  [[nodiscard]] bool is_settled(Instant now) const { return now >= settled_at && !(broken && kills_a_program(*broken)); }
+  [[nodiscard]] discovery::InstanceName name_of(const Instance& instance) const {
+    return {instance.service.name, instance.role.empty() ? name : name + ":" + instance.role};
+  }
+  [[nodiscard]] bool should_serve(const Instance& instance) const {
+    return instance.service.name != neglected_service && (instance.role.empty() || instance.role == role);
+  }
+  [[nodiscard]] bool suffers(const Instance& instance, Defect defect) const {
+    return broken == defect && &instance == &instances.front();
+  }
   void disturb_until(Instant end) { settled_at = std::max(settled_at, end + settle_time); }
 };
+
+[[nodiscard]] inline std::string host_of(const discovery::InstanceName& name) { return name.id.substr(0, name.id.find(':')); }
 
 /// Adds a line to the trace. Its label lets `grep` pick the story of a rollout from the output of `--tail`.
 inline void note(World& world, const std::string& subject, const std::string& text) {

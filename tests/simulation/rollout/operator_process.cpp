@@ -1,5 +1,6 @@
 #include "rollout/operator_process.hpp"
 
+#include "conclave/discovery_fleet/roster.hpp"
 #include "rollout/scheduler_process.hpp"
 #include "rollout/unit.hpp"
 
@@ -18,8 +19,8 @@ scheduler::Spec sleep_job(seconds length) {
 
 }  // namespace
 
-OperatorProcess::OperatorProcess(recipes::core::HubPtr hub, SchedulerOracle& jobs)
-    : hub_(std::move(hub)), jobs_(jobs), board_(hub_, scheduler_keys()) {}
+OperatorProcess::OperatorProcess(recipes::core::HubPtr hub, SchedulerOracle& jobs, Report& report)
+    : hub_(std::move(hub)), jobs_(jobs), report_(report), board_(hub_, scheduler_keys()) {}
 
 void OperatorProcess::set_policy(const std::string& group, const locksmith::Policy& policy) {
   spawn(group_named(group).change([policy](const locksmith::Policy&) { return policy; }, {}, call()), ignore_result);
@@ -42,9 +43,32 @@ void OperatorProcess::evict(const MachineState& machine) {
   spawn(group_named(machine.group).release(std::move(request), call()), ignore_result);
 }
 
-void OperatorProcess::submit_job(seconds length) {
+void OperatorProcess::accept(MachineState& machine) {
+  // The request may take effect although the command fails.
+  machine.worked_before.clear();
+  spawn(group_named(machine.group).accept(machine.name, "operator", call()), [this, &machine](const Result<bool>& accepted) {
+    if (!accepted.value_or(false) || !machine.broken) return;
+    machine.is_accepted = true;
+    ++report_.acceptances;
+  });
+}
+
+void OperatorProcess::request_reboot(const MachineState& machine) {
+  spawn(group_named(machine.group).wish(machine.name, locksmith::Wish{}, call()), ignore_result);
+}
+
+void OperatorProcess::forget(const MachineState& machine) {
+  spawn(group_named(machine.group).forget(machine.name, "operator", call()), ignore_result);
+  spawn(discovery::forget_machine(hub_->store(), machine.name, call()), ignore_result);
+}
+
+void OperatorProcess::submit_job(seconds length, const std::string& host) {
   scheduler::Submission submission;
   submission.specs = {sleep_job(length)};
+  if (!host.empty()) {
+    submission.specs.front().id = pinned_job_prefix + std::to_string(++pinned_jobs_);
+    submission.specs.front().labels["host"] = host;
+  }
   spawn(board_.submit(std::move(submission), call()), [this](const auto& submitted) {
     if (submitted) jobs_.submitted(submitted->specs);
   });

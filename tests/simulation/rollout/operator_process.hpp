@@ -4,6 +4,7 @@
 
 #include "conclave/scheduler/board.hpp"
 #include "rollout/machine_state.hpp"
+#include "rollout/report.hpp"
 #include "scheduler/scheduler_oracle.hpp"
 
 namespace conclave::sim::rollout {
@@ -12,12 +13,16 @@ namespace conclave::sim::rollout {
 /// fail while the cluster has faults.
 class OperatorProcess {
  public:
-  OperatorProcess(recipes::core::HubPtr hub, SchedulerOracle& jobs);
+  OperatorProcess(recipes::core::HubPtr hub, SchedulerOracle& jobs, Report& report);
 
   void set_policy(const std::string& group, const locksmith::Policy& policy);
   void set_paused(const std::string& group, bool is_paused);
   void evict(const MachineState& machine);
-  void submit_job(seconds length);
+  void accept(MachineState& machine);
+  void request_reboot(const MachineState& machine);
+  void forget(const MachineState& machine);
+  /// With a `host`, only that machine can run the job.
+  void submit_job(seconds length, const std::string& host = {});
   /// A job that is due on this machine every two minutes, with a time limit that is shorter than a reboot.
   void add_schedule(const MachineState& machine);
 
@@ -29,7 +34,9 @@ class OperatorProcess {
 
   recipes::core::HubPtr hub_;
   SchedulerOracle& jobs_;
+  Report& report_;
   scheduler::Board board_;
+  std::uint64_t pinned_jobs_ = 0;
 };
 
 }  // namespace conclave::sim::rollout

@@ -7,23 +7,17 @@ namespace conclave::sim::rollout {
 
 namespace {
 
-/// The documented default of `health-hold`.
-constexpr Duration hold_under_traffic = seconds(30);
-/// An instance is unhealthy after two checks, 5 s apart.
-constexpr Duration detection_max = seconds(12);
-/// "Within seconds": the slowest poll is 5 s, and the steps take a few ticks.
-constexpr Duration reaction_max = seconds(10);
-/// The age of the facts behind a reboot: the gate's request may take 5 s, and the read of the group 10 s.
-constexpr Duration staleness_max = seconds(18);
-/// A machine at rest runs its gate once a minute.
-constexpr Duration idle_reaction_max = seconds(60) + reaction_max;
-
 bool mentions(const std::string& text, const std::string& part) { return text.find(part) != std::string::npos; }
 
 }  // namespace
 
 Oracle::Oracle(EngineWorld& shared, const std::vector<MachineState>& machines, Report& report)
-    : shared_(shared), machines_(machines), report_(report), keys_(scheduler_keys()), jobs_(keys_) {
+    : shared_(shared),
+      machines_(machines),
+      report_(report),
+      keys_(scheduler_keys()),
+      jobs_(keys_),
+      regressions_(shared.world, machines, stored_, report) {
   for (const MachineState& machine : machines) observed_.emplace(machine.name, Observed());
 }
 
@@ -32,12 +26,17 @@ void Oracle::tick() {
     for (const test::WatchedEvent& event : batches[batches_seen_].events) apply(event);
   for (const MachineState& machine : machines_) {
     Observed& observed = observed_.at(machine.name);
+    if (machine.is_retired) {
+      observed = Observed();
+      continue;
+    }
     watch_services(machine, observed);
-    watch_update(machine, observed);
+    regressions_.watch(machine);
     watch_jobs(machine, observed);
     watch_obstacle(machine, "its group is paused", stored_.paused.contains(machine.group), report_.undone_for_pause);
     watch_obstacle(machine, "it has no slot", !stored_.slot_holders.contains(machine.name), report_.undone_for_eviction);
-    watch_obstacle(machine, "it needs no reboot", !machine.pending, report_.undone_for_need);
+    watch_obstacle(machine, "it needs no reboot", !machine.pending && !stored_.requested.contains(machine.name),
+                   report_.undone_for_need);
     watch_obstacle(machine, "a service needs it", observed.needed_by_service.length > Duration::zero(), report_.undone_for_service);
   }
 }
@@ -62,7 +61,8 @@ void Oracle::apply(const test::WatchedEvent& event) {
 /// A drain leaves a service its minimum. The record follows the transaction, so an instance that failed between the two still
 /// counts. An instance that another reboot has drained never does.
 void Oracle::check_drain(const discovery::InstanceName& name) {
-  const MachineState& machine = machine_named(name.id);
+  const MachineState& machine = machine_named(host_of(name));
+  if (may_have_shrunk(name.service)) return;
   if (returned_at_.at(name) > machine.claim_began) return;  // it was sick when its machine asked
   const auto service_of = [](const Instance& instance) { return instance.service.name; };
   const std::size_t required = std::ranges::find(machine.instances, name.service, service_of)->service.required;
@@ -78,10 +78,17 @@ void Oracle::check_drain(const discovery::InstanceName& name) {
 
 /// A machine that a service needs names the service, and no other machine waits for one.
 void Oracle::watch_services(const MachineState& machine, Observed& observed) {
+  const discovery::InstanceName first = machine.name_of(machine.instances.front());
+  if (stored_.takes_traffic(first)) dropped_.erase(first);
+  // Only an instance that is lost in the reboot itself, and is not accepted, must stay part of its service.
+  if (machine.broken == Defect::vanished_instance &&
+      (machine.running.breaks_after || !machine.worked_before.contains(*machine.broken)))
+    dropped_.insert(first);
   bool is_needed = false;
   bool is_named = false;
   for (const Instance& instance : machine.instances) {
-    if (!instance.passes || !is_short(machine, instance)) continue;
+    if (!instance.passes || machine.is_in_maintenance || may_have_shrunk(instance.service.name) || !is_short(machine, instance))
+      continue;
     is_needed = true;
     is_named = is_named || mentions(stored_.details[machine.name], "service " + instance.service.name);
   }
@@ -92,29 +99,9 @@ void Oracle::watch_services(const MachineState& machine, Observed& observed) {
   require(observed.service_unnamed.update(waits && is_needed && !is_named && !has_other_reason) <= idle_reaction_max,
           [&] { return machine.name + " does not name the service that needs it: " + machine.status.detail; });
   if (observed.service_named.update(waits && is_named) == tick_interval) ++report_.waits_for_service;
-  const bool is_in_vain = waits && !is_needed && cause == locksmith::Cause::service && are_all_settled();
+  const bool is_in_vain = waits && !is_needed && cause == locksmith::Cause::service && are_all_settled() && dropped_.empty();
   require(observed.blocked_in_vain.update(is_in_vain) <= detection_max + reaction_max,
           [&] { return "the services can spare " + machine.name + ", but it waits: " + machine.status.detail; });
-}
-
-/// Once a machine could report a bad update, its group stays stopped until the instance works, whatever fails meanwhile.
-void Oracle::watch_update(const MachineState& machine, Observed& observed) {
-  const Instance& instance = machine.instances.front();
-  const bool is_broken = instance.is_broken && instance.passed_before;
-  const bool rests = machine.is_at_rest() && is_settled(machine);
-  observed.broken.update(is_broken);
-  // An instance that the daemon has not seen pass may be slow to start, and then only the slot holds the others back.
-  const bool was_seen_passing = machine.running.breaks_after > reaction_max && machine.settled_at < machine.serving_since &&
-                                instance.sick_until + reaction_max < machine.serving_since;
-  const bool is_in_hold = machine.status.stage == locksmith::Stage::verifying && was_seen_passing;
-  if (observed.broken_in_service.update(is_broken && (rests || is_in_hold)) > detection_max + reaction_max + staleness_max)
-    observed.stops_group = true;
-  if (!instance.is_broken) observed.stops_group = false;
-  const bool has_failed = now() - machine.check_failed_at <= tick_interval;
-  if (has_failed) observed.may_get_fix = true;
-  if (observed.well_at_rest.update(rests && !has_failed) > hold_under_traffic + 2 * reaction_max) observed.may_get_fix = false;
-  const bool is_held_back = machine.pending && !observed.may_get_fix && stopper_of(machine) != nullptr;
-  if (observed.held_back.update(is_held_back) == tick_interval) ++report_.stopped_rollouts;
 }
 
 /// While a machine waits for a job, it serves and names the job.
@@ -127,7 +114,7 @@ void Oracle::watch_jobs(const MachineState& machine, Observed& observed) {
   require(observed.job_unnamed.update(waits && std::ranges::none_of(jobs, is_named)) <= reaction_max,
           [&] { return machine.name + " does not say that it waits for job " + jobs.front(); });
   if (observed.waiting_for_job.update(waits) == reaction_max) ++report_.waits_for_job;
-  const bool takes_jobs = machine.is_up && !machine.drains_jobs && are_all_settled();
+  const bool takes_jobs = machine.is_up && !machine.drains_jobs && !machine.postpones_reboot && are_all_settled();
   observed.needs_reboot.update(takes_jobs && machine.pending && machine.status.need.needed);
   const bool is_healthy = machine.status.healthy && !machine.status.regressed;
   observed.needs_none.update(takes_jobs && is_healthy && !machine.pending && !machine.status.need.needed);
@@ -135,7 +122,8 @@ void Oracle::watch_jobs(const MachineState& machine, Observed& observed) {
 
 /// New jobs prefer healthy machines that need no reboot.
 void Oracle::check_placement(const MachineState& chosen, const std::string& job) {
-  if (!scheduler::schedule_in_name(job).empty()) return;  // it has only one machine
+  if (!scheduler::schedule_in_name(job).empty() || job.starts_with(pinned_job_prefix)) return;  // it has only one machine
+  if (retried_jobs_.contains(job)) return;  // it avoids the machines on which it has failed
   const auto any = [this](Streak Observed::*streak) {
     return std::ranges::any_of(observed_, [&](const auto& entry) { return (entry.second.*streak).length > reaction_max; });
   };
@@ -148,11 +136,13 @@ void Oracle::check_placement(const MachineState& chosen, const std::string& job)
 /// A scheduled run waits for its rebooting machine. Each schedule has the name of its machine.
 void Oracle::check_job(const std::string& job, const test::WatchedEvent& event) {
   const scheduler::JobRecord record = scheduler::job_from_json(event.row.value).value();
+  if (!record.failed_on.empty()) retried_jobs_.insert(job);
   open_jobs_.insert(job);
   if (is_final(record.phase)) open_jobs_.erase(job);
   if (scheduler::schedule_in_name(job).empty()) return;
   const MachineState& machine = machine_named(scheduler::schedule_in_name(job));
-  if (machine.settled_at > machine.drain_began) return;  // its agent may have been unable to announce the reboot
+  if (machine.settled_at > machine.drain_began || !is_settled(machine))
+    return;  // its agent may have been unable to announce the reboot
   if (event.is_create() && !machine.is_up) ++report_.runs_due_while_down;
   require(record.phase != scheduler::Phase::dead, [&] { return "the scheduled run " + job + " is given up: " + record.reason; });
 }
@@ -177,25 +167,23 @@ void Oracle::check_reboot(const MachineState& machine) {
   for (const Instance& instance : machine.instances) {
     require(!stored_.takes_traffic(machine.name_of(instance)),
             [&] { return reboots + instance.service.name + " sends it traffic"; });
-    if (!instance.passes && is_short(machine, instance)) ++report_.sick_reboots;
+    if (machine.should_serve(instance) && !instance.passes && is_short(machine, instance)) ++report_.sick_reboots;
+    if (instance.service.name == neglected_service) ++report_.reboots_with_old_failure;
   }
   require(machine.running_jobs.empty(), [&] { return reboots + "job " + machine.running_jobs.front() + " runs"; });
-  const MachineState* const stopper = stopper_of(machine);
-  require(stopper == nullptr || observed.may_get_fix, [&] { return reboots + "an update has broken " + stopper->name; });
-}
-
-void Oracle::check_release(const MachineState& machine) {
-  require(!machine.is_drained() && now() - machine.serving_since >= hold_under_traffic,
-          [&] { return machine.name + " releases its slot before it has served for the whole hold"; });
-  require(observed_.at(machine.name).broken.length <= detection_max,
-          [&] { return machine.name + " releases its slot although its update has broken an instance"; });
+  if (machine.role == "primary") ++report_.reboots_of_primary;
+  regressions_.check_reboot(machine);
 }
 
 std::string Oracle::unfinished() const {
   std::string text;
   for (const MachineState& machine : machines_) {
-    const auto serves = [&](const Instance& instance) { return stored_.takes_traffic(machine.name_of(instance)); };
-    const bool is_done = !machine.pending && machine.is_at_rest() && !machine.is_drained() && !machine.status.regressed;
+    if (machine.is_retired) continue;
+    const auto serves = [&](const Instance& instance) {
+      return stored_.takes_traffic(machine.name_of(instance)) == machine.should_serve(instance);
+    };
+    const bool is_done =
+        !machine.pending && machine.is_at_rest() && !machine.is_drained() && !machine.status.regressed && !machine.postpones_reboot;
     const bool has_keys = stored_.shows_drain(machine) || stored_.slot_holders.contains(machine.name);
     if (is_done && !has_keys && std::ranges::all_of(machine.instances, serves)) continue;
     text += "\n  " + machine.name + " is " + std::string(name_of(machine.status.stage)) + ": " + machine.status.detail;
@@ -208,10 +196,8 @@ bool Oracle::is_short(const MachineState& machine, const Instance& instance) con
   return stored_.serving_beside(machine.name_of(instance)) < instance.service.required;
 }
 
-const MachineState* Oracle::stopper_of(const MachineState& machine) const {
-  for (const MachineState& other : machines_)
-    if (&other != &machine && other.group == machine.group && observed_.at(other.name).stops_group) return &other;
-  return nullptr;
+bool Oracle::may_have_shrunk(const std::string& service) const {
+  return std::ranges::count(dropped_, service, &discovery::InstanceName::service) > 0;
 }
 
 const MachineState& Oracle::machine_named(std::string_view name) const {

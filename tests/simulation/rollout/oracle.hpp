@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "engine/engine_world.hpp"
+#include "rollout/regression_oracle.hpp"
 #include "rollout/report.hpp"
 #include "rollout/stored_fleet.hpp"
 #include "scheduler/scheduler_oracle.hpp"
@@ -25,19 +26,13 @@ class Oracle {
   void tick();
   /// locksmithd asks for the reboot now.
   void check_reboot(const MachineState& machine);
-  /// locksmithd declares the reboot a success now.
-  void check_release(const MachineState& machine);
 
   /// What keeps the fleet from being updated, serving and idle; empty if nothing does.
   [[nodiscard]] std::string unfinished() const;
   [[nodiscard]] SchedulerOracle& jobs() { return jobs_; }
+  [[nodiscard]] RegressionOracle& regressions() { return regressions_; }
 
  private:
-  /// For how long a condition has held at every tick.
-  struct Streak {
-    Duration length{};
-    Duration update(bool holds) { return length = holds ? length + tick_interval : Duration::zero(); }
-  };
   /// A reason for which a drain cannot lead to a reboot.
   struct Obstacle {
     Streak present;
@@ -47,10 +42,7 @@ class Oracle {
   struct Observed {
     std::map<std::string_view, Obstacle> obstacles;
     Streak needed_by_service, service_named, service_unnamed, blocked_in_vain;
-    Streak broken, broken_in_service, well_at_rest, held_back;
     Streak waiting_for_job, job_unnamed, needs_reboot, needs_none;
-    bool stops_group = false;  ///< it has had the time to report that its update broke an instance
-    bool may_get_fix = false;  ///< it failed recently, so it may reboot although its group is stopped
   };
 
   void apply(const test::WatchedEvent& event);
@@ -58,15 +50,15 @@ class Oracle {
   void check_placement(const MachineState& chosen, const std::string& job);
   void check_job(const std::string& job, const test::WatchedEvent& event);
   void watch_services(const MachineState& machine, Observed& observed);
-  void watch_update(const MachineState& machine, Observed& observed);
   void watch_jobs(const MachineState& machine, Observed& observed);
   void watch_obstacle(const MachineState& machine, std::string_view what, bool is_present, std::uint64_t& undone);
 
   /// Whether the other instances of its service are too few.
   [[nodiscard]] bool is_short(const MachineState& machine, const Instance& instance) const;
-  [[nodiscard]] const MachineState* stopper_of(const MachineState& machine) const;
+  /// Whether an instance has vanished that may have left its service, whose minimum is then not known.
+  [[nodiscard]] bool may_have_shrunk(const std::string& service) const;
   [[nodiscard]] const MachineState& machine_named(std::string_view name) const;
-  [[nodiscard]] bool is_settled(const MachineState& machine) const { return now() >= machine.settled_at; }
+  [[nodiscard]] bool is_settled(const MachineState& machine) const { return machine.is_settled(now()); }
   [[nodiscard]] bool are_all_settled() const;
   [[nodiscard]] Instant now() const { return shared_.world.now(); }
 
@@ -76,11 +68,14 @@ class Oracle {
   scheduler::Keys keys_;
   SchedulerOracle jobs_;
   StoredFleet stored_;
+  RegressionOracle regressions_;
   std::size_t batches_seen_ = 0;
   std::map<std::string, Observed> observed_;
   std::map<discovery::InstanceName, Instant> lost_at_;      ///< when it last stopped taking traffic without a drain
   std::map<discovery::InstanceName, Instant> returned_at_;  ///< when it last began to take traffic
+  std::set<discovery::InstanceName> dropped_;               ///< see may_have_shrunk()
   std::set<std::string> open_jobs_;
+  std::set<std::string> retried_jobs_;
 };
 
 }  // namespace conclave::sim::rollout

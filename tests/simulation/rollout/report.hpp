@@ -1,6 +1,9 @@
 #pragma once
 
+#include <array>
 #include <cstdint>
+
+#include "rollout/defect.hpp"
 
 namespace conclave::sim::rollout {
 
@@ -18,6 +21,16 @@ struct Report {
   std::uint64_t failures_in_hold = 0;
   std::uint64_t failures_after_hold = 0;
   std::uint64_t stopped_rollouts = 0;  ///< a machine needed a reboot while an update had broken another of its group
+  std::array<std::uint64_t, defect_count> stopped_by{};  ///< the same for each Defect
+  std::uint64_t reboots_for_fix = 0;
+  std::uint64_t acceptances = 0;
+
+  // What must not stop a rollout.
+  std::uint64_t reboots_with_old_failure = 0;
+  std::uint64_t reboots_of_primary = 0;
+  std::uint64_t maintenances_after_reboot = 0;
+  std::uint64_t retirements = 0;
+  std::uint64_t drain_timeouts = 0;
 
   std::uint64_t waits_for_job = 0;
   std::uint64_t placements_with_choice = 0;  ///< between machines that needed a reboot and machines that did not

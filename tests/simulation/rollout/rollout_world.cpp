@@ -41,17 +41,35 @@ Service draw_web_service(Prng& prng, std::size_t instances) {
   return {"web", discovery::Minimum{instances - 1, false}, instances - 1};
 }
 
-/// Every machine runs `web`. Two may also run `pair`, and one runs `single`.
+/// Two machines run `pair`, or a database whose checks tell the primary from the replica.
+void add_pair(Prng& prng, std::vector<MachineState>& machines) {
+  const bool has_roles = prng.chance(2, 3);
+  for (std::size_t i = 0; i < 2; ++i) {
+    if (!has_roles) {
+      machines[i].instances.push_back({{"pair", std::nullopt, 1}});
+      continue;
+    }
+    machines[i].role = i == 0 ? "primary" : "replica";
+    for (const char* role : {"primary", "replica"}) machines[i].instances.push_back({{"db", std::nullopt, 1}, role});
+  }
+}
+
+/// Every machine runs `web`, and one runs `single`.
 std::vector<MachineState> draw_machines(Prng& prng) {
   const std::size_t count = prng.chance(1, 2) ? 3 : prng.between(4, 5);
-  const std::size_t groups = prng.chance(1, 2) ? 2 : prng.between(1, 3);
-  const Service web = draw_web_service(prng, count);
+  const std::size_t groups = prng.chance(1, 2) ? prng.between(1, 2) : prng.between(1, 3);
+  const bool has_spare = count == 4 && prng.chance(2, 3);  // half of three instances is as many as half of four
+  const Service web = draw_web_service(prng, has_spare ? count - 1 : count);
   std::vector<MachineState> machines;
   for (std::size_t i = 0; i < count; ++i)
     machines.push_back({"m" + std::to_string(i), "g" + std::to_string(i % groups), {Instance{web}}, i < 2});
-  if (prng.chance(1, 2))
-    for (std::size_t i = 0; i < 2; ++i) machines[i].instances.push_back({{"pair", std::nullopt, 1}});
+  machines.back().may_retire = has_spare;
+  if (prng.chance(1, 5)) machines[prng.below(3)].is_busy = true;
+  if (prng.chance(1, 2)) add_pair(prng, machines);
   machines[prng.below(count)].instances.push_back({{"single", std::nullopt, 0}});
+  if (prng.chance(1, 3))
+    for (MachineState& machine : machines)
+      if (prng.chance(3, 4)) machine.instances.push_back({{neglected_service, std::nullopt, 0}});
   return machines;
 }
 
@@ -66,13 +84,13 @@ void run_fleet(EngineWorld& shared, Nemesis& nemesis, Duration duration, Report&
     machines.emplace_back(shared, state, oracle, report);
   }
   Unit<OperatorProcess> commands(shared);
-  commands.start(oracle.jobs());
+  commands.start(oracle.jobs(), report);
   Incidents incidents(shared, machines, *commands.running(), nemesis);
-  const auto run_for = [&](Duration span, bool with_incidents) {
+  const auto run_for = [&](Duration span, bool with_faults) {
     for (const Instant end = world.now() + span; world.now() < end;) {
       world.run_until(world.now() + tick_interval);
       oracle.tick();
-      if (with_incidents) incidents.tick();
+      incidents.tick(with_faults);
       for (Machine& machine : machines) machine.tick();
     }
   };
@@ -82,10 +100,8 @@ void run_fleet(EngineWorld& shared, Nemesis& nemesis, Duration duration, Report&
   run_for(duration, true);
   run_for(incident_span_max, false);
   incidents.end();
-  for (const Instant deadline = world.now() + recovery_max; !oracle.unfinished().empty(); run_for(seconds(1), false)) {
+  for (const Instant deadline = world.now() + recovery_max; !oracle.unfinished().empty(); run_for(seconds(1), false))
     require(world.now() < deadline, [&] { return "liveness: the rollout does not finish after the faults" + oracle.unfinished(); });
-    incidents.repair_held_machines();
-  }
   oracle.jobs().judge(shared.store.reference());
 }
 

@@ -8,7 +8,7 @@ scheduler::Keys scheduler_keys() { return scheduler::Keys("fleet"); }
 
 std::optional<scheduler::OffsetAt> utc_zone(const std::string&) { return locksmith::fixed_offset(0); }
 
-SchedulerProcess::SchedulerProcess(const recipes::core::HubPtr& hub, const MachineState& machine, scheduler::Executor& executor)
+SchedulerProcess::SchedulerProcess(const recipes::core::HubPtr& hub, MachineState& machine, scheduler::Executor& executor)
     : machine_(machine) {
   scheduler::AgentOptions agent;
   agent.name = agent.record.host = agent.record.labels["host"] = machine.name;
@@ -24,6 +24,8 @@ SchedulerProcess::SchedulerProcess(const recipes::core::HubPtr& hub, const Machi
 }
 
 void SchedulerProcess::refresh() {
+  machine_.scheduler_saw_drain = machine_.drains_jobs;
+  agent_->set_reboot_postponed(machine_.postpones_reboot);
   agent_->drain_for_reboot(machine_.drains_jobs);
   agent_->set_unhealthy(!machine_.status.healthy || machine_.status.regressed);
   agent_->set_needs_reboot(machine_.status.need.needed);

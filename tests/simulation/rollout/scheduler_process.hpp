@@ -15,7 +15,7 @@ namespace conclave::sim::rollout {
 /// A real agent and, on some machines, a real candidate for leader, so that reboots also move the scheduler's leadership.
 class SchedulerProcess {
  public:
-  SchedulerProcess(const recipes::core::HubPtr& hub, const MachineState& machine, scheduler::Executor& executor);
+  SchedulerProcess(const recipes::core::HubPtr& hub, MachineState& machine, scheduler::Executor& executor);
 
   /// Applies the step's request and locksmithd's status file.
   void refresh();
@@ -24,7 +24,7 @@ class SchedulerProcess {
   [[nodiscard]] bool is_registered() const { return agent_->is_registered(); }
 
  private:
-  const MachineState& machine_;
+  MachineState& machine_;
   scheduler::Agent::Self agent_;
   scheduler::Scheduler::Self leader_;
 };

@@ -1,7 +1,5 @@
 #include "rollout/steps.hpp"
 
-#include "conclave/scheduler_core/reboot.hpp"
-
 namespace conclave::sim::rollout {
 
 using locksmith::fleet::Done;
@@ -13,6 +11,12 @@ constexpr Duration poll_timeout = seconds(4);
 
 Done fail_if(const std::optional<std::string>& problem) { return {!problem, problem.value_or("")}; }
 
+locksmith::Check step_result(std::string name, std::string problem, bool is_certain) {
+  using Outcome = locksmith::Check::Outcome;
+  const Outcome outcome = problem.empty() ? Outcome::passed : is_certain ? Outcome::failed : Outcome::unknown;
+  return {std::move(name), outcome, std::move(problem)};
+}
+
 }  // namespace
 
 Command in_sequence(std::vector<Command> commands) {
@@ -23,11 +27,29 @@ Command in_sequence(std::vector<Command> commands) {
   };
 }
 
-Command Steps::gate() { return ask(discovery::RebootGuard::check, poll_timeout); }
+Command Steps::gate() {
+  return [this, asking = ask(discovery::RebootGuard::check, poll_timeout)] {
+    Exit exit = asking();
+    if (exit) machine.is_gate_closed = !exit->ok;
+    return exit;
+  };
+}
 
-Command Steps::drain() {
+void Steps::note_what_works(Defect defect, bool works) {
+  if (machine.broken == defect) return;
+  if (works)
+    machine.worked_before.insert(defect);
+  else
+    machine.worked_before.erase(defect);
+}
+
+Command Steps::drain(bool on_probation) {
   last_line.clear();
-  return in_sequence({[this] { return drain_jobs(); }, drain_instances()});
+  machine.scheduler_worked = scheduler_agent().works() || (on_probation && machine.scheduler_worked);
+  note_what_works(Defect::dead_scheduler_agent, scheduler_agent().works());
+  note_what_works(Defect::failing_health_command, true);
+  note_what_works(Defect::dead_machine, true);
+  return in_sequence({[this] { return drain_jobs(); }, drain_instances(on_probation)});
 }
 
 Exit Steps::drain_jobs() {
@@ -42,16 +64,20 @@ Exit Steps::drain_jobs() {
   return wait_for(scheduler::drain_wait_text(std::move(jobs)));
 }
 
-Command Steps::drain_instances() {
+Command Steps::drain_instances(bool on_probation) {
   const auto before = std::make_shared<discovery::AgentStatus>();
-  const auto await_checks = [this, before] {
+  const auto await_checks = [this, before, on_probation] {
     *before = agent_status();
-    if (!machine.discovery_file.reason)
-      for (Instance& instance : machine.instances) instance.passed_before = instance.passes;
+    if (!machine.discovery_file.reason) {
+      if (!on_probation) machine.regressed_instances.clear();
+      note_what_works(Defect::dead_discovery_agent, true);
+      for (const Defect defect : {Defect::vanished_instance, Defect::failing_instance})
+        note_what_works(defect, machine.instances.front().passes);
+    }
     return wait_for(awaited_before_drain(*before).value_or(""));
   };
-  const auto begin = [this, before] {
-    write(begin_drain(machine.discovery_file, *before, "update"));
+  const auto begin = [this, before, on_probation] {
+    write(begin_drain(machine.discovery_file, *before, "update", on_probation));
     return Done{};
   };
   const auto await_records = [this] { return wait_for(awaited_for_drain(agent_status()).value_or("")); };
@@ -77,13 +103,14 @@ Command Steps::claim() {
   };
 }
 
-Command Steps::undrain() {
+Command Steps::undrain(bool will_retry) {
   const auto instances = [this] {
     if (machine.discovery_file.reason) machine.serving_since = world.now();
-    write({.passing = machine.discovery_file.passing});
+    write(end_drain(machine.discovery_file));
     return Done{};
   };
-  const auto jobs = [this] {
+  const auto jobs = [this, will_retry] {
+    machine.postpones_reboot = will_retry && (machine.postpones_reboot || (machine.drains_jobs && !machine.running_jobs.empty()));
     machine.drains_jobs = false;
     return Done{};
   };
@@ -95,20 +122,35 @@ Command Steps::check() {
     const discovery::AgentStatus status = agent_status();
     if (!status.has_started && world.now() < deadline) return std::nullopt;
     const auto problem = status.has_started ? failing_instance(status) : awaited_before_drain(status);
-    if (problem) machine.check_failed_at = world.now();
     return fail_if(problem);
   };
 }
 
-Command Steps::discovery_health() {
-  return [this] { return fail_if(awaited_for_health(machine.discovery_file, agent_status())); };
+Command Steps::accept() {
+  return [this] {
+    machine.scheduler_worked = scheduler_agent().works();
+    write(accept_present(machine.discovery_file, agent_status()));
+    machine.regressed_instances.clear();
+    return Done{};
+  };
 }
 
-Command Steps::scheduler_health() {
-  return [this] {
-    const SchedulerProcess* const agent = scheduler_unit.running();
-    return agent != nullptr && agent->is_registered() ? Done{} : Done{false, "the scheduler's agent is not registered"};
-  };
+locksmith::Check Steps::discovery_health() {
+  const discovery::HealthAnswer answer = discovery_unit.running() == nullptr
+                                             ? health_without_agent(machine.discovery_file, false, machine.regressed_instances)
+                                             : assess_health(machine.discovery_file, agent_status(), machine.regressed_instances);
+  machine.regressed_instances = answer.regressed;
+  return step_result("step 20-discovery", answer.problem.value_or(""), answer.is_certain);
+}
+
+locksmith::Check Steps::scheduler_health() const {
+  const scheduler::StepHealth health = step_health(scheduler_agent(), machine.scheduler_worked);
+  return step_result("step 10-scheduler", health.line, health.code == scheduler::StepHealth::fails);
+}
+
+scheduler::LocalAgent Steps::scheduler_agent() const {
+  const SchedulerProcess* const agent = scheduler_unit.running();
+  return {agent != nullptr, agent != nullptr && agent->is_registered(), machine.scheduler_saw_drain, machine.is_retired};
 }
 
 Command Steps::ask(DiscoveryProcess::Question question, std::optional<Duration> timeout) {

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "conclave/scheduler_core/reboot.hpp"
 #include "rollout/discovery_process.hpp"
 #include "rollout/report.hpp"
 #include "rollout/scheduler_process.hpp"
@@ -31,20 +32,24 @@ struct Steps {
   std::string last_line{};  ///< of the drain
 
   [[nodiscard]] Command gate();
-  [[nodiscard]] Command drain();
-  [[nodiscard]] Command undrain();
+  [[nodiscard]] Command drain(bool on_probation);
+  [[nodiscard]] Command undrain(bool will_retry);
+  [[nodiscard]] Command accept();
   [[nodiscard]] Command check();
-  [[nodiscard]] Command discovery_health();
-  [[nodiscard]] Command scheduler_health();
+  [[nodiscard]] locksmith::Check discovery_health();
+  [[nodiscard]] locksmith::Check scheduler_health() const;
 
  private:
   [[nodiscard]] Exit drain_jobs();
-  [[nodiscard]] Command drain_instances();
+  [[nodiscard]] Command drain_instances(bool on_probation);
   [[nodiscard]] Command claim();
   /// Retries after errors. With a `timeout`, the lack of an answer ends as a refusal.
   [[nodiscard]] Command ask(DiscoveryProcess::Question question, std::optional<Duration> timeout);
   [[nodiscard]] Exit wait_for(std::string awaited);
   [[nodiscard]] discovery::AgentStatus agent_status() const;
+  [[nodiscard]] scheduler::LocalAgent scheduler_agent() const;
+  /// For the oracle: notes whether `defect` would break something that works now, or that an earlier update has broken.
+  void note_what_works(Defect defect, bool works);
   void write(discovery::RebootState state);
 };
 

@@ -1,5 +1,6 @@
 #include "rollout/stored_fleet.hpp"
 
+#include "conclave/discovery_core/maintenance.hpp"
 #include "conclave/discovery_fleet/roster.hpp"
 
 namespace conclave::sim::rollout {
@@ -15,6 +16,12 @@ void set_member(std::set<std::string>& set, const std::string& name, bool is_mem
     set.erase(name);
 }
 
+/// The rules about drains concern only reboots, so an operator's maintenance counts as a failure.
+recipes::core::ServiceState state_in(const std::string& value) {
+  const recipes::core::ServiceRecord record = recipes::core::service_from_json(value).value();
+  return discovery::maintenance_in(record).by_operator ? recipes::core::ServiceState::unhealthy : record.state;
+}
+
 }  // namespace
 
 void StoredFleet::apply(const test::WatchedEvent& event) {
@@ -22,11 +29,16 @@ void StoredFleet::apply(const test::WatchedEvent& event) {
   const std::string last_part = key.substr(key.rfind('/') + 1);
   if (const auto name = discovery::instance_name(key)) {
     instances.erase(*name);
-    if (!event.deleted) instances[*name] = recipes::core::service_from_json(event.row.value).value().state;
+    if (!event.deleted) instances[*name] = state_in(event.row.value);
   }
   if (key.starts_with(discovery::claims_prefix)) set_member(claims, last_part, !event.deleted);
   if (!key.starts_with(groups_prefix)) return;
-  if (key.find("//") == std::string::npos) set_member(paused, last_part, locksmith::parse_policy(event.row.value).value().paused);
+  if (key.find("//") == std::string::npos) {
+    const locksmith::Policy policy = locksmith::parse_policy(event.row.value).value();
+    set_member(paused, last_part, policy.paused);
+    set_member(strict, last_part, policy.unhealthy_max == locksmith::Amount{});
+  }
+  if (key.find("//wish/") != std::string::npos) set_member(requested, last_part, !event.deleted);
   if (key.find("//alive/") != std::string::npos)
     details[last_part] = event.deleted ? "" : locksmith::presence_from_json(event.row.value).detail;
   if (key.find("//slot/") == std::string::npos) return;
@@ -40,10 +52,11 @@ bool StoredFleet::has_state(const discovery::InstanceName& name, recipes::core::
 }
 
 std::size_t StoredFleet::serving_beside(const discovery::InstanceName& name) const {
-  std::size_t count = 0;
+  std::set<std::string> hosts;
   for (const auto& [other, state] : instances)
-    if (state == recipes::core::ServiceState::up && other.service == name.service && other.id != name.id) ++count;
-  return count;
+    if (state == recipes::core::ServiceState::up && other.service == name.service) hosts.insert(host_of(other));
+  hosts.erase(host_of(name));
+  return hosts.size();
 }
 
 bool StoredFleet::shows_drain(const MachineState& machine) const {

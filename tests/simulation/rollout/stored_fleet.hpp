@@ -15,6 +15,8 @@ struct StoredFleet {
   std::set<std::string> claims;                ///< machines
   std::set<std::string> slot_holders;          ///< machines
   std::set<std::string> paused;                ///< groups
+  std::set<std::string> strict;                ///< groups with unhealthy_max=0
+  std::set<std::string> requested;             ///< machines, by `need-reboot`
   std::map<std::string, std::string> details;  ///< of each machine's presence
 
   void apply(const test::WatchedEvent& event);
@@ -23,7 +25,7 @@ struct StoredFleet {
   [[nodiscard]] bool takes_traffic(const discovery::InstanceName& name) const {
     return has_state(name, recipes::core::ServiceState::up);
   }
-  /// How many other instances of the same service take traffic.
+  /// How many other machines take traffic for the same service.
   [[nodiscard]] std::size_t serving_beside(const discovery::InstanceName& name) const;
   [[nodiscard]] bool shows_drain(const MachineState& machine) const;
 };
