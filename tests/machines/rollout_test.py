@@ -6,6 +6,7 @@ import time
 from fleet.case import SLOW_MEMBER, toml
 from fleet.guest import COMMAND_SECONDS, slow_wait
 from fleet.network import HOST_ADDRESS
+from fleet.packages import released_packages
 from fleet.recorder import COMMAND as REPORT
 from fleet.web_fleet import PAGE, ROLES, WebFleet
 from harness import Load
@@ -18,6 +19,16 @@ ExecStart=/bin/bash -c 'tail -n0 -F /var/log/nginx/access.log | grep -q Python-u
 [Install]
 WantedBy=multi-user.target
 """
+SERVICE_FILE = "/etc/conclave/services.d/web.toml"
+REMOVING_UPDATE = f"""[Unit]
+Before=conclave-discovery-agent.service
+[Service]
+Type=oneshot
+ExecStart=/bin/mv {SERVICE_FILE} /root
+[Install]
+WantedBy=multi-user.target
+"""
+RELEASE_0_4_0 = "582cdc3f"
 # A user's step that runs after the packaged ones and keeps the machine drained, so that no test races with a reboot.
 STEP_FILE = "/etc/locksmith/steps.d/50-flush"
 STEP = f'#!/bin/sh\n[ "$1" = drain ] || exit 0\n{REPORT} flushing\nexec sleep 3000\n'
@@ -29,10 +40,9 @@ REQUEST_PAUSE_SECONDS = 0.2
 MANY_REQUESTS = 200
 
 
-class Rollout(WebFleet):
-    """Only timeouts and TTLs differ from the packages' defaults. The member runs outside, so two guests are enough."""
+class RolloutTest(WebFleet):
+    """Only timeouts and TTLs differ from the packages' defaults. The member runs outside, which saves guests."""
 
-    guest_count = 2
     locksmith_overrides = {"CHECK_INTERVAL": None, "HEALTH_HOLD": None}
 
     def setUp(self):
@@ -52,6 +62,42 @@ class Rollout(WebFleet):
                 ("cert-file", self.certificates.certificate("member")), ("key-file", self.certificates.key("member")),
                 ("trusted-ca-file", self.certificates.ca))}}))
         self.outside.spawn("member", [self.programs / "conclaved", "--config", settings])
+
+    def locksmithctl(self, *words):
+        return self.call("locksmithctl", "--environment-file", "/dev/null", "--group", "fleet", *words)
+
+    def need_reboot(self, guest):
+        guest.run("touch /run/reboot-required; systemctl reload locksmithd")  # the reload saves up to a minute
+
+    def servers(self, count=10):
+        """Waits for `count` more responses, and returns the machines that have sent the last ten."""
+        end = len(self.requests.results) + count
+        slow_wait(f"{count} requests succeed", lambda: len(self.requests.results) >= end, details=lambda: self.requests.failures[-3:])
+        return set(self.requests.values()[-10:])
+
+    def check_rollout_stops_at_g1(self, cause="g1:web"):
+        def check():
+            return subprocess.run(self.command("locksmithctl", "--environment-file", "/dev/null", "--group", "fleet", "status", "--check"),
+                                  capture_output=True, text=True, timeout=COMMAND_SECONDS, check=False)
+
+        slow_wait("`status --check` fails", lambda: check().returncode == 3, 120, details=lambda: (check(), self.locksmith("machines")))
+        self.assertEqual(self.servers(MANY_REQUESTS), set(self.boots) - {"g1"})
+        status = check()
+        machines = self.locksmithctl("machines")
+        print(status.stderr + machines, flush=True)
+        self.assertEqual(status.returncode, 3)
+        self.assertIn("g1", status.stderr)
+        self.assertRegex(machines, rf"\bg1\b.*{cause}")
+        for guest in self.guests[1:]:
+            self.assertNotIn((guest.name, "drain"), self.events())
+            self.assertEqual(guest.boot_id(), self.boots[guest.name])
+
+
+class Rollout(RolloutTest):
+    guest_count = 2
+
+    def start_cluster(self):
+        super().start_cluster()
         self.addCleanup(self.on_all, self.reset)  # while the member still runs, because the agents deregister
 
     def reset(self, guest):
@@ -59,21 +105,12 @@ class Rollout(WebFleet):
                   "rm -rf /var/lib/{locksmith,conclave-scheduler,conclave-discovery-agent}/* /run/locksmith/* /run/reboot-required /run/end-job "
                   f"{STEP_FILE} {UPDATE_UNIT} /etc/systemd/system/*.wants/bad-update.service")
 
-    def need_reboot(self, guest):
-        guest.run("touch /run/reboot-required; systemctl reload locksmithd")  # the reload saves up to a minute
-
     def await_agent(self, guest, **fields):
         def agent():
             rows = json.loads(self.call("conclave-scheduler", "--json", "agents"))["agents"]
             return next(({"needs_reboot": False, **row} for row in rows if row["agent"] == guest.name), {})
 
         slow_wait(f"the scheduler's agent on {guest.name} has {fields}", lambda: fields.items() <= agent().items(), details=agent)
-
-    def servers(self, count=10):
-        """Waits for `count` more responses, and returns the machines that have sent the last ten."""
-        end = len(self.requests.results) + count
-        slow_wait(f"{count} requests succeed", lambda: len(self.requests.results) >= end, details=lambda: self.requests.failures[-3:])
-        return set(self.requests.values()[-10:])
 
     def await_drained(self):
         slow_wait("the last step runs", lambda: self.recorder.reports("flushing"), details=lambda: self.locksmith("machines"))
@@ -86,22 +123,6 @@ class Rollout(WebFleet):
         print(f"g1 served again {served[0] - began:.1f} s after {cause}", flush=True)
         self.await_release()
         self.assertEqual(self.guest.attempt("pgrep -fx 'sleep 3000'").code, 1, "the step was killed")
-
-    def check_rollout_stops_at_g1(self):
-        def check():
-            return subprocess.run(self.command("locksmithctl", "--environment-file", "/dev/null", "--group", "fleet", "status", "--check"),
-                                  capture_output=True, text=True, timeout=COMMAND_SECONDS, check=False)
-
-        slow_wait("`status --check` fails", lambda: check().returncode == 3, 120, details=lambda: (check(), self.locksmith("machines")))
-        self.assertEqual(self.servers(MANY_REQUESTS), {"g2"})
-        status = check()
-        machines = self.call("locksmithctl", "--environment-file", "/dev/null", "--group", "fleet", "machines")
-        print(status.stderr + machines, flush=True)
-        self.assertEqual(status.returncode, 3)
-        self.assertIn("g1", status.stderr)
-        self.assertRegex(machines, r"\bg1 .*g1:web")
-        self.assertNotIn(("g2", "drain"), self.events())
-        self.assertEqual(self.other.boot_id(), self.boots["g2"])
 
     def test_a_bad_update_stops_at_the_first_machine(self):
         self.on_all(lambda guest: guest.write({UPDATE_UNIT: UPDATE}))
@@ -180,3 +201,66 @@ class Rollout(WebFleet):
         self.check_traffic_returns("g2 began to fail")
         check_blocked()
         self.assertEqual(self.guest.boot_id(), self.boots["g1"])
+
+
+class MixedReleases(RolloutTest):
+    """g1 and g2 are upgraded, and g3 keeps the packages of 0.4.0. With three machines, the service's minimum holds nobody back."""
+
+    guest_count = 3
+    locksmith_overrides = {**RolloutTest.locksmith_overrides, "FAILURE_PAUSE": "1m"}
+
+    @classmethod
+    def packages(cls):
+        return released_packages(RELEASE_0_4_0)
+
+    def setUp(self):
+        for guest in self.guests[:2]:
+            self.install(guest, self.new_packages)
+        super().setUp()
+
+    def test_a_vanished_service_and_a_dying_machine_stop_the_rollout(self):
+        """One reboot serves both failures, because a boot is the slowest part."""
+        first, new, old = self.guests
+        first.write({UPDATE_UNIT: REMOVING_UPDATE})
+        first.run("systemctl enable --no-reload bad-update")
+        self.need_reboot(first)
+        self.await_event(first, "drain")
+        for guest in (new, old):
+            guest.write({STEP_FILE: STEP}, 0o755)
+            self.need_reboot(guest)
+        first.await_boot(self.boots["g1"])
+        self.await_machine(first, regressed=True)
+        self.check_frozen("g1:web.* missing")
+        self.assertEqual(self.requests.failures, [])
+
+        self.locksmith("pause")
+        # A daemon of 0.4.0 asks for no fresh report, so it would go on until the dead machine's lease has ended.
+        self.withdraw_need(old)
+        first.run(f"mv /root/web.toml {SERVICE_FILE}")
+        self.await_release()
+        self.crash(first)
+        self.locksmith("resume")
+        self.await_machine(new, detail="waiting for a fresh report from g1, which has rebooted recently")
+        self.need_reboot(old)
+        self.check_frozen("stopped reporting")
+        self.await_event(new, "failure")
+
+        self.locksmithctl("accept", "g1")
+        for count in (1, 2):
+            reports = slow_wait("the next machine drains", lambda: self.recorder.reports("flushing")[count - 1:], details=self.events)
+            self.withdraw_need(self.group[reports[0].host])
+        self.assertCountEqual([report.host for report in self.recorder.reports("flushing")], ["g2", "g3"])
+
+    def check_frozen(self, cause):
+        for guest in self.guests[1:]:
+            self.await_machine(guest, blocked_by="frozen")
+        self.check_rollout_stops_at_g1(cause)
+
+    def withdraw_need(self, guest):
+        guest.run("rm /run/reboot-required; systemctl reload locksmithd")
+        self.await_machine(guest, state="idle")
+
+    def crash(self, guest):
+        guest.run("(sleep 3; echo c >/proc/sysrq-trigger) &>/dev/null &")  # after the response has left
+        guest.await_output("Kernel panic")
+        self.group.kill(guest)  # a kernel spins after its panic

@@ -19,7 +19,7 @@ JOB = f"{REPORT} started; until [ -e /run/go-on ]; do sleep 3; done"
 class Upgrade(MachineTest):
     @classmethod
     def packages(cls):
-        return released_packages()
+        return released_packages("391333a")
 
     def start_release(self, certificates):
         """The member's keys are where still older packages had them, so the release writes a drop-in."""

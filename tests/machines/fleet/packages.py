@@ -1,4 +1,4 @@
-"""The Debian packages under test: those of this tree, and those of the last release."""
+"""The Debian packages under test: those of this tree, and those of earlier releases."""
 import pathlib
 import re
 import shutil
@@ -6,7 +6,6 @@ import subprocess
 import sys
 
 TREE = pathlib.Path(__file__).resolve().parents[3]
-RELEASE = "391333a"
 NAMES = ("conclave-server", "conclave-client", "conclave-locksmith", "conclave-scheduler", "conclave-discovery")
 BUILD_SECONDS = 7200
 
@@ -25,21 +24,21 @@ def dependencies_of(files: list[pathlib.Path]) -> set[str]:
     return {re.split(r"[ (:]", one.strip())[0] for field in fields for one in field.split(",") if one.strip() and "|" not in one} - set(NAMES)
 
 
-def released_packages() -> list[pathlib.Path]:
-    """Builds them from git, unless an earlier run has."""
-    folder = TREE / "build/releases" / RELEASE
+def released_packages(release: str) -> list[pathlib.Path]:
+    """Builds the packages of a commit from git, unless an earlier run has."""
+    folder = TREE / "build/releases" / release
     source, packages, log = folder / "source", folder / "packages", folder / "package.log"
     if not packages.exists():
-        archive = subprocess.run(["git", "-C", TREE, "archive", RELEASE], capture_output=True, check=False, timeout=600)
+        archive = subprocess.run(["git", "-C", TREE, "archive", release], capture_output=True, check=False, timeout=600)
         if archive.returncode != 0:
-            sys.exit(f"the history does not reach back to the release {RELEASE}; fetch all of it (git fetch --unshallow)")
-        print(f"building the packages of {RELEASE}; the log is {log}", flush=True)
+            sys.exit(f"the history does not reach back to the release {release}; fetch all of it (git fetch --unshallow)")
+        print(f"building the packages of {release}; the log is {log}", flush=True)
         shutil.rmtree(source, ignore_errors=True)
         source.mkdir(parents=True)
         subprocess.run(["tar", "-x", "-C", source], input=archive.stdout, check=True, timeout=600)
         with log.open("w") as output:
             if subprocess.run([source / "dev", "package"], stdout=output, stderr=output, check=False, timeout=BUILD_SECONDS).returncode != 0:
-                sys.exit(f"the packages of {RELEASE} could not be made; see {log}")
+                sys.exit(f"the packages of {release} could not be made; see {log}")
         (source / "build/packages").rename(packages)
         shutil.rmtree(source)
     return files_in(packages)

@@ -198,6 +198,12 @@ def follow_fleet_page(own, members, balancer):
     own.run("conclavectl setup renew cluster")
     own.deliver([balancer])
     balancer.run("cmp /etc/conclave/tls/conclave-discovery-render/client.pem /run/credentials/conclave-discovery-render.service/tls_client.pem")
+
+    # Without root's login in the shell, each step has only its own program's rights.
+    n1.run("echo LOCKSMITHD_STEPS_DIR=/etc/steps.d >>/etc/default/locksmithd")
+    n3.run("cd /run; kill $(cat locksmithd.pid); kill -INT $(paste conclave-*-agent.pid)")
+    forgotten = eventually("n3 has left, and is forgotten", lambda: n1.run("locksmithctl forget n3"))
+    assert re.findall(r"^step (\S+): .*n3", forgotten, re.M) == ["10-scheduler", "20-discovery"], forgotten
     for machine in (*members, balancer):
         denied = re.findall(r".*permission denied.*", machine.init.log())
         assert not denied, f"a role lacks a grant on {machine.name}: {denied}"
