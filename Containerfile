@@ -4,7 +4,7 @@
 FROM docker.io/library/debian:12 AS build
 WORKDIR /src
 COPY . .
-RUN ./dev image && python3 deploy/image/build_image.py build/bin --rootfs /rootfs
+RUN ./dev image && deploy/image/build_image.py build --rootfs /rootfs
 
 FROM scratch
 COPY --from=build /rootfs/ /

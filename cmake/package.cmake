@@ -46,7 +46,7 @@ service discovery. It also serves the API of etcd." PARENT_SCOPE)
   set(control "${conclave_BINARY_DIR}/debian/${name}")
   string(REPLACE ";" " " UNITS "${D_UNITS}")
   string(REPLACE ";" " " USERS "${D_USERS}")
-  foreach(script postinst prerm postrm)
+  foreach(script preinst postinst prerm postrm)
     configure_file("${conclave_SOURCE_DIR}/deploy/debian/${script}.in" "${control}/${script}" @ONLY
       FILE_PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE GROUP_READ GROUP_EXECUTE WORLD_READ WORLD_EXECUTE)
   endforeach()
@@ -59,7 +59,7 @@ service discovery. It also serves the API of etcd." PARENT_SCOPE)
     install(FILES "${conclave_SOURCE_DIR}/${CMAKE_MATCH_1}" DESTINATION "${folder}" RENAME "${file}" COMPONENT ${component} EXCLUDE_FROM_ALL)
   endforeach()
   file(WRITE "${control}/conffiles" "${files}")
-  set(CPACK_DEBIAN_${upper}_PACKAGE_CONTROL_EXTRA "${control}/postinst;${control}/prerm;${control}/postrm;${control}/conffiles" PARENT_SCOPE)
+  set(CPACK_DEBIAN_${upper}_PACKAGE_CONTROL_EXTRA "${control}/preinst;${control}/postinst;${control}/prerm;${control}/postrm;${control}/conffiles" PARENT_SCOPE)
 endfunction()
 
 conclave_debian(server conclave-server "coordination service: server and restore program"
@@ -92,3 +92,5 @@ conclave_debian(discovery conclave-discovery "coordination service: service regi
   UNITS conclave-discovery-agent.service conclave-discovery-dns.service conclave-discovery-render.service
   SETTINGS examples/discovery/deploy/conclave-discovery.default=/etc/default/conclave-discovery)
 include(CPack)
+
+include("${CMAKE_CURRENT_LIST_DIR}/static.cmake")

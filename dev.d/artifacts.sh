@@ -1,21 +1,54 @@
 # ./dev package, image and docs: the files that a release consists of.
+# shellcheck disable=SC2154  # build.sh sets build_dir
 
 readonly PACKAGED=(conclaved conclavectl conclave-restore conclave_package conclave_shared locksmithd locksmithctl locksmith-fleetlock conclave-scheduler conclave-discovery)
-readonly IMAGE_PROGRAMS=(conclaved conclavectl conclave-restore conclave-kubernetes locksmith-fleetlock locksmithctl conclave-scheduler conclave-discovery)
+# What the static programs need beyond the packages of the build (deploy/archive).
+readonly STATIC_LIBRARIES=(libcap-dev libmount-dev libzstd-dev)
+readonly STATIC_PACKAGES=("${STATIC_LIBRARIES[@]}" dpkg-dev meson gperf python3-jinja2 ca-certificates tzdata)
 
-# The Debian packages, the Python wheel, the npm package and the Go module, in build/packages.
+require_debian() { has_apt || die "the packages and the image are made from Debian's libraries; run this on Debian, or in a Debian container"; }
+
+build_static() {
+  require_debian
+  install_packages "${BUILD_PACKAGES[@]}" "${STATIC_PACKAGES[@]}"
+  build_quietly static_programs
+}
+
+make_archive() {
+  build_static
+  deploy/archive/build_archive.py "$build_dir" "$build_dir/packages" >/dev/null
+}
+
+make_wheel() {
+  build_quietly static_wheel_library
+  deploy/archive/build_wheel.py "$build_dir" "$build_dir/packages" >/dev/null
+}
+
+# make_image FILE
+make_image() {
+  build_static
+  deploy/image/build_image.py "$build_dir" "$1"
+}
+
+# The archive, the Debian packages, the Python wheel, the npm package and the Go module, in build/packages.
 verb_package() {
-  install_packages "${BUILD_PACKAGES[@]}" dpkg-dev file doxygen
+  select_architecture "$@"
+  [ "$build_dir" = build ] || { package_cross_build; return; }
+  require_debian
+  install_packages "${BUILD_PACKAGES[@]}" "${STATIC_PACKAGES[@]}" file doxygen
+  prepare_build
   cmake --preset release >/dev/null
   build_quietly "${PACKAGED[@]}"
   rm -rf build/packages
   (cd build && cpack >package.log 2>&1) || { tail -n 30 build/package.log >&2; die "the packages could not be made"; }
-  /usr/bin/python3 clients/python/tools/build_backend.py build/lib/libconclave.so build/packages >/dev/null || die "the wheel could not be made"
+  make_wheel
+  make_archive
   package_thin_clients build/packages
   say "the packages:"
   local file
-  for file in build/packages/*.deb build/packages/*.whl build/packages/*.tgz build/packages/go; do say "  $file"; done
-  say "install with: apt install ./build/packages/conclave-server_*.deb ./build/packages/conclave-client_*.deb"
+  for file in build/packages/*.tar.gz build/packages/*.deb build/packages/*.whl build/packages/*.tgz build/packages/go; do say "  $file"; done
+  say "the archive runs on any Linux; see docs/start/install.md"
+  say "on this Debian release, install with: apt install ./build/packages/conclave-server_*.deb ./build/packages/conclave-client_*.deb"
   say "and for Python, in a virtual environment: pip install build/packages/conclave_client-*.whl"
   say "for Go and JavaScript, see docs/use/go.md and docs/use/javascript.md"
 }
@@ -31,10 +64,9 @@ package_thin_clients() {
 }
 
 verb_image() {
-  install_packages "${BUILD_PACKAGES[@]}" binutils ca-certificates tzdata
-  build_quietly "${IMAGE_PROGRAMS[@]}"
-  python3 deploy/image/build_image.py build/bin build/conclave-image.tar
-  say "load it with: podman load -i build/conclave-image.tar"
+  select_architecture "$@"
+  make_image "$build_dir/conclave-image.tar"
+  say "load it with: podman load -i $build_dir/conclave-image.tar"
 }
 
 verb_docs() {

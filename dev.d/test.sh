@@ -32,6 +32,8 @@ prepare_tests() {
   names=$(comm -23 <(sort <<<"$names") <(list_tests -L skipped | sort))
   packages=$(dev.d/needs.py packages "$build_dir" <<<"$names")
   targets=$(dev.d/needs.py targets "$build_dir" <<<"$names")
+  # The build itself needs these, so they cannot be installed beside it.
+  [[ $targets != *static_* ]] || install_packages "${STATIC_PACKAGES[@]}"
   # shellcheck disable=SC2086  # lists of words
   if [ "$(id -u)" = 0 ]; then
     # apt uses one processor, so the build runs beside it. sudo could not ask for a password there.

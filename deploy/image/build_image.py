@@ -1,34 +1,29 @@
-#!/usr/bin/env python3
-"""Makes conclave's container image from programs that were built on this Debian machine. Needs no registry, daemon, network or root.
+#!/usr/bin/python3 -B
+"""Makes conclave's container image from the static programs that were built on this Debian machine. Needs no registry, daemon, network or root.
 
-    build_image.py BIN_DIR ARCHIVE         writes an OCI archive
-    build_image.py BIN_DIR --rootfs DIR    writes the same files into a new directory, for the Containerfile; needs root
+    build_image.py BUILD_DIR ARCHIVE         writes an OCI archive
+    build_image.py BUILD_DIR --rootfs DIR    writes the same files into a new directory, for the Containerfile; needs root
 
 The same programs and Debian packages give the same archive, byte for byte.
 """
 import argparse
 import gzip
 import hashlib
-import io
 import json
 import pathlib
 import re
 import subprocess
 import sys
-import tarfile
-import tempfile
 
-TREE = pathlib.Path(__file__).resolve().parents[2]
-PROGRAMS = ("conclaved", "conclavectl", "conclave-restore", "conclave-kubernetes", "locksmith-fleetlock", "locksmithctl", "conclave-scheduler",
-            "conclave-discovery")
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "archive"))
+from dpkg import BUILDER, FAILURES, TRIPLETS, BuildError, Package, installed, owners, run  # noqa: E402
+from static_build import TREE, StaticBuild  # noqa: E402
+from tar import Tar, write_whole  # noqa: E402
+
 # `kubectl cp` needs tar, and rm deletes what it has copied.
-DEBIAN_PROGRAMS = ("/usr/bin/tar", "/usr/bin/rm")
+DEBIAN_PROGRAMS = ("tar", "rm")
 REPOSITORY = "localhost/conclave"
 USER_ID = 65532
-# Libraries that are compiled into the programs, so that ldd does not show them. Their licences go into the image too.
-COMPILED_IN = ("libasio-dev", "libcli11-dev", "libexpected-dev", "libflatbuffers-dev", "nlohmann-json3-dev")
-# Debian's names of architectures, where OCI has another.
-ARCHITECTURES = {"ppc64el": "ppc64le", "i386": "386", "armhf": "arm"}
 MEDIA_TYPE = "application/vnd.oci.image."
 # The Containerfile repeats this.
 RUN_CONFIG: dict[str, object] = {
@@ -40,69 +35,15 @@ RUN_CONFIG: dict[str, object] = {
 }
 
 
-class BuildError(Exception):
-    pass
-
-
-class Tar:
-    """A tar file whose bytes depend only on what was added: sorted, without times or the builder's user."""
-
-    def __init__(self) -> None:
-        self._entries: dict[str, tuple[tarfile.TarInfo, bytes]] = {}
-
-    def add_file(self, path: str, content: bytes, mode: int = 0o644) -> None:
-        self._add(path, tarfile.REGTYPE, mode, content)
-
-    def add_link(self, path: str, target: str) -> None:
-        self._add(path, tarfile.SYMTYPE, 0o777).linkname = target
-
-    def add_directory(self, path: str, owner: int = 0) -> None:
-        entry = self._add(path, tarfile.DIRTYPE, 0o755)
-        entry.uid = entry.gid = owner
-
-    def to_bytes(self) -> bytes:
-        output = io.BytesIO()
-        with tarfile.open(fileobj=output, mode="w", format=tarfile.PAX_FORMAT) as archive:
-            for name in sorted(self._entries):
-                entry, content = self._entries[name]
-                archive.addfile(entry, io.BytesIO(content))
-        return output.getvalue()
-
-    def _add(self, path: str, kind: bytes, mode: int, content: bytes = b"") -> tarfile.TarInfo:
-        entry = tarfile.TarInfo(path.lstrip("/"))
-        entry.type, entry.mode, entry.size = kind, mode, len(content)
-        parent = entry.name.rpartition("/")[0]
-        if parent and parent not in self._entries:
-            self.add_directory(parent)
-        self._entries[entry.name] = (entry, content)
-        return entry
-
-
-def run(*command: str | pathlib.Path, check: bool = True) -> str:
-    # The builder's LD_LIBRARY_PATH and locale must not change the result.
-    done = subprocess.run(command, capture_output=True, text=True, env={"PATH": "/usr/bin:/bin"}, timeout=120)
-    if check and done.returncode != 0:
-        raise BuildError(f"{' '.join(map(str, command))} failed: {(done.stderr or done.stdout).strip()}")
-    return done.stdout
-
-
-def add_programs(root: Tar, bin_dir: pathlib.Path) -> set[str]:
-    """Returns the libraries that it added with them. glibc has the lookup of users and hosts built in, and nothing else is loaded later."""
-    libraries: set[str] = set()
-    for path in (*(bin_dir / name for name in PROGRAMS), *map(pathlib.Path, DEBIAN_PROGRAMS)):
-        name = path.name
-        with tempfile.TemporaryDirectory() as scratch:
-            stripped = pathlib.Path(scratch, name)
-            run("strip", "-o", stripped, path)
-            root.add_file(f"/usr/bin/{name}", stripped.read_bytes(), 0o755)
-        listing = run("ldd", path)
-        missing = re.findall(r"(\S+) => not found", listing)
-        if missing:
-            raise BuildError(f"{name} needs {', '.join(missing)}, which this machine does not have; make the image where the programs were built")
-        libraries.update(re.findall(r"(?:=> |\t)(/.*) \(0x", listing))
-    for library in libraries:
-        root.add_file(library, pathlib.Path(library).read_bytes(), 0o755)
-    return libraries
+def add_debian_programs(root: Tar, build: StaticBuild) -> set[Package]:
+    """Adds them with their shared libraries. ldd could not list those for another architecture."""
+    paths = [f"usr/bin/{name}" for name in DEBIAN_PROGRAMS]
+    for path in paths:  # grows
+        root.add_file(path, (build.root / path).read_bytes(), 0o755)
+        headers = run("readelf", "--program-headers", "--dynamic", build.root / path)
+        needed = [f"lib/{TRIPLETS[build.architecture]}/{name}" for name in re.findall(r"Shared library: \[(lib.*)\]", headers)]
+        paths += {*needed, *re.findall(r"program interpreter: /(.*)\]", headers)} - set(paths)
+    return owners(build.root, [build.root / path for path in paths])
 
 
 def add_authorities(root: Tar) -> None:
@@ -111,7 +52,6 @@ def add_authorities(root: Tar) -> None:
     if not certificates:
         raise BuildError("no certificate authorities in /usr/share/ca-certificates/mozilla; install the package ca-certificates")
     root.add_file("/etc/ssl/certs/ca-certificates.crt", b"".join(path.read_bytes().rstrip() + b"\n" for path in certificates))
-    root.add_link("/usr/lib/ssl/cert.pem", "../../../etc/ssl/certs/ca-certificates.crt")
 
 
 def add_time_zones(root: Tar) -> None:
@@ -140,38 +80,27 @@ def add_system_files(root: Tar) -> None:
     root.add_directory("/data", owner=USER_ID)
 
 
-def packages_of(libraries: set[str]) -> set[str]:
-    # dpkg knows a file either below /lib or below /usr/lib, which are the same directory.
-    files = {str(pathlib.Path(library).resolve()).removeprefix("/usr") for library in libraries}
-    listing = run("dpkg-query", "--search", *files, *(f"/usr{file}" for file in files), check=False)
-    owners = {file.removeprefix("/usr"): package for package, file in re.findall(r"^(\S+): (/.*)$", listing, re.MULTILINE)}
-    unknown = sorted(files - owners.keys())
-    if unknown:
-        raise BuildError(f"no Debian package has {', '.join(unknown)}, so the image could not include the licence; build with Debian's libraries")
-    return set(owners.values())
-
-
-def add_package_records(root: Tar, packages: set[str]) -> None:
+def add_package_records(root: Tar, packages: set[Package], architecture: str) -> None:
     """Adds the licences, and the versions in the place where vulnerability scanners look for them in an image without dpkg."""
-    fields = ("Package", "Status", "Architecture", "Source", "Version")
-    records = run("dpkg-query", "--show", "--showformat", "".join(f"{field}: ${{{field}}}\n" for field in fields) + "\n", *packages)
-    for record in records.strip().split("\n\n"):
-        name = record.split()[1]
-        root.add_file(f"/var/lib/dpkg/status.d/{name}", (record.replace("Source: \n", "") + "\n").encode())
-        licence = f"/usr/share/doc/{name}/copyright"
-        root.add_file(licence, pathlib.Path(licence).read_bytes())
+    for package in sorted(packages):
+        record = (f"Package: {package.name}\nStatus: install ok installed\nArchitecture: {architecture}\n"
+                  f"Source: {package.source} ({package.source_version})\nVersion: {package.version}\n")
+        root.add_file(f"/var/lib/dpkg/status.d/{package.name}", record.encode())
+        root.add_file(f"/usr/share/doc/{package.name}/copyright", pathlib.Path(package.licence).read_bytes())
     for path in pathlib.Path("/usr/share/common-licenses").iterdir():
         root.add_file(str(path), path.read_bytes())
     root.add_file("/usr/share/doc/conclave/copyright", (TREE / "deploy/debian/copyright").read_bytes())
 
 
-def root_file_system(bin_dir: pathlib.Path) -> bytes:
+def root_file_system(build: StaticBuild) -> bytes:
     root = Tar()
-    libraries = add_programs(root, bin_dir)
+    for name, path in build.programs.items():
+        root.add_file(f"/usr/bin/{name}", path.read_bytes(), 0o755)
+    packages = add_debian_programs(root, build)
     add_authorities(root)
     add_time_zones(root)
     add_system_files(root)
-    add_package_records(root, packages_of({*libraries, *DEBIAN_PROGRAMS}) | {"ca-certificates", "tzdata", *COMPILED_IN})
+    add_package_records(root, packages | build.packages() | installed(BUILDER, "ca-certificates", "tzdata"), build.architecture)
     return root.to_bytes()
 
 
@@ -187,15 +116,14 @@ def blob_path(content: bytes) -> str:
     return "blobs/" + digest_of(content).replace(":", "/")
 
 
-def oci_archive(layer: bytes, version: str) -> bytes:
+def oci_archive(layer: bytes, version: str, architecture: str) -> bytes:
     archive = Tar()
 
     def add_blob(kind: str, content: bytes) -> dict[str, object]:
         archive.add_file(blob_path(content), content)
         return {"mediaType": MEDIA_TYPE + kind, "digest": digest_of(content), "size": len(content)}
 
-    architecture = run("dpkg", "--print-architecture").strip()
-    platform: dict[str, object] = {"os": "linux", "architecture": ARCHITECTURES.get(architecture, architecture)}
+    platform: dict[str, object] = {"os": "linux", "architecture": architecture}
     labels = {"org.opencontainers.image.title": "conclave", "org.opencontainers.image.version": version}
     config = to_json(dict(platform, created="1970-01-01T00:00:00Z", config=dict(RUN_CONFIG, Labels=labels),
                           rootfs={"type": "layers", "diff_ids": [digest_of(layer)]}, history=[{"created_by": "build_image.py"}]))
@@ -213,37 +141,32 @@ def oci_archive(layer: bytes, version: str) -> bytes:
     return archive.to_bytes()
 
 
-def write_archive(bin_dir: pathlib.Path, path: pathlib.Path) -> None:
-    layer = root_file_system(bin_dir)
-    version = re.search(r"\d+\.\d+\.\d+", run(bin_dir / "conclaved", "--version"))
-    if not version:
-        raise BuildError(f"{bin_dir}/conclaved --version prints no version")
-    archive = oci_archive(layer, version[0])
-    partial = path.with_name(path.name + ".partial")
-    partial.write_bytes(archive)
-    partial.replace(path)
-    print(f"{path}: {REPOSITORY}:{version[0]}, {len(archive) / 1e6:.1f} MB, {len(layer) / 1e6:.1f} MB unpacked")
+def write_archive(build: StaticBuild, path: pathlib.Path) -> None:
+    layer = root_file_system(build)
+    archive = oci_archive(layer, build.version, build.architecture)
+    write_whole(path, archive)
+    print(f"{path}: {REPOSITORY}:{build.version}, {len(archive) / 1e6:.1f} MB, {len(layer) / 1e6:.1f} MB unpacked")
 
 
-def write_directory(bin_dir: pathlib.Path, path: pathlib.Path) -> None:
-    layer = root_file_system(bin_dir)
+def write_directory(build: StaticBuild, path: pathlib.Path) -> None:
+    layer = root_file_system(build)
     path.mkdir()
     subprocess.run(["tar", "--extract", "--same-owner", "--same-permissions", "--numeric-owner", "--directory", path], input=layer, check=True)
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("bin_dir", type=pathlib.Path, metavar="BIN_DIR")
+    parser.add_argument("build_dir", type=pathlib.Path, metavar="BUILD_DIR")
     output = parser.add_mutually_exclusive_group(required=True)
     output.add_argument("archive", type=pathlib.Path, nargs="?", metavar="ARCHIVE")
     output.add_argument("--rootfs", type=pathlib.Path, metavar="DIR")
     arguments = parser.parse_args()
     try:
         if arguments.rootfs:
-            write_directory(arguments.bin_dir.resolve(), arguments.rootfs)
+            write_directory(StaticBuild(arguments.build_dir), arguments.rootfs)
         else:
-            write_archive(arguments.bin_dir.resolve(), arguments.archive)
-    except (BuildError, OSError, subprocess.SubprocessError) as error:
+            write_archive(StaticBuild(arguments.build_dir), arguments.archive)
+    except FAILURES as error:
         print(f"cannot make the image: {error}", file=sys.stderr)
         return 1
     return 0

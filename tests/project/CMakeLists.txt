@@ -59,9 +59,10 @@ conclave_script_test(docs_site docs/site_test.py TIMEOUT 300 ARGS "${bin}")
 conclave_script_test(docs_changing_steps docs/changing.py ARGS "${bin}")
 
 conclave_script_test(dev_install dev/install_test.py ARGS "${tree}")
+conclave_script_test(dev_elsewhere dev/elsewhere_test.py ARGS "${tree}")
 conclave_script_test(deploy_units packaging/units.py ARGS "${tree}")
 conclave_script_test(deploy_maintainer_scripts packaging/maintainer_scripts.py ARGS "${tree}")
-foreach(part progress one_build selection skipped release_cache simulation_cache)
+foreach(part progress one_build arm64 selection skipped release_cache simulation_cache)
   conclave_script_test(dev_${part} dev/${part}.sh ARGS "${tree}")
 endforeach()
 
@@ -87,6 +88,10 @@ set(installs SKIP_IF CONCLAVE_SANITIZE "it checks installed files, which must no
 conclave_script_test(packaging_library packaging/library.sh TIMEOUT 3600 ${installs}
   ARGS "${CMAKE_COMMAND}" "${conclave_BINARY_DIR}" "${CMAKE_CXX_COMPILER}" "${CMAKE_C_COMPILER}")
 conclave_script_test(packaging_examples packaging/examples.py ${installs} ARGS "${CMAKE_COMMAND}" "${conclave_BINARY_DIR}" "${CMAKE_CXX_COMPILER}")
+conclave_script_test(packaging_archive packaging/archive.py TIMEOUT 900 ${installs} ARGS "${bin}")
+conclave_script_test(packaging_archive_install packaging/archive_install.py TIMEOUT 900 ${installs} ARGS "${bin}")
+conclave_script_test(packaging_archive_stories ../smoke/programs_test.py ${installs} IMPORTS examples/locksmith/fleet ARGS "${static_dir}/bin")
+conclave_script_test(packaging_hardening packaging/hardening.py SKIP_IF not_release "only the preset release ships" ARGS "${bin}")
 conclave_script_test(packaging_image packaging/image.py ${installs} ARGS "${bin}")
 conclave_script_test(packaging_symbols packaging/symbols.py ${installs} ARGS $<TARGET_FILE:conclave_package> $<TARGET_FILE:conclave_shared>)
 conclave_script_test(packaging_programs packaging/programs.sh TIMEOUT 600 ${installs} ARGS "${CMAKE_COMMAND}" "${conclave_BINARY_DIR}" "${PROJECT_VERSION}")

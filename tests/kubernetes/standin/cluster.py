@@ -30,8 +30,8 @@ RESTRICTED = {"apiVersion": "apiserver.config.k8s.io/v1", "kind": "AdmissionConf
 class StandIn(ControlPlane):
     """Make one, inside the namespaces of `isolation`, and use it in `with`. kubectl and helm then use it, and its names resolve.
 
-    Every namespace enforces the policy `restricted`. The nodes' image is made of `programs`, whose conclaved is also the store of the
-    control plane.
+    Every namespace enforces the policy `restricted`. The nodes' image is made of the build that `programs` is in, whose conclaved is also
+    the store of the control plane.
     """
 
     def __init__(self, programs: pathlib.Path) -> None:
@@ -47,7 +47,7 @@ class StandIn(ControlPlane):
 
     def start(self, *_: object) -> None:
         image = STATE / "image.tar"
-        builder = Group[Process](STATE).spawn("image", [sys.executable, TREE / "deploy/image/build_image.py", self._programs, image])
+        builder = Group[Process](STATE).spawn("image", [sys.executable, TREE / "deploy/image/build_image.py", self._programs.parent, image])
         store = self.spawn("store", [self._programs / "conclaved", "--data-dir", STATE / "store", "--listen-http", STORE, "--preallocate-bytes", "4MiB",
                                      "--listen-client", "127.0.0.1:17400", "--listen-peer", "127.0.0.1:17401"])
         wait_for("the store is ready", lambda: store.check_runs() and http_get(f"http://{STORE}/readyz")[0] == 200)

@@ -109,7 +109,7 @@ def offences_in(path, text, layers):
     found = []
     if "/" in path and path.split("/")[0] not in FOLDERS:
         found.append(f"{path}:1: not in one of the top-level folders")
-    elif path.endswith(CODE) and not layer and not path.startswith(("tests/", "cmake/", "docs/")) and "/examples/" not in path:
+    elif path.endswith(CODE) and not layer and not path.startswith(("tests/", "cmake/", "docs/", "deploy/archive/runtime/")) and "/examples/" not in path:
         found.append(f"{path}:1: in no layer of cmake/layers.txt")
     for number, line in enumerate(text.splitlines(), 1):
         where = f"{path}:{number}: "

@@ -33,7 +33,7 @@ class Image(TestCase):
         cls.addClassCleanup(scratch.cleanup)
         cls.scratch = pathlib.Path(scratch.name)
         cls.archive = cls.scratch / "image.tar"
-        subprocess.run([*BUILD, cls.programs, cls.archive], check=True)
+        subprocess.run([*BUILD, cls.programs.parent, cls.archive], check=True)
         cls.version = re.search(r"project\(conclave VERSION (\S+)", (TREE / "CMakeLists.txt").read_text())[1]
         layout = cls.scratch / "layout"
         with tarfile.open(cls.archive) as archive:
@@ -46,12 +46,12 @@ class Image(TestCase):
         with tarfile.open(layout / cls.docker["Layers"][0]) as layer:
             cls.entries = {entry.name: entry for entry in layer}
 
-    def test_it_has_at_most_40_mb(self):
-        self.assertLessEqual(self.archive.stat().st_size, 40_000_000)
+    def test_it_has_at_most_62_mb(self):
+        self.assertLessEqual(self.archive.stat().st_size, 62_000_000)
 
     def test_another_build_gives_the_same_bytes(self):
         again = self.folder / "again.tar"
-        subprocess.run([*BUILD, self.programs, again], check=True, umask=0o077, env={**os.environ, "TZ": "Asia/Tokyo", "PYTHONHASHSEED": "7"})
+        subprocess.run([*BUILD, self.programs.parent, again], check=True, umask=0o077, env={**os.environ, "TZ": "Asia/Tokyo", "PYTHONHASHSEED": "7"})
         self.assertTrue(again.read_bytes() == self.archive.read_bytes())
 
     def test_chart_and_compose_file_name_this_image(self):
@@ -76,14 +76,14 @@ class Image(TestCase):
         executable = [name for name, entry in self.entries.items() if entry.isfile() and entry.mode & 0o111 and ".so" not in name]
         self.assertEqual(executable, [f"usr/bin/{name}" for name in (
             "conclave-discovery", "conclave-kubernetes", "conclave-restore", "conclave-scheduler", "conclavectl", "conclaved", "locksmith-fleetlock",
-            "locksmithctl", "rm", "tar")])
+            "locksmithctl", "locksmithd", "rm", "tar")])
 
     def test_it_has_public_authorities_time_zones_and_licences(self):
         public = len(list(pathlib.Path("/usr/share/ca-certificates/mozilla").glob("*.crt")))
-        self.assertEqual((self.root / "usr/lib/ssl/cert.pem").read_text().count("BEGIN CERTIFICATE"), public)
+        self.assertEqual((self.root / "etc/ssl/certs/ca-certificates.crt").read_text().count("BEGIN CERTIFICATE"), public)
         self.assertEqual((self.root / "usr/share/zoneinfo/Europe/Berlin").read_bytes()[:4], b"TZif")
         self.assertEqual([name for name, entry in self.entries.items() if entry.issym() and not (self.root / name).resolve(True).is_relative_to(self.root)], [])
-        for package in ("conclave", "libc6", "libasio-dev"):
+        for package in ("conclave", "libc6", "libasio-dev", "libssl-dev", "curl"):
             self.assertIn(f"usr/share/doc/{package}/copyright", self.entries)
 
     def test_a_missing_program_is_an_error_and_leaves_no_archive(self):
@@ -122,6 +122,8 @@ class Image(TestCase):
         self.assertIn("hello", self.run_in("n3", *ctl, "--endpoints", "n3:7400", "get", "greeting").stdout)
         for program in ("conclave-restore", "conclave-discovery", "conclave-scheduler", "locksmith-fleetlock", "locksmithctl"):
             self.assertIn(self.version, self.run_in("n1", program, "--version").stdout)
+        for program in ("tar", "rm"):
+            self.assertIn("GNU", self.run_in("n1", program, "--version").stdout)
 
 
 if __name__ == "__main__":

@@ -123,6 +123,8 @@ Result<std::string> schedule_zone(const std::string& flag) {
   if (flag.empty() || flag == "localtime") return zone_of_this_machine();
   // POSIX rules are not read here: "UTC+3" would be three hours behind UTC, which few who type it mean.
   if (auto name = zone_of_name_or_path(flag)) return *name;
+  if (const auto zone = command_line::load_zone(flag); !zone)
+    return fail(Errc::invalid_argument, "--time-zone: " + zone.error().context);
   return fail(Errc::invalid_argument, "--time-zone: '" + flag + "' is not a known time zone; use a name such as Europe/Berlin");
 }
 
