@@ -10,6 +10,7 @@ verb_bench() {
       exec build/bin/conclave-bench "${@:2}" ;;
     micro)
       install_packages "${BUILD_PACKAGES[@]}" libbenchmark-dev
+      prepare_build
       cmake --preset release >/dev/null
       build_quietly conclave-micro
       exec build/bin/conclave-micro "${@:2}" ;;

@@ -7,7 +7,7 @@ readonly MACHINE_PACKAGES=(qemu-system-x86 qemu-utils mmdebstrap e2fsprogs iprou
 # The scripts install Kubernetes, Helm and MinIO themselves (tests/kubernetes/standin/programs.py).
 verb_test_kubernetes() {
   local script status scripts=(tests/kubernetes/*_test.py) failed=() skipped=()
-  prepare_tests -R '^kubernetes(_templates)?$'
+  prepare_tests "the tests" -R '^kubernetes(_templates)?$'
   export PYTHONPATH=$PWD/tests/support:$PWD/tests PYTHONDONTWRITEBYTECODE=1
   [ "${1:-}" != --walk ] || exec /usr/bin/python3 tests/kubernetes/walk_test.py build/bin "${@:2}"
   [ "${1:-}" != --up ] || exec /usr/bin/python3 tests/kubernetes/up.py build/bin "${@:2}"

@@ -50,14 +50,18 @@ def restore_with_tool(programs: str, folder: pathlib.Path, recorded: Reading) ->
     check_restored(cluster, recorded.get("earlier", recorded["state"]), "after conclave-restore")
 
 
+def check(programs: str, archive: pathlib.Path) -> None:
+    with tempfile.TemporaryDirectory(prefix="conclave-") as name:
+        folder = pathlib.Path(name)
+        for recorded in archives.unpack(archive, folder):
+            print(f"{recorded['source']} of {archive.name}", flush=True)
+            restore = restore_at_start if recorded["source"] == "encrypted-backup" else restore_with_tool
+            restore(programs, folder, recorded)
+
+
 def main(programs: str) -> None:
     for archive in archives.all_of("backup"):
-        with tempfile.TemporaryDirectory(prefix="conclave-") as name:
-            folder = pathlib.Path(name)
-            for recorded in archives.unpack(archive, folder):
-                print(f"{recorded['source']} of {archive.name}", flush=True)
-                restore = restore_at_start if recorded["source"] == "encrypted-backup" else restore_with_tool
-                restore(programs, folder, recorded)
+        check(programs, archive)
 
 
 if __name__ == "__main__":

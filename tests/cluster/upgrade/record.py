@@ -3,13 +3,14 @@
 
 BIN has the release's conclaved, conclavectl and conclave-restore.
 """
+import pathlib
 import re
 import secrets
 import subprocess
 import sys
 
 import archives
-from harness import TIMEOUT, wait_for
+from harness import TIMEOUT, processes, wait_for
 from state import LoginCluster, change, fill, read_history, read_state
 
 KEY = "backup.key"
@@ -48,12 +49,9 @@ def record_backups(cluster: LoginCluster, step: int, encrypted: bool) -> list[di
     return [{"source": snapshot, "key": key, "state": saved}, {"source": backup, "key": key, "state": backed_up_state(), "earlier": saved}]
 
 
-def main(programs: str) -> None:
+def record(programs: str, directory: pathlib.Path, backup: pathlib.Path) -> None:
     # One member, because a member of several would connect to the recorded ports of the others.
     with LoginCluster(programs, members=1) as cluster:
-        version = re.findall(r"\d+\.\d+\.\d+", output_of(cluster, "conclaved", "--version"))[0]
-        directory, backup = archives.path_of("directory", version), archives.path_of("backup", version)
-        assert not directory.exists() and not backup.exists(), f"{version} is already recorded in {archives.TESTDATA}"
         (cluster.directory / KEY).write_text(secrets.token_hex(32) + "\n")
         oldest = fill(cluster)
         sources = record_backups(cluster, 2, encrypted=False) + record_backups(cluster, 4, encrypted=True)
@@ -62,7 +60,14 @@ def main(programs: str) -> None:
         cluster.kill()  # a graceful stop would leave no log after the last checkpoint
         archives.pack(directory, cluster.directory, cluster.names, expected)
         archives.pack(backup, cluster.directory, [KEY, *(str(one["source"]) for one in sources)], sources)
-        print(directory, backup, sep="\n")
+
+
+def main(programs: str) -> None:
+    version = re.findall(r"\d+\.\d+\.\d+", processes.output_of([f"{programs}/conclaved", "--version"]))[0]
+    directory, backup = archives.path_of("directory", version), archives.path_of("backup", version)
+    assert not directory.exists() and not backup.exists(), f"{version} is already recorded in {archives.TESTDATA}"
+    record(programs, directory, backup)
+    print(directory, backup, sep="\n")
 
 
 if __name__ == "__main__":

@@ -13,6 +13,7 @@ cd "$scratch" || exit
 mkdir bin build tests
 for name in dpkg-query cmake ninja; do fake "$name" true; done
 fake id 'echo 0'
+fake dpkg 'echo amd64'
 fake ../dev.d/install.sh 'echo "$*" >>installed'
 touch build/build.ninja build/needs.txt tests/needs.txt
 

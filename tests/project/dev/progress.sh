@@ -7,7 +7,7 @@ trap 'rm -rf "$scratch"' EXIT
 
 fail() { printf '%s\n' "$*" "--- it said" "$(cat -v "$scratch/said")" >&2; exit 1; }
 
-ln -s "$1/dev" "$1/dev.d" "$scratch"
+ln -s "$1/dev" "$1/dev.d" "$1/deploy" "$scratch"
 mkdir -p "$scratch/build/bin"
 cat >"$scratch/build/build.ninja" <<'NINJA'
 rule look
