@@ -16,10 +16,19 @@ constexpr std::string_view shell_only_words[] = {"!",    ".",      ":",      "[[
                                                  "eval", "exec",   "export", "for",   "if",    "set",   "source",
                                                  "trap", "ulimit", "umask",  "unset", "until", "while", "{"};
 
+/// A line that was split into words would pass its operators to the first program, which often ignores them and succeeds.
+/// `|` and `;` are ordinary arguments of cut and find. ssh passes its words to a shell, and env is the documented way to insist.
+bool has_shell_operator(const std::vector<std::string>& command) {
+  const std::string_view name = std::string_view(command.front()).substr(command.front().rfind('/') + 1);
+  if (name == "ssh" || name == "env") return false;
+  return std::ranges::any_of(command, [](const std::string& word) { return word == "&&" || word == "||" || word == "2>&1"; });
+}
+
 bool needs_shell(const std::vector<std::string>& command) {
   const std::string& program = command.front();
   if (std::ranges::count(shell_only_words, program) != 0 || program.starts_with('~')) return true;
   if (program.find('=') < program.find('/')) return true;  // NAME=VALUE
+  if (has_shell_operator(command)) return true;
   // A user who has separated the arguments from a path means the path as it is, spaces included.
   if (command.size() > 1 && (program.starts_with('/') || program.starts_with("./"))) return false;
   return program.find_first_of(" \t\r\n|&;<>()$`\\\"'*?") != std::string::npos;

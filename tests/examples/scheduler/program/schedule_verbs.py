@@ -215,6 +215,7 @@ def a_bad_file_changes_nothing_and_names_its_line(site):
                         (FILE.replace('cron = "@yearly"', ""), "line 7: jobs[1].cron: is required"),
                         (FILE.replace("second", "first"), "line 8: jobs[1].id: "),
                         (FILE.replace('"true"', '"cd / && ls"'), "line 10: jobs[1].command: 'cd / && ls' needs a shell"),
+                        (FILE.replace('"true"', '"/bin/true", "&&", "false"'), "line 10: jobs[1].command: '/bin/true' needs a shell"),
                         (FILE.replace("UTC", "localtime"), "line 1: time_zone: "),
                         (FILE.replace("time_zone", "#"), "line 2: jobs[0].time_zone: is required"),
                         (FILE + 'after = ["absent"]', "line 11: jobs[1].after: job 'absent' not found"),
