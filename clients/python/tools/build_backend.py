@@ -3,9 +3,8 @@
 It uses only the standard library, so `pip install --no-build-isolation` works in a new virtual environment, which has neither
 setuptools nor wheel. The variable CMAKE_ARGS adds arguments for CMake.
 
-Run as a program, it packs a library that is already built, and prints the path of the wheel.
+Such a wheel is for the machine that built it. deploy/archive/build_wheel.py makes the one that can be distributed.
 """
-import argparse
 import base64
 import hashlib
 import os
@@ -22,8 +21,8 @@ from pathlib import Path
 
 PROJECT = Path(__file__).resolve().parents[1]
 TREE = PROJECT.parent.parent
-# Any Python 3 can load the library through ctypes. The tag is not manylinux, which would promise that the system's OpenSSL is not needed.
-TAG = "py3-none-" + re.sub(r"[-.]", "_", sysconfig.get_platform())
+# Not manylinux, which would promise that the system's OpenSSL is not needed.
+LOCAL_PLATFORM = re.sub(r"[-.]", "_", sysconfig.get_platform())
 # The keys of [project] that reach the wheel. Any other is refused, so that it is not dropped silently.
 KNOWN_KEYS = {"name", "description", "readme", "requires-python", "dynamic", "classifiers", "entry-points"}
 
@@ -50,7 +49,12 @@ def distribution() -> str:
     return f"conclave_client-{version()}"
 
 
-def metadata_files() -> dict[str, bytes]:
+def tag(platform: str) -> str:
+    """Any Python 3 can load the library through ctypes."""
+    return f"py3-none-{platform}"
+
+
+def metadata_files(platform: str) -> dict[str, bytes]:
     """The contents of the .dist-info directory without RECORD, by path in the wheel."""
     folder = f"{distribution()}.dist-info"
     project = tomllib.loads((PROJECT / "pyproject.toml").read_text("utf-8-sig"))["project"]
@@ -63,7 +67,7 @@ def metadata_files() -> dict[str, bytes]:
     for group, entries in project["entry-points"].items():
         entry_points += [f"[{group}]", *(f"{name} = {target}" for name, target in entries.items()), ""]
     texts = {"METADATA": "\n".join(metadata), "entry_points.txt": "\n".join(entry_points),
-             "WHEEL": f"Wheel-Version: 1.0\nGenerator: conclave\nRoot-Is-Purelib: false\nTag: {TAG}\n",
+             "WHEEL": f"Wheel-Version: 1.0\nGenerator: conclave\nRoot-Is-Purelib: false\nTag: {tag(platform)}\n",
              "COPYRIGHT": (TREE / "deploy/debian/copyright").read_text("utf-8-sig")}
     return {f"{folder}/{name}": text.encode() for name, text in texts.items()}
 
@@ -104,16 +108,17 @@ def record_line(name: str, content: bytes) -> str:
     return f"{name},sha256={digest},{len(content)}\n"
 
 
-def pack(library: Path, directory: Path) -> Path:
+def pack(library: bytes, platform: str, documents: dict[str, bytes], directory: Path) -> Path:
     """The same sources and library give the same bytes: entries are sorted and have a fixed date."""
     sources = PROJECT / "src"
     paths = sorted([*sources.glob("conclave/**/*.py"), *sources.glob("conclave/**/*.pyi"), sources / "conclave/py.typed"])
     files = {path.relative_to(sources).as_posix(): path.read_bytes() for path in paths}
-    files |= {"conclave/libconclave.so": stripped(library)} | metadata_files()
+    files |= {"conclave/libconclave.so": library} | metadata_files(platform)
+    files |= {f"{distribution()}.dist-info/{name}": content for name, content in documents.items()}
     record = f"{distribution()}.dist-info/RECORD"
     files[record] = ("".join(record_line(name, content) for name, content in files.items()) + f"{record},,\n").encode()
     directory.mkdir(parents=True, exist_ok=True)
-    wheel = directory / f"{distribution()}-{TAG}.whl"
+    wheel = directory / f"{distribution()}-{tag(platform)}.whl"
     with zipfile.ZipFile(wheel, "w") as archive:
         for name, content in files.items():
             entry = zipfile.ZipInfo(name)
@@ -123,7 +128,7 @@ def pack(library: Path, directory: Path) -> Path:
 
 
 def prepare_metadata_for_build_wheel(metadata_directory: str, config_settings: object = None) -> str:
-    for name, content in metadata_files().items():
+    for name, content in metadata_files(LOCAL_PLATFORM).items():
         path = Path(metadata_directory, name)
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_bytes(content)
@@ -133,22 +138,8 @@ def prepare_metadata_for_build_wheel(metadata_directory: str, config_settings: o
 def build_wheel(wheel_directory: str, config_settings: object = None, metadata_directory: str | None = None) -> str:
     # Directly below the tree, sources have the same relative paths in every build, so that ccache finds earlier results.
     with tempfile.TemporaryDirectory(prefix=f".{distribution()}-", dir=TREE if os.access(TREE, os.W_OK) else None) as build:
-        return pack(compile_library(Path(build)), Path(wheel_directory)).name
+        return pack(stripped(compile_library(Path(build))), LOCAL_PLATFORM, {}, Path(wheel_directory)).name
 
 
 def build_sdist(sdist_directory: str, config_settings: object = None) -> str:
     raise UnsupportedOperation("conclave-client has no source distribution; build a wheel, or install from the Git repository")
-
-
-def main() -> None:
-    parser = argparse.ArgumentParser(description="Make the wheel of conclave-client from a library that is already built.")
-    parser.add_argument("library", type=Path, help="Path of libconclave.so")
-    parser.add_argument("directory", type=Path, help="Directory for the wheel")
-    arguments = parser.parse_args()
-    if not arguments.library.is_file():
-        parser.error(f"{arguments.library} is not a file; build it with ./dev build conclave_shared")
-    print(pack(arguments.library, arguments.directory))
-
-
-if __name__ == "__main__":
-    main()
