@@ -13,8 +13,12 @@ function(conclave_precompiled_sum target)
   list(TRANSFORM ARGN PREPEND "#include " OUTPUT_VARIABLE includes)
   list(JOIN includes "\n" includes)
   file(CONFIGURE OUTPUT "${folder}/headers.cpp" CONTENT "${includes}\n")
+  list(TRANSFORM CMAKE_SYSROOT PREPEND --sysroot= OUTPUT_VARIABLE sysroot)
+  get_directory_property(include_path INCLUDE_DIRECTORIES)
+  list(TRANSFORM include_path PREPEND -isystem)
+  separate_arguments(flags UNIX_COMMAND "${CMAKE_CXX_FLAGS}")
   add_custom_command(OUTPUT "${sum}"
-    COMMAND "${CMAKE_CXX_COMPILER}" -std=c++20 -E -P -dD -MD -MT "${sum}" -MF "${sum}.d" -o "${sum}" "${folder}/headers.cpp"
+    COMMAND "${CMAKE_CXX_COMPILER}" ${sysroot} ${flags} ${include_path} -std=c++20 -E -P -dD -MD -MT "${sum}" -MF "${sum}.d" -o "${sum}" "${folder}/headers.cpp"
     DEPENDS "${folder}/headers.cpp" DEPFILE "${sum}.d" COMMENT "Preprocessing ${target}")
   add_custom_target(${target}_sum DEPENDS "${sum}")
 endfunction()

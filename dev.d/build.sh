@@ -1,7 +1,12 @@
 # ./dev build, and the builds that other verbs need.
 
+DEBIAN_ARCHITECTURE=$(! has_apt || dpkg --print-architecture)  # empty on other systems
+# Debian has no WiredTiger for arm64. There dpkg-dev unpacks its source package (arm64.sh).
+WIREDTIGER_PACKAGE=libwiredtiger-dev
+[ "$DEBIAN_ARCHITECTURE" != arm64 ] || WIREDTIGER_PACKAGE=dpkg-dev
+readonly DEBIAN_ARCHITECTURE WIREDTIGER_PACKAGE
 readonly BUILD_PACKAGES=(g++ cmake ninja-build ccache pkg-config openssl python3
-  libasio-dev libssl-dev libflatbuffers-dev flatbuffers-compiler libwiredtiger-dev libhttp-parser-dev libnghttp2-dev libprotobuf-dev
+  libasio-dev libssl-dev libflatbuffers-dev flatbuffers-compiler "$WIREDTIGER_PACKAGE" libhttp-parser-dev libnghttp2-dev libprotobuf-dev
   protobuf-compiler prometheus-cpp-dev libexpected-dev libabsl-dev libjemalloc-dev libcli11-dev libtomlplusplus-dev nlohmann-json3-dev
   catch2 libsystemd-dev libcurl4-openssl-dev libpugixml-dev libldns-dev libkainjow-mustache-dev libcrypt-dev libyaml-cpp-dev
   libminizip-dev zlib1g-dev)
@@ -20,12 +25,24 @@ fail_with_log() {
   die "$1; the whole output is in $build_dir/build.log"
 }
 
+# CMake names the missing libraries, but it cannot start without these.
+require_build_tools() {
+  local tool missing=()
+  for tool in cmake ninja "${CC:-cc}" "${CXX:-c++}"; do
+    command -v "${tool%% *}" >/dev/null || missing+=("$tool")
+  done
+  [ ${#missing[@]} = 0 ] || die "the build needs these programs, which are not in PATH: ${missing[*]}; see docs/start/build.md"
+}
+
 prepare_build() {
   install_packages "${BUILD_PACKAGES[@]}"
+  [ "$DEBIAN_ARCHITECTURE" != arm64 ] || provide_wiredtiger /
   [ ! -f "$build_dir/build.ninja" ] || return 0
+  has_apt || require_build_tools
   say "preparing the first build" >&2
   mkdir -p "$build_dir"
   cmake --preset "$preset" >"$build_dir/build.log" 2>&1 || fail_with_log "the build could not be prepared"
+  sed -n '/^CMake Warning at/,/^$/p' "$build_dir/build.log" >&2
 }
 
 # Tells how far ninja is, which writes a line for each step: at a terminal in one line, elsewhere now and then.

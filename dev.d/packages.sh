@@ -2,6 +2,8 @@
 
 as_root() { if [ "$(id -u)" = 0 ]; then "$@"; else sudo -- "$@"; fi; }
 
+has_apt() { command -v apt-get >/dev/null && command -v dpkg-query >/dev/null; }
+
 missing_packages() {
   local package installed
   installed=$(dpkg-query -W -f='${db:Status-Status} ${Package}\n' "$@" 2>/dev/null || true)
@@ -12,10 +14,10 @@ missing_packages() {
 
 install_packages() {
   local missing
-  [ $# -gt 0 ] || return 0
+  # On other systems the packages have other names. CMake, or the test that needs a program, says what is missing.
+  [ $# -gt 0 ] && has_apt || return 0
   mapfile -t missing < <(missing_packages "$@")
   [ ${#missing[@]} -gt 0 ] || return 0
-  command -v apt-get >/dev/null || die "these packages are missing and there is no apt-get to install them: ${missing[*]}"
   [ "$(id -u)" = 0 ] || command -v sudo >/dev/null || die "these packages are missing; run as root: $PWD/dev.d/install.sh ${missing[*]}"
   say "installing with apt: ${missing[*]}"
   as_root dev.d/install.sh "${missing[@]}" || die "the packages could not be installed"

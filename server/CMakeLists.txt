@@ -27,9 +27,8 @@ conclave_layer(grpc OPTIMISE -O2 PUBLIC_LIBS conclave_asio conclave_grpc_message
 # The options; the driver of a member's life; and the wiring of a member.
 conclave_layer(options ONE_BATCH OPTIMISE -O1 PRIVATE_LIBS ${YAML-CPP} absl::strings absl::time)
 conclave_layer(lifecycle ONE_BATCH OPTIMISE -O1 PRIVATE_LIBS resolv absl::strings nlohmann_json::nlohmann_json)
-conclave_program(conclaved app ONE_BATCH OPTIMISE -O1 PRIVATE_LIBS crypt ${SYSTEMD} absl::strings absl::time nlohmann_json::nlohmann_json)
+conclave_program(conclaved app ONE_BATCH OPTIMISE -O1 PRIVATE_LIBS ${CRYPT} ${SYSTEMD} absl::strings absl::time nlohmann_json::nlohmann_json)
 # Versions of keys are allocated on the loop and freed on the state thread; decision 0021 says why that needs this allocator.
-find_library(JEMALLOC jemalloc)
 if(JEMALLOC AND NOT CONCLAVE_SANITIZE)
   target_link_libraries(conclaved PRIVATE ${JEMALLOC})
   target_compile_definitions(conclaved PRIVATE CONCLAVE_JEMALLOC)

@@ -1,6 +1,7 @@
 #include "conclave/gateway_core/message_json.hpp"
 
 #include <google/protobuf/message.h>
+#include <google/protobuf/stubs/common.h>
 #include <google/protobuf/util/json_util.h>
 
 #include <limits>
@@ -22,7 +23,7 @@ std::vector<std::string_view> names_of(const EnumDescriptor& description) {
   return names;
 }
 
-std::uint32_t number32(const JsonObject& json, const std::string& name) {
+std::uint32_t number32(const JsonObject& json, std::string_view name) {
   const std::uint64_t value = json.uint64(name);
   if (value > std::numeric_limits<std::uint32_t>::max())
     json.refuse(Code::invalid_argument, "invalid value for field " + json.path_to(name) + ": expected an integer from 0 to 2^32-1");
@@ -31,7 +32,7 @@ std::uint32_t number32(const JsonObject& json, const std::string& name) {
 
 void read_single(const JsonObject& json, const FieldDescriptor& field, Message& message) {
   const google::protobuf::Reflection& set = *message.GetReflection();
-  const std::string& name = field.name();
+  const std::string_view name = field.name();
   switch (field.cpp_type()) {
     case FieldDescriptor::CPPTYPE_INT64: return set.SetInt64(&message, &field, json.int64(name));
     case FieldDescriptor::CPPTYPE_UINT64: return set.SetUInt64(&message, &field, json.uint64(name));
@@ -67,7 +68,7 @@ void check_unknown_fields(const JsonObject& json, const Message& message) {
       return json.refuse(Code::invalid_argument, misplaced_guard_text("the field " + json.path_to(name)));
     }
     std::string known;
-    for (int i = 0; i < description.field_count(); ++i) known += (i == 0 ? "" : ", ") + description.field(i)->name();
+    for (int i = 0; i < description.field_count(); ++i) known.append(i == 0 ? "" : ", ").append(description.field(i)->name());
     return json.refuse(Code::invalid_argument, "unknown field " + json.path_to(name) + "; the fields are " + known);
   }
 }
@@ -112,7 +113,11 @@ void read_message(const JsonObject& json, Message& message) {
 std::string to_json(const Message& message) {
   google::protobuf::util::JsonPrintOptions options;
   options.preserve_proto_field_names = true;
+#if GOOGLE_PROTOBUF_VERSION >= 5026000
+  options.always_print_fields_with_no_presence = is_strict(message);
+#else
   options.always_print_primitive_fields = is_strict(message);
+#endif
   std::string out;
   const auto written = google::protobuf::util::MessageToJsonString(message, &out, options);
   if (!written.ok()) return "{}";  // cannot happen for a generated message

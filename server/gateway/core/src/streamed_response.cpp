@@ -91,7 +91,7 @@ StreamedResponse::Segments StreamedResponse::plan(Message& message, const Deferr
   if (list == rows.end() || list->second.kvs.empty()) return {{is_json ? to_json(message) : message.SerializeAsString()}};
   const bool is_range = dynamic_cast<etcdserverpb::RangeResponse*>(&message) != nullptr;
   const auto* const field = message.GetDescriptor()->FindFieldByName(is_range ? "kvs" : "prev_kvs");
-  Segment segment{open_list(message, field->name()), list->second, field->number()};
+  Segment segment{open_list(message, std::string(field->name())), list->second, field->number()};
   if (is_json) return {std::move(segment), {"]}"}};
   for (const mvcc::KeyValuePtr& kv : segment.rows.kvs)
     segment.row_bytes += delimited_size(wire_size(fields_of(*kv, segment.rows.keys_only)));
