@@ -37,8 +37,10 @@ void RegressionOracle::watch(const MachineState& machine) {
 void RegressionOracle::watch_regression(const MachineState& machine, Observed& observed) {
   const bool is_regressed = has_regressed(machine);
   observed.regressed.update(is_regressed);
-  const bool has_released = !stored_.slot_holders.contains(machine.name) && (machine.is_at_rest() || machine.died_at_rest);
-  if (!is_regressed || !has_released)
+  // An eviction must not open the way either, as long as the machine's daemon can be heard.
+  const bool is_back = machine.status.stage == locksmith::Stage::checking || machine.status.stage == locksmith::Stage::verifying;
+  const bool is_watched = machine.is_at_rest() || machine.died_at_rest || (is_back && world_.now() >= machine.settled_at);
+  if (!is_regressed || !is_watched || stored_.slot_holders.contains(machine.name))
     observed.shown_at.reset();
   else if (!observed.shown_at)
     observed.shown_at = world_.now();
@@ -75,7 +77,8 @@ void RegressionOracle::watch_blame(const MachineState& machine, Observed& observ
 
 const MachineState* RegressionOracle::stopper_of(const MachineState& machine, Instant asked_at) const {
   const Observed& own = observed_.at(machine.name);
-  if (own.may_be_regressed || own.slot_boot != machine.boot) return nullptr;  // its fix may need a reboot
+  // Its fix may need a reboot. Beside another regressed machine, only an operator can tell that the reboot brings a fix.
+  if ((own.may_be_regressed && stored_.requested.contains(machine.name)) || own.slot_boot != machine.boot) return nullptr;
   for (const MachineState& other : machines_) {
     if (&other == &machine || other.group != machine.group || !has_regressed(other)) continue;
     const Observed& observed = observed_.at(other.name);
