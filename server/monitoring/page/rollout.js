@@ -48,7 +48,7 @@ export function rebootState({ slot, stage, isRebooting, isGoingDown, inProgress,
 }
 
 /** The reason why the machine does not go on. A daemon of version 0.2.0 gives only a sentence, and so does a step of the drain. */
-export function obstacleOf({ cause, detail, stage, slot, isObstructed, needsOperator, isDown, reason, group }) {
+export function obstacleOf({ cause, detail, stage, slot, isObstructed, needsOperator, overdue, isDown, reason, group }) {
   if (cause === "queue") {
     if (slot) return quiet(detail);
     if (group.holders.length > 0) return quiet("its turn, after ", joined(firstOf(group.holders, MACHINES_SHOWN, hostLink)));
@@ -57,7 +57,7 @@ export function obstacleOf({ cause, detail, stage, slot, isObstructed, needsOper
   if (cause === "paused" || cause === "frozen") return quiet(CAUSES.get(cause));
   if (cause === "health" && !isObstructed && !needsOperator) return quiet("its health checks", detail && `: ${detail}`);
   if (!cause || cause === "unknown") return (["waiting", "draining", "undoing"].includes(stage) || needsOperator || isDown) && detail !== reason && detail;
-  return [(isObstructed || needsOperator ? caution : quiet)(CAUSES.get(cause) ?? cause), detail && `: ${detail}`];
+  return [(isObstructed || needsOperator || overdue ? caution : quiet)(CAUSES.get(cause) ?? cause), detail && `: ${detail}`];
 }
 
 export const deadlineOf = ({ slot }) => isTime(slot?.fields.deadline_ms) && moment(slot.fields.deadline_ms);
@@ -79,7 +79,7 @@ function argumentFor({ id, host, group }) {
 /** Keys of REMEDIES. */
 function verbsFor({ cause, presence, slot, regressed, isGoingDown, overdue, needsOperator }) {
   if (cause === "restore") return ["resume"];
-  if (!presence && !slot) return regressed ? ["accept", "forget"] : ["forget"];
+  if (!presence && !slot) return ["accept", "forget"];
   if (presence && !isGoingDown) {
     if (slot && ["undrain", "cluster"].includes(cause)) return ["need-reboot", "evict --force"];
     if (regressed || cause === "health") return ["need-reboot", "accept"];
@@ -102,16 +102,27 @@ export const explainedIn = (groups) => new Set(groups.flatMap(findingsOf).flat()
 export const waitOf = (machine, explained) =>
   (!explained.has(machine) || (machine.regressed && machine.needsReboot) ? obstacleOf(machine) : quiet("see above"));
 
-const finding = (group, cause, remedies) => el("div", { class: "finding" }, el("p", {}, cause),
-  el("div", { class: "remedies" }, remedies.map(([words, purpose]) => [quiet(`To ${purpose}: `), command(group, words)])));
+function remediesFor(machine) {
+  const verbs = verbsFor(machine);
+  const purpose = (verb) => (verb === "need-reboot" && verbs.length === 1 ? "try again, once the cause is gone" : REMEDIES.get(verb));
+  return verbs.map((verb) => [verb === "resume" ? verb : `${verb} ${argumentFor(machine)}`, purpose(verb)]);
+}
+
+const remedyList = (group, remedies) =>
+  el("div", { class: "remedies" }, remedies.map(([words, purpose]) => [quiet(`To ${purpose}: `), command(group, words)]));
+
+const finding = (group, cause, remedies) => el("div", { class: "finding" }, el("p", {}, cause), remedyList(group, remedies));
+
+const whyWaiting = ({ starting }) => Boolean(starting) && [
+  note(hostLink(starting), " has not passed its health checks yet. If it is not just slow to start, repair it, or run one of these commands."),
+  remedyList(starting.group, remediesFor(starting))];
 
 function machineFinding(machines) {
   const [machine] = machines;
   const names = joined(firstOf(machines, MACHINES_SHOWN, hostLink));
   const cause = machine.regressed ? [el("b", {}, names, " regressed after its reboot: "), el("br"), machine.failure]
     : [el("b", {}, names), ": ", obstacleOf(machine) || "needs an operator"];
-  return finding(machine.group, cause,
-    verbsFor(machine).map((verb) => [verb === "resume" ? verb : `${verb} ${argumentFor(machine)}`, REMEDIES.get(verb)]));
+  return finding(machine.group, cause, remediesFor(machine));
 }
 
 function whyStuck(group) {
@@ -148,7 +159,7 @@ export function rolloutOf(group) {
   const motion = group.isMoving ? active("in progress") : group.hasWork ? "waiting" : "no machine needs a reboot";
   return el("div", { class: "rollout" },
     el("p", {}, "Rollout in group ", groupLink(group), ": ", joined([group.isStuck && alarm("stuck"), pause, !group.isStuck && !pause && motion])),
-    group.hasWork && el("p", {}, progress(group)), group.isStuck && whyStuck(group), advice(group));
+    group.hasWork && el("p", {}, progress(group)), group.isStuck ? whyStuck(group) : whyWaiting(group), advice(group));
 }
 
 const underWay = (groups) => groups.filter(({ whole, hasWork, isStuck }) => whole && (hasWork || isStuck)).sort((a, b) => b.isStuck - a.isStuck);

@@ -124,6 +124,12 @@ int run_evict(Session& session, const SlotFlags& flags) {
   return show_unlocked(session, *id, *evicted, " lost its slot\n");
 }
 
+/// Empty if a daemon will act on a request. A holder that is not reporting is expected back from its reboot.
+std::string why_request_waits(const MachineStatus& machine) {
+  if (machine.is_reporting) return machine.stage == "off" ? "its reboots are off" : "";
+  return machine.has_daemon && machine.holds_slot ? "" : "no daemon reports for it";
+}
+
 /// FleetLock machines read no requests, and one for a machine that is not reporting would reboot it whenever it returns.
 int request_group_reboot(Session& session, const std::string& reason, std::int64_t priority) {
   Group group = session.group();
@@ -131,9 +137,8 @@ int request_group_reboot(Session& session, const std::string& reason, std::int64
   if (!view) return report_error(view.error());
   std::vector<std::string> requested, skipped;
   for (const MachineStatus& machine : machine_statuses(*view, 0)) {
-    const bool listens = machine.is_reporting ? machine.stage != "off" : machine.has_daemon && machine.holds_slot;
-    if (!listens) {
-      complain("warning: skipped " + machine.name() + (machine.is_reporting ? ": its reboots are off" : ": no daemon reports for it"));
+    if (const std::string why = why_request_waits(machine); !why.empty()) {
+      complain("warning: skipped " + machine.name() + ": " + why);
       skipped.push_back(machine.id);
     } else if (const auto made = group.need_reboot(machine.id, reason, session.by(), priority, session.wait())) {
       requested.push_back(machine.id);
@@ -171,6 +176,10 @@ int run_need_reboot(Session& session, const SlotFlags& flags) {
   if (view && !listens)
     complain("no daemon of " + id + " has ever registered in group " + group.name() +
              "; the request stays pending until one does, or until `locksmithctl forget`");
+  if (!listens) return exit_ok;
+  for (const MachineStatus& machine : machine_statuses(*view, 0))
+    if (const std::string why = why_request_waits(machine); machine.id == id && !why.empty())
+      complain("warning: " + machine.name() + " cannot reboot now: " + why + "; the request stays pending");
   return exit_ok;
 }
 

@@ -46,14 +46,20 @@ std::string service_objection(const Session& session, const Claim& claim) {
   return gates.ok ? "" : gates.detail;
 }
 
-Result<std::vector<std::filesystem::path>> monitor_steps(const Session& session) {
+Result<MonitorSteps> monitor_steps(const Session& session) {
   const auto options = read_daemon_options(session.environment_file()).options;
   const auto own = program::client_options(session.connection(), "locksmithctl");
-  if (!options || !own || std::ranges::find_first_of(own->endpoints, options->client.endpoints) == own->endpoints.end())
-    return std::vector<std::filesystem::path>();
+  if (!options || !own || std::ranges::find_first_of(own->endpoints, options->client.endpoints) == own->endpoints.end()) {
+    std::error_code ignored;
+    const char* const problem = !std::filesystem::exists(session.environment_file(), ignored) ? " does not exist"
+                                : options ? " names none of this command's endpoints"
+                                          : " is unreadable or invalid";
+    return MonitorSteps{{}, "the steps might act on another cluster, because " + session.environment_file() + problem};
+  }
   auto steps = daemon::find_steps(options->step_directories);
-  if (steps) std::erase_if(*steps, std::not_fn(daemon::is_monitor));
-  return steps;
+  if (!steps) return fail(steps.error());
+  std::erase_if(*steps, std::not_fn(daemon::is_monitor));
+  return MonitorSteps{*steps, steps->empty() ? "no monitor step is installed on this machine" : ""};
 }
 
 void apply_daemon_settings(const CLI::App& app, GlobalFlags& flags) {

@@ -2,6 +2,7 @@
 
 #include <CLI/CLI.hpp>
 #include <filesystem>
+#include <string>
 #include <vector>
 
 #include "session.hpp"
@@ -15,7 +16,12 @@ void apply_daemon_settings(const CLI::App& app, GlobalFlags& flags);
 /// Runs the gates of the daemon's steps that speak for services. Returns why one of them objects, or an empty string.
 [[nodiscard]] std::string service_objection(const Session& session, const Claim& claim);
 
+struct MonitorSteps {
+  std::vector<std::filesystem::path> paths;
+  std::string why_none;
+};
+
 /// The daemon's monitor steps. They act on the daemon's cluster, so there are none unless the session uses one of its endpoints.
-[[nodiscard]] Result<std::vector<std::filesystem::path>> monitor_steps(const Session& session);
+[[nodiscard]] Result<MonitorSteps> monitor_steps(const Session& session);
 
 }  // namespace conclave::locksmith::ctl

@@ -18,10 +18,11 @@ constexpr milliseconds forget_step_timeout = seconds(60);
 struct ForgetOutcome {
   std::vector<std::string> done;
   std::vector<std::string> left;  ///< each says what to do
+  std::string why_no_steps;
   bool has_failed = false;
 };
 
-/// The name under which the other programs know the machine. Empty if it never had one, or if its successor has taken it over.
+/// The name under which the other programs know the machine. Empty if it never had one.
 Result<std::string> retired_host(Session& session, const GroupView& view, const std::string& id) {
   std::string host;
   if (const MachineView* const known = machine_of(view, id)) {
@@ -32,16 +33,23 @@ Result<std::string> retired_host(Session& session, const GroupView& view, const 
     for (const Entry& entry : *history)
       if (entry.deed == Deed::forgot && entry.machine == id && !entry.host.empty()) host = entry.host;
   }
-  const auto is_successor = [&](const MachineView& other) { return other.id != id && other.host == host; };
-  return std::ranges::any_of(view.machines, is_successor) ? std::string() : host;
+  return host;
 }
 
-ForgetOutcome forget_in_steps(const Session& session, const std::string& id, const std::string& host) {
+ForgetOutcome forget_in_steps(const Session& session, const GroupView& view, const std::string& id, const std::string& host) {
   ForgetOutcome outcome;
-  const auto steps = monitor_steps(session);
-  if (!steps) outcome.left.push_back(steps.error().context);
+  const auto is_successor = [&](const MachineView& other) { return other.id != id && other.host == host; };
+  if (host.empty() || std::ranges::any_of(view.machines, is_successor)) {
+    outcome.why_no_steps = "discovery and the scheduler know machines by host name, and " +
+                           (host.empty() ? "none is recorded for " + id : "another machine is also named " + host);
+    return outcome;
+  }
+  const auto found = monitor_steps(session);
+  if (!found) outcome.left.push_back(found.error().context);
+  const MonitorSteps steps = found.value_or(MonitorSteps{});
+  outcome.why_no_steps = steps.why_none;
   std::vector<std::string> untold{"discovery", "scheduler"};
-  for (const std::filesystem::path& step : steps.value_or(std::vector<std::filesystem::path>())) {
+  for (const std::filesystem::path& step : steps.paths) {
     const daemon::Ran ran = daemon::run_explained(
         {step.string(), "forget"}, {{"LOCKSMITH_GROUP", session.group_name()}, {"LOCKSMITH_MACHINE", id}, {"LOCKSMITH_HOST", host}},
         forget_step_timeout, {}, true);
@@ -74,7 +82,7 @@ int forget_everywhere(Session& session, const std::string& name) {
   if (!forgotten) return report_error(forgotten.error());
   if (!*forgotten && machine_of(*view, *id) != nullptr) return refuse(name + " changed meanwhile; see `locksmithctl machines`");
 
-  const ForgetOutcome others = host->empty() ? ForgetOutcome{} : forget_in_steps(session, *id, *host);
+  const ForgetOutcome others = forget_in_steps(session, *view, *id, *host);
   if (session.json()) {
     print_json({{"group", session.group_name()},
                 {"machine", *id},
@@ -85,6 +93,7 @@ int forget_everywhere(Session& session, const std::string& name) {
     print(terminal::clean(name) + (*forgotten ? " removed from the group\n" : " is not in the group\n"));
     for (const std::string& done : others.done) print(terminal::clean(done) + "\n");
   }
+  if (!others.why_no_steps.empty()) complain("ran no steps: " + others.why_no_steps);
   for (const std::string& left : others.left) complain(left);
   return others.has_failed ? exit_error : exit_ok;
 }

@@ -147,6 +147,9 @@ TEST_CASE("need-reboot --all asks every daemon of the group, and names the machi
   CHECK(desk.json({"need-reboot", "--all"})["skipped"] == Json::array({"id-gone", "id-off"}));
   const Json machines = desk.json({"machines"})["machines"];
   for (const Json& machine : machines) CHECK(machine["reboot_wished"] == (machine["host"] == "a" || machine["host"] == "b"));
+  CHECK(has(desk.run({"need-reboot", "gone"}).err, "warning: gone cannot reboot now: no daemon reports for it"));
+  CHECK(has(desk.run({"need-reboot", "off"}).err, "its reboots are off"));
+  CHECK_FALSE(has(desk.run({"need-reboot", "a"}).err, "cannot reboot"));
 }
 
 TEST_CASE("forget tells the other programs through their steps, and says what is left") {
@@ -165,6 +168,9 @@ TEST_CASE("forget tells the other programs through their steps, and says what is
   configure(cluster().endpoints());
   add_daemon(desk, "old", "");
   add_daemon(desk, "stays", "idle");
+  add_daemon(desk, "bare", "");
+  const auto complaint = [&](const char* name) { return desk.run({"--environment-file", file, "forget", name}).err; };
+  CHECK(has(complaint("bare"), "ran no steps: no monitor step is installed"));
   install("10-scheduler", "exit 0");
   install("20-discovery", "echo permission denied; exit 1");
   const Json partly = forget("old", 1);
@@ -179,11 +185,17 @@ TEST_CASE("forget tells the other programs through their steps, and says what is
 
   // A successor has taken over the host name.
   REQUIRE(cluster().client().put("/conclave/reboot/retiring//known/former", R"({"host": "stays"})"));
+  CHECK(has(complaint("stays"), "former (not reporting), id-stays"));
+  CHECK_FALSE(has(complaint("stays"), "id-stays (not reporting)"));
   CHECK(forget("former", 0)["steps"].empty());
+  CHECK(has(complaint("former"), "another machine is also named stays"));
 
   // The steps would act on another cluster.
   configure("127.0.0.1:1");
   CHECK(forget("old", 0)["left"].size() == 2);
+  CHECK(has(complaint("old"), "names none of this command's endpoints"));
+  std::filesystem::remove(file);
+  CHECK(has(complaint("old"), "because " + file + " does not exist"));
 }
 
 TEST_CASE("a stop after a restore fails status --check, even in a group without a policy") {

@@ -19,6 +19,7 @@ SITUATIONS = [
     ("waiting", "cluster", "x holds a reboot slot", False), ("admitting", "queue", "waiting for a fresh report from x", True),
     ("draining", "", "jobs", True), ("rebooting", "reboot", "no reply", True), ("checking", "", "", True), ("checking", "health", "fails", True),
     ("restoring", "undrain", "fails", True), ("verifying", "cluster", "n1 is down", True), ("verifying", "health", "fails", False),
+    ("waiting", "drain", "timed out", False),
 ]
 POLICIES: list[object] = [{}] * 4 + [{"unhealthy_max": "0"}, {"unhealthy_max": "1"}, {"unhealthy_max": "50%"}, {"paused": True}, "no JSON"]
 FAILURES: list[dict[str, object]] = [{}] * 4 + [{"failing": "legacy"}, {"failing": "web", "regressed": True}]
@@ -29,7 +30,7 @@ const module = (name) => import(new URL(name, document.querySelector("script[typ
 return Promise.all([module("feed.js"), module("reboot_state.js"), module("rollout.js")]).then(([{feed}, {groupsOf}, {rolloutOf}]) =>
   Object.fromEntries(groupsOf(feed.source.model).map((group) => [group.name, {
     frozen: group.frozen, stuck: group.isStuck,
-    commands: [...rolloutOf(group).querySelectorAll(".finding .command")].map((each) => each.textContent),
+    commands: [...rolloutOf(group).querySelectorAll(".remedies .command")].map((each) => each.textContent),
     machines: Object.fromEntries(group.all.map((each) => [each.id, [each.cause, each.failure, each.regressed, each.needsReboot]])),
   }])));"""
 
@@ -85,3 +86,4 @@ def check_agreement(page: Page, cluster: Cluster, store: Store) -> None:
         assert shown[name] == expected, f"page: {shown[name]}\nlocksmithctl: {expected}\nkeys: {list(group_keys(name))}"
     verbs = {command.split()[3] for name in names for command in shown[name]["commands"]}
     assert verbs == {"accept", "need-reboot", "evict", "forget", "resume", "group"}, verbs
+    assert any(shown[name]["commands"] and not shown[name]["stuck"] for name in names), "no group waits for a health check"

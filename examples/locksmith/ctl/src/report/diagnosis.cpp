@@ -32,16 +32,21 @@ bool is_in_progress(const MachineStatus& machine) {
          is_one_of(machine.stage, {"checking", "restoring", "verifying", "undoing"});
 }
 
+bool fails_after_boot(const MachineStatus& machine) {
+  return is_one_of(machine.stage, {"checking", "verifying"}) && !is_one_of(machine.detail, {"", "after the boot"});
+}
+
 /// Whether the machine waits for something that is neither planned nor likely to pass by itself.
 bool is_obstructed(const GroupView& group, const MachineStatus& machine, WallMillis now) {
   const std::string& cause = machine.blocked_by;
   if (is_one_of(cause, {"", "queue", "window", "paused", "frozen", "policy", "inhibitor", "unknown"})) return false;
+  // A daemon retries its drain, and asks for an operator itself. A silent machine without a slot holds up no other.
+  if (is_one_of(cause, {"drain", "away"})) return false;
   // The other machine's own group shows it if that reboot does not end.
   if (cause == "service") return machine.detail.find(" is rebooting") == std::string::npos;
   if (cause == "cluster" && machine.detail.ends_with("holds a reboot slot")) return false;
   if (!is_one_of(machine.stage, {"checking", "verifying"})) return true;
-  const bool passes_checks = is_one_of(machine.detail, {"", "after the boot"});
-  return !passes_checks && now - machine_of(group, machine.id)->presence->since >= settle_millis;
+  return fails_after_boot(machine) && now - machine_of(group, machine.id)->presence->since >= settle_millis;
 }
 
 /// Regressed machines come first. An obstructed waiter counts only if nothing else explains why no machine reboots.
@@ -62,7 +67,7 @@ std::vector<MachineStatus> blockers_of(const GroupView& group, const std::vector
 std::string cause_text(const MachineStatus& machine) {
   if (machine.has_regressed) return "regressed after its reboot: " + machine.failure;
   if (machine.blocked_by == "restore") return "stopped after a restore of the cluster";
-  if (machine.blocked_by == "away") return machine.holds_slot ? "has not come back from its reboot" : "stopped reporting";
+  if (machine.blocked_by == "away") return "has not come back from its reboot";
   const std::string detail = machine.detail.empty() ? "" : ": " + machine.detail;
   if (machine.blocked_by == "overdue") return "holds its slot past the deadline" + detail;
   return "cannot go on" + (machine.blocked_by == "unknown" ? "" : " (" + machine.blocked_by + ")") + detail;
@@ -86,12 +91,12 @@ std::vector<Remedy> remedies_for(const GroupView& group, const MachineStatus& ma
   const Remedy forget = remedy(group, "forget " + name, "remove it, if it is gone for good");
   const std::string& cause = machine.blocked_by;
   if (cause == "restore") return {remedy(group, "resume", "go on, after you have checked pauses and slots")};
-  if (!machine.is_reporting && !machine.holds_slot)
-    return machine.has_regressed ? std::vector{accept, forget} : std::vector{forget};
+  if (!machine.is_reporting && !machine.holds_slot) return {accept, forget};
   if (machine.is_reporting && !is_going_down(machine)) {
     if (machine.holds_slot && is_one_of(cause, {"undrain", "cluster"})) return {reboot, evict};
     if (machine.has_regressed || cause == "health") return {reboot, accept};
-    if (is_one_of(cause, {"need", "drain", "undrain", "reboot", "window"})) return {reboot};
+    if (is_one_of(cause, {"need", "drain", "undrain", "reboot", "window"}))
+      return {remedy(group, "need-reboot " + name, "try again, once the cause is gone")};
   }
   if (machine.holds_slot && (machine.is_overdue || machine.needs_operator)) return {evict};
   return {};
@@ -124,6 +129,15 @@ Diagnosis diagnose(const GroupView& group, WallMillis now) {
   }
   if (exceeds_unhealthy_max(group, now)) findings.push_back(limit_finding(group, now));
   if (group.broken) findings.push_back({{}, explain(group, now), {remedy(group, "group edit policy.json", "replace the policy")}});
+  const auto starting = std::ranges::find_if(
+      machines, [](const MachineStatus& machine) { return machine.blocked_by == "health" && fails_after_boot(machine); });
+  if (findings.empty() && starting != machines.end()) {
+    findings.push_back({{starting->name()},
+                        "has not passed its health checks yet: " + starting->detail,
+                        remedies_for(group, *starting, argument_for(*starting, machines)),
+                        false});
+    diagnosis.explained.insert(starting->id);
+  }
   return diagnosis;
 }
 
@@ -132,8 +146,11 @@ std::string diagnosis_text(const Diagnosis& diagnosis, const terminal::Look& loo
   std::string out;
   for (const Finding& finding : diagnosis.findings) {
     const std::string subject = finding.names.empty() ? "" : names_text(finding.names) + " ";
-    out += "\n" + toned("Stuck:", Tone::bad, look) + " " + terminal::clean(subject + finding.cause, look.unicode) + "\n";
-    if (finding.remedies.size() > 1) out += "Repair it, or run one of these commands:\n";
+    const std::string title = finding.is_stuck ? toned("Stuck:", Tone::bad, look) : toned("Waiting:", Tone::warning, look);
+    out += "\n" + title + " " + terminal::clean(subject + finding.cause, look.unicode) + "\n";
+    if (finding.remedies.size() > 1)
+      out += std::string(finding.is_stuck ? "Repair" : "If it is not just slow to start, repair") +
+             " it, or run one of these commands:\n";
     std::size_t width = 0;
     for (const Remedy& one : finding.remedies) width = std::max(width, one.command.size());
     for (const Remedy& one : finding.remedies)

@@ -21,10 +21,11 @@ struct Finding {
   std::vector<std::string> names;  ///< of the machines that have this cause; empty if the group has it
   std::string cause;
   std::vector<Remedy> remedies;
+  bool is_stuck = true;  ///< false while the machine may only be slow to start
 };
 
 struct Diagnosis {
-  std::vector<Finding> findings;    ///< empty unless the rollout is stuck
+  std::vector<Finding> findings;    ///< empty unless the rollout is stuck or waits for a health check
   std::set<std::string> explained;  ///< the ids of the machines in `findings`, whose cause a table need not repeat
   std::size_t omitted = 0;          ///< machines that did not fit into `findings`
 };
