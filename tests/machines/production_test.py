@@ -20,7 +20,7 @@ def blocks(page, heading="# ", language="sh"):
     return re.findall(rf"^```{language}\n(.*?)^```", text[text.index(heading):], re.DOTALL | re.MULTILINE)
 
 
-INSTALL_PACKAGES, CREATE, INSTALL_BUNDLE, CHECK, ADD_USER, RENEW, REVOKE = blocks("start/production.md")
+INSTALL_ARCHIVE, INSTALL_PACKAGES, CREATE, INSTALL_BUNDLE, CHECK, ADD_USER, RENEW, REVOKE = blocks("start/production.md")
 # The output of the steps that print something else when they are repeated. tests/project/docs/fleet.py compares the "#>" lines of the others.
 INSTALLED, HEALTHY, USER_ADDED = blocks("start/production.md", language="text")
 ADD_PROGRAMS, START_PROGRAMS = blocks("use/fleet.md")[:2]
@@ -32,11 +32,12 @@ MEMBER_UID = 740
 KEYS = "/etc/conclave/tls/conclaved"
 
 
-class Production(MachineTest):
+class ProductionPage(MachineTest):
     """The host is the operator's machine and the file server."""
 
     guest_count = 3
     releases = [DEBIAN_12, DEBIAN_13]
+    installation = INSTALL_PACKAGES
 
     @classmethod
     def add_devices(cls):
@@ -47,12 +48,12 @@ class Production(MachineTest):
         for guest in cls.guests:
             share.attach(servers, guest, folder)
 
-    @staticmethod
-    def install(guest, files):
+    @classmethod
+    def install(cls, guest, files):
         share.mount(guest, "/mnt/backup")
         guest.write(SLOW_ENVIRONMENT)
         guest.write({f"{PACKAGES}/{file.name}": file.read_bytes() for file in files})
-        return guest.run(f"cd {PACKAGES}\n{INSTALL_PACKAGES}")
+        return guest.run(f"cd {PACKAGES}\n{cls.installation}")
 
     def shell(self, script):
         """Runs a script on the operator's machine, and returns its output. Raises Failure unless the exit code is 0."""
@@ -128,6 +129,8 @@ class Production(MachineTest):
         watch.stop()
         self.assertIn("it works", self.shell(ADD_USER))
 
+
+class Production(ProductionPage):
     def reload_wrong_certificate(self, guest):
         guest.write({f"{KEYS}/{name}": self.bundled(self.guests[-1], name) for name in ("member.pem", "member.key")}, 0o600)
         self.assertNotEqual(guest.attempt("systemctl reload conclaved").code, 0)

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """run.py BUILD_DIR [WORD...]: runs the tests of this folder, or those with one of the words in their names. Needs root.
 
-BUILD_DIR has the programs in bin and the Debian packages in packages. The images are kept in machines/images, and the logs of the last
+BUILD_DIR has the programs in bin and the Debian packages and the archive in packages. The images are kept in machines/images, and the logs of the last
 run in machines/logs.
 """
 import fcntl
@@ -50,7 +50,7 @@ def select(words: list[str]) -> list[unittest.TestCase]:
 def prepare(tests: list[unittest.TestCase]) -> None:
     """Does what needs the machine's network."""
     require("qemu-system-x86_64", "qemu-img", "mmdebstrap", "mkfs.ext4", "ip", "haproxy", "prometheus")
-    files = {file for test in tests if isinstance(test, MachineTest) for file in test.packages()}
+    files = {file for test in tests if isinstance(test, MachineTest) for file in test.packages() if file.suffix == ".deb"}
     for release in sorted({release for test in tests if isinstance(test, MachineTest) for release in test.releases}):
         provide_image(MachineTest.images / release, release, packages.dependencies_of([*files, *MachineTest.new_packages]))
     shutil.rmtree(MachineTest.home, ignore_errors=True)

@@ -7,6 +7,7 @@
 
 #include <cerrno>
 
+#include "archive.hpp"
 #include "conclave/base/crc32c.hpp"
 #include "conclave/base/text.hpp"
 #include "conclave/program/process.hpp"
@@ -53,8 +54,9 @@ class Installer {
   explicit Installer(const Arguments& arguments) : arguments_(arguments), root_(is_live() ? "/" : arguments.root) {}
 
   Result<Report> run() {
-    for (const auto step : {&Installer::read_bundle, &Installer::check_machine, &Installer::check_installed, &Installer::merge,
-                            &Installer::write_files, &Installer::load_files})
+    for (const auto step :
+         {&Installer::read_bundle, &Installer::check_machine, &Installer::check_installed, &Installer::install_programs,
+          &Installer::check_programs, &Installer::merge, &Installer::write_files, &Installer::load_files})
       if (const auto done = (this->*step)(); !done) return fail(done.error());
     return report_;
   }
@@ -92,13 +94,28 @@ class Installer {
     if (is_foreign_address(manifest_.host))
       return invalid("this is the bundle of " + manifest_.machine + ", but this machine does not have the address " +
                      manifest_.host);
+    return {};
+  }
+
+  Result<void> install_programs() {
+    if (!runs_from_archive()) return {};
+    auto lines = install_archive(arguments_);
+    if (!lines) return fail(lines.error());
+    report_ = std::move(*lines);
+    return {};
+  }
+
+  Result<void> check_programs() {
+    if (!is_live()) return {};
+    for (const auto& [file, content] : files_)
+      if (auto checked = check_archive_unit(unit_of(file)); !checked) return checked;
     // dpkg would stop with a question if it found one of its settings files in place.
     for (const auto& [file, content] : files_)
       if (is_settings_file(file) && !is_present(root_ / file))
-        return invalid("/" + file + " is missing; install the package of " + Path(file).stem().string() + " first");
+        return invalid("/" + file + " is missing; install the archive or the package of " + Path(file).stem().string() + " first");
     if (!has_member()) return {};
     const ::group* const group = ::getgrnam("conclave");
-    if (group == nullptr) return invalid("the group conclave is missing; install the package conclave-server first");
+    if (group == nullptr) return invalid("the group conclave is missing; install the archive or the package conclave-server first");
     member_group_ = group->gr_gid;
     return {};
   }
@@ -215,6 +232,8 @@ class Installer {
 
 }  // namespace
 
-Result<Report> install(const Arguments& arguments) { return Installer(arguments).run(); }
+Result<Report> install(const Arguments& arguments) {
+  return arguments.directory.empty() ? install_archive(arguments) : Installer(arguments).run();
+}
 
 }  // namespace conclave::setup

@@ -158,8 +158,9 @@ std::vector<std::string> status_notes(const StatusReport& all, const std::string
       notes.emplace_back("zone-at-risk: the cluster would not survive the loss of a zone; run voters or spares in three zones");
   }
   const std::string page = "docs/operate/alarms.md";
-  const std::string installed = "/usr/share/doc/conclave-client/" + page;
   std::error_code ignored;
+  const auto prefix = std::filesystem::read_symlink("/proc/self/exe", ignored).parent_path().parent_path();
+  const std::string installed = prefix / "share/doc/conclave-client" / page;
   const std::string remedy = "remedy: " + (std::filesystem::exists(installed, ignored) ? installed : page) + "#";
   for (const auto& [endpoint, status] : all.answers) {
     for (const std::string& alarm : status.alarms)

@@ -32,8 +32,8 @@ void add_setup(CLI::App& app, Run& run) {
   const auto given = std::make_shared<setup::Arguments>();
   const auto add_verb = [&](const char* name, SetupVerb work, const char* text) {
     CLI::App* verb = parent->add_subcommand(name, text);
-    verb->add_option("DIR", given->directory, work == setup::install ? "Copy of this machine's bundle" : "Setup directory")
-        ->required();
+    if (work != setup::install && work != setup::uninstall)
+      verb->add_option("DIR", given->directory, "Setup directory")->required();
     verb->callback([given, work, &run] { run = [given, work](Session& session) { return run_setup(session, work, *given); }; });
     return verb;
   };
@@ -47,11 +47,17 @@ void add_setup(CLI::App& app, Run& run) {
       ->type_name("URL");
   create->add_option("--days", given->days, "Lifetime of the certificates (default: 365)")->check(CLI::Range(1, 3000));
 
-  CLI::App* install = add_verb("install", setup::install, "Install a bundle on this machine, and start or reload its member");
+  CLI::App* install =
+      add_verb("install", setup::install, "Install the archive's programs or a bundle, and start or reload the bundle's member");
+  // An unset variable in a script must not pass for an installation without a bundle.
+  install->add_option("DIR", given->directory, "Copy of this machine's bundle; optional when run from an unpacked archive")
+      ->check([](const std::string& name) { return std::string(name.empty() ? "the name is empty" : ""); });
   install->add_flag(
       "--replace", given->replace,
       "Also replace secrets, the member's settings, or a newer or foreign bundle; keeps the old files in /etc/conclave/replaced");
   install->add_option("--root", given->root, "Write the files below this directory, and start nothing")->type_name("DIR");
+
+  add_verb("uninstall", setup::uninstall, "Stop and remove the archive's programs and units; keeps settings, keys and data");
 
   CLI::App* add = add_verb("add", setup::add_machines, "Add machines, or programs to machines, with the users that they need");
   add->add_option("MACHINE", given->machines, "NAME=HOST of a new machine, or the name of a known one")->required();

@@ -100,7 +100,7 @@ def blocks(page):
 
 
 def follow_production_page(own, members):
-    packages, create, install, check, user, renew, revoke = blocks("start/production.md")
+    _, packages, create, install, check, user, renew, revoke = blocks("start/production.md")
     for machine in members:
         machine.run(packages)
     own.run(create)
@@ -135,7 +135,7 @@ def follow_production_page(own, members):
 
 def follow_setup_page(own, members, n4):
     add, remove, new_ca, password, backup_key, replace = blocks("operate/setup.md")
-    n4.run(blocks("start/production.md")[0])
+    n4.run(blocks("start/production.md")[1])
     own.as_root(add)
     own.deliver([*members, n4])
     wait_for("n4 votes", lambda: re.search(r"n4 .*voter", own.as_root("conclavectl member list")))

@@ -142,7 +142,7 @@ const std::vector<Spec>& table() {
        into_list([](Options& o) -> Values& { return o.post_hooks; })},
       {"steps-dir",
        "DIR",
-       "Directory of drain steps (default: /usr/lib/locksmith/steps.d and /etc/locksmith/steps.d)",
+       "Directory of drain steps (default: locksmith/steps.d in /usr/lib, /opt/conclave/lib and /etc)",
        {},
        set_steps_directory},
       {"hook-timeout",

@@ -25,7 +25,8 @@ struct Options {
   std::vector<std::string> gate_commands;
   std::string notify_command;
   /// A step in a later directory replaces one of the same name in an earlier directory.
-  std::vector<std::string> step_directories{"/usr/lib/locksmith/steps.d", "/etc/locksmith/steps.d"};
+  std::vector<std::string> step_directories{"/usr/lib/locksmith/steps.d", "/opt/conclave/lib/locksmith/steps.d",
+                                            "/etc/locksmith/steps.d"};
   std::optional<std::vector<std::string>> members;  ///< of conclave, on this machine; nothing: found by their addresses
   std::string metrics_address;
   std::vector<std::string> pre_hooks;

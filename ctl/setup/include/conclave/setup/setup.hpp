@@ -12,7 +12,7 @@ namespace conclave::setup {
 
 /// The command line. Each verb reads the fields for which it has options.
 struct Arguments {
-  std::string directory;              ///< the setup directory; for install(), the bundle
+  std::string directory;              ///< the setup directory; for install(), the bundle, if any
   std::vector<std::string> machines;  ///< NAME=HOST
   std::vector<std::string> programs;
   std::string name;  ///< of a user or a machine
@@ -27,6 +27,7 @@ using Report = std::vector<std::string>;
 
 [[nodiscard]] Result<Report> create(const Arguments& arguments);
 [[nodiscard]] Result<Report> install(const Arguments& arguments);
+[[nodiscard]] Result<Report> uninstall(const Arguments& arguments);
 [[nodiscard]] Result<Report> add_machines(const Arguments& arguments);
 [[nodiscard]] Result<Report> add_user(const Arguments& arguments);
 [[nodiscard]] Result<Report> renew(const Arguments& arguments);
