@@ -94,14 +94,17 @@ function causeOf(machine, inQueue) {
   return machine.needsOperator || machine.stage === "waiting" ? "unknown" : "";
 }
 
+const failsAfterBoot = ({ stage, detail }) => ["checking", "verifying"].includes(stage) && !["", "after the boot"].includes(detail);
+
 function isObstructed({ cause, detail, stage, presence }) {
   if (ORDINARY_CAUSES.includes(cause)) return false;
+  // A daemon retries its drain, and asks for an operator itself. A silent machine without a slot holds up no other.
+  if (["drain", "away"].includes(cause)) return false;
   // The other machine's own group shows it if that reboot does not end.
   if (cause === "service") return !detail.includes(" is rebooting");
   if (cause === "cluster" && detail.endsWith("holds a reboot slot")) return false;
   if (!["checking", "verifying"].includes(stage)) return true;
-  const passesChecks = ["", "after the boot"].includes(detail);
-  return !passesChecks && Date.now() - numberOf(presence.fields.since_ms, 0) >= SETTLE_MS;
+  return failsAfterBoot({ stage, detail }) && Date.now() - numberOf(presence.fields.since_ms, 0) >= SETTLE_MS;
 }
 
 /** Regressed machines come first. An obstructed waiter counts only if nothing else explains why no machine reboots. */
@@ -124,8 +127,11 @@ function freezeOf(policy, known) {
   const limit = unhealthyMax(policy, known.length);
   const unhealthy = known.filter(({ isDown, isFailing }) => isDown || isFailing);
   const down = unhealthy.filter(({ isFailing, isDown, presence }) => !isFailing || (isDown && !presence));
-  const hasRegression = known.some(({ regressed }) => regressed);
-  const isFrozenFor = ({ isFailing, regressed }) => (hasRegression && !regressed) || (isFailing ? down : unhealthy).length > limit;
+  const regressed = known.filter((machine) => machine.regressed);
+  // Of several regressed machines one reboots at a time, on a request that is newer than the failures of the others.
+  const passes = ({ slot, wish }, other) => !(other.slot && (!slot || other.slot.created < slot.created)) && wish?.modified > (other.lastUnhealthy?.modified ?? 0);
+  const isHeldBack = (machine) => regressed.some((other) => other.id !== machine.id && !(machine.regressed && passes(machine, other)));
+  const isFrozenFor = (machine) => isHeldBack(machine) || (machine.isFailing ? down : unhealthy).length > limit;
   return { unhealthy, isFrozenFor, frozen: isFrozenFor({}), exceedsLimit: unhealthy.length > limit };
 }
 
@@ -157,6 +163,7 @@ function stateOf({ name, whole, record, parts }) {
   }
   group.blockers = blockersOf(all);
   group.isStuck = group.blockers.length > 0 || group.broken || group.frozen;
+  [group.starting] = all.filter((machine) => machine.cause === "health" && failsAfterBoot(machine)).sort((a, b) => compare(a.id, b.id));
   return group;
 }
 

@@ -10,6 +10,7 @@ const FIELD_SHOWN = 500;
  * @property {object} fields empty unless the value is a JSON object
  * @property {boolean} valid the value is a JSON object
  * @property {number} created the create revision
+ * @property {number} modified the revision of its last change
  * @property {number} version
  * @property {string} [lease] in decimal
  */
@@ -28,7 +29,8 @@ function parse(bytes) {
 export function recordOf(kv) {
   const value = parse(fromBase64(kv.value));
   const valid = isObject(value);
-  return { key: fromBase64(kv.key), fields: valid ? value : {}, valid, created: Number(kv.create_revision), version: Number(kv.version), lease: kv.lease };
+  return { key: fromBase64(kv.key), fields: valid ? value : {}, valid, created: Number(kv.create_revision), modified: Number(kv.mod_revision),
+    version: Number(kv.version), lease: kv.lease };
 }
 
 /** The parts of /conclave/KIND/NAME//PART; `part` is null for the object's own record. Null for other keys. */

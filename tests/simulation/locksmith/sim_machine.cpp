@@ -24,7 +24,8 @@ void SimHost::check_saved(const Journal& journal) const {
   shared_.world.trace().note("journal", {static_cast<std::uint64_t>(journal.stage), machine_.boot});
   if (journal.stage == Stage::checking && journal.boot != machine_.boot_id()) machine_.is_recovering = true;
   if (journal.stage == Stage::idle) machine_.is_recovering = false;
-  if (journal.stage == Stage::restoring) {
+  // A reboot request is saved without a change of the stage.
+  if (journal.stage == Stage::restoring && decode_journal(machine_.disk).value_or(Journal{}).stage != Stage::restoring) {
     require(machine_.is_recovering,
             [&] { return "machine " + machine_.id + " is restored in the boot that it took its slot under"; });
     const Duration well = well_since_ ? shared_.world.now() - *well_since_ : Duration::zero();

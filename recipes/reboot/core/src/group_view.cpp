@@ -56,19 +56,36 @@ std::vector<const MachineView*> counted_machines(const GroupView& view, WallMill
   return machines;
 }
 
-bool passes_regressions(const GroupView& view, const MachineView& machine) {
+/// A reboot may bring a regressed machine its fix, but it may also bring the update that broke another one. Only an operator who has
+/// seen the other's state can tell, so a single request for all machines cannot take them down one after the other.
+bool passes_regressions(const GroupView& view, const std::vector<const MachineView*>& regressed, const MachineView& machine) {
   const auto failure = failure_of(view, machine);
-  return failure && (failure->regressed || mutants::exempt_any_failing);
+  if (!failure || !failure->regressed) return failure && mutants::exempt_any_failing;
+  const auto wish = std::ranges::find(view.wishes, machine.id, &WishView::machine);
+  const SlotView* const own = slot_of(view, machine.id);
+  return std::ranges::all_of(regressed, [&](const MachineView* other) {
+    if (other == &machine) return true;
+    const SlotView* const slot = slot_of(view, other->id);
+    const bool is_ahead = slot != nullptr && (own == nullptr || slot->token < own->token);
+    return !is_ahead && wish != view.wishes.end() && wish->revision > other->unhealthy_since;
+  });
+}
+
+bool is_held_by_regression(const GroupView& view, std::string_view machine) {
+  const std::vector<const MachineView*> regressed = regressed_machines(view);
+  const MachineView* const own = machine_of(view, machine);
+  return !regressed.empty() && (own == nullptr || !passes_regressions(view, regressed, *own));
 }
 
 /// The waiters that compete for slots, in order. During a freeze these are the machines whose reboot may end it.
 std::vector<WaiterView> candidates(const GroupView& view, WallMillis now) {
   std::vector<WaiterView> order = queue_order(view);
   if (!is_frozen(view, now)) return order;
-  const bool has_regression = !regressed_machines(view).empty();
+  const std::vector<const MachineView*> regressed = regressed_machines(view);
   std::set<std::string_view> exempt;
   for (const MachineView& machine : view.machines)
-    if (has_regression ? passes_regressions(view, machine) : failure_of(view, machine).has_value()) exempt.insert(machine.id);
+    if (regressed.empty() ? failure_of(view, machine).has_value() : passes_regressions(view, regressed, machine))
+      exempt.insert(machine.id);
   std::erase_if(order, [&](const WaiterView& waiter) { return !exempt.contains(waiter.claim.machine); });
   return order;
 }
@@ -160,15 +177,14 @@ bool exceeds_unhealthy_max(const GroupView& view, WallMillis now, std::string_vi
 }
 
 bool is_frozen(const GroupView& view, WallMillis now, std::string_view machine) {
-  const MachineView* const own = machine_of(view, machine);
-  const bool is_exempt = own != nullptr && passes_regressions(view, *own);
-  return (!is_exempt && !regressed_machines(view).empty()) || exceeds_unhealthy_max(view, now, machine);
+  return is_held_by_regression(view, machine) || exceeds_unhealthy_max(view, now, machine);
 }
 
 std::string explain_freeze(const GroupView& view, WallMillis now) {
   const std::vector<const MachineView*> regressed = regressed_machines(view);
   if (regressed.empty()) return explain_limit(view, now);
-  return failures_text(view, regressed) + " began to fail after a reboot; repair " + (regressed.size() == 1 ? "it" : "them") +
+  return failures_text(view, regressed) + " began to fail after a reboot; repair " +
+         (regressed.size() == 1 ? "it" : "them, reboot one with a new `locksmithctl need-reboot HOST`") +
          ", or go on with `locksmithctl accept " + (regressed.size() == 1 ? shown(*regressed.front()) : "HOST") + "`";
 }
 
@@ -211,10 +227,7 @@ std::string explain(const GroupView& view, WallMillis now, std::string_view mach
     case GroupState::broken: return "the group's policy cannot be read: " + *view.broken;
     case GroupState::paused:
       return "the group is paused" + (view.policy.paused_by.empty() ? std::string() : " by " + view.policy.paused_by);
-    case GroupState::frozen: {
-      const MachineView* const own = machine_of(view, machine);
-      return own != nullptr && passes_regressions(view, *own) ? explain_limit(view, now) : explain_freeze(view, now);
-    }
+    case GroupState::frozen: return is_held_by_regression(view, machine) ? explain_freeze(view, now) : explain_limit(view, now);
     case GroupState::full:
       return std::to_string(view.slots.size()) + " of " + std::to_string(effective_slots(view)) + " slots are taken" +
              (view.slots.empty() ? std::string() : ", by " + holders_text(view));

@@ -102,6 +102,7 @@ void Life::enter_for_good(Stage stage, Effects& out, std::string detail) {
 }
 
 void Life::be_idle(const Now& now, Effects& out) {
+  if (std::exchange(is_requeued_, false)) out.emplace_back(todo::LeaveQueue{});
   const Journal before = std::exchange(journal_, Journal{});
   journal_.reason = rebooted_for_;
   slot_ = used_slot_ = {};
@@ -171,6 +172,7 @@ void Life::on(const happened::SlotSeen& seen, const Now& now, Effects& out) {
   used_slot_ = seen.boot == boot_ ? Revision{} : seen.token;
   const bool at_rest = stage_ == Stage::idle || stage_ == Stage::waiting || stage_ == Stage::queueing;
   if (!at_rest) {
+    is_requeued_ = false;
     if (slot_.is_zero() && stage_ != Stage::admitting) slot_ = seen.token;
     return;
   }
@@ -213,6 +215,7 @@ void Life::on(const happened::SlotGone&, const Now& now, Effects& out) {
 }
 
 void Life::on(const happened::QueueFailed& failed, const Now& now, Effects&) {
+  is_requeued_ = false;
   if (stage_ != Stage::queueing) return;
   defer({Cause::connection, failed.detail}, now);
   enter(Stage::waiting, queue_failure_);
@@ -572,7 +575,9 @@ void Life::on(const happened::Health& health, const Now& now, Effects& out) {
     return wake_in(std::min(options_.health_pause, hold - held), now);
   }
   healthy_ = true;
-  if (stage_ == Stage::verifying) return release(Stage::releasing, "health checks passed", out);
+  // A slot that was taken for a second reboot goes back unused if the machine recovers first.
+  const bool is_unused = !slot_.is_zero() && journal_.boot == boot_ && !has_used_slot();
+  if (stage_ == Stage::verifying) return release(is_unused ? Stage::returning : Stage::releasing, "health checks passed", out);
   enter_for_good(Stage::restoring, out, "health checks passed");
   out.emplace_back(todo::PostHooks{});
 }

@@ -21,32 +21,31 @@ bool Life::reboot_again(const Now& now, Effects& out) {
     out.emplace_back(todo::Save{journal_});
   }
   if (not_before_ && now.time < *not_before_) return false;
-  if (!slot_.is_zero()) {
-    // These two can last for days, and are known without running any gate.
-    const bool is_paused = now.group == GroupState::paused;
-    is_readmitting_ = now.window_open && !is_paused;
-    if (!is_readmitting_) readmission_obstacle_ = is_paused ? now.group_detail : "the reboot window is closed";
-    if (!readmission_obstacle_.empty()) detail_ += "; the requested reboot waits: " + readmission_obstacle_;
-    if (is_readmitting_) out.emplace_back(todo::Look{});
-    return is_readmitting_;
-  }
-  // Without a slot it has to queue, and undoes its drain first as far as it can.
-  const std::string why = "still failing; another reboot was requested";
-  failed_ = false;
-  if (stage_ == Stage::checking) {
-    enter_for_good(Stage::restoring, out, why);
-    out.emplace_back(todo::PostHooks{});
-  } else if (stage_ == Stage::undoing) {
-    end_attempt(now, out);
-  } else {
-    release(Stage::releasing, why, out);
-  }
-  return true;
+  // These obstacles can last for days, and are known without running any gate.
+  if (now.group == GroupState::paused)
+    readmission_obstacle_ = now.group_detail;
+  else if (!now.window_open)
+    readmission_obstacle_ = "the reboot window is closed";
+  else if (is_requeued_)
+    readmission_obstacle_ = "it is in the queue for a slot";
+  else
+    is_readmitting_ = true;
+  if (!readmission_obstacle_.empty()) detail_ += "; the requested reboot waits: " + readmission_obstacle_;
+  if (is_readmitting_) out.emplace_back(todo::Look{});
+  return is_readmitting_;
 }
 
 void Life::readmit(const happened::Looked& looked, const Now& now, Effects& out) {
   need_ = looked.need;
   if (looked.goes_down) return refuse_readmission("a shutdown is in progress", now);
+  slot_ = looked.token;
+  if (slot_.is_zero() && need_.needed && needs_slot(options_.strategy, now.cluster)) {
+    // An evicted machine queues from where it is, because undoing its drain would send traffic to a broken machine.
+    if (auto obstacle = why_not_queue(now)) return refuse_readmission(std::move(obstacle->detail), now);
+    is_requeued_ = true;
+    out.emplace_back(todo::Queue{need_.reason, need_.priority});
+    return refuse_readmission({}, now);
+  }
   if (auto why = why_not(looked, now)) return refuse_readmission(std::move(why->detail), now);
   if (!looked.missing_report.empty()) return refuse_readmission(looked.missing_report, now);
   failed_ = false;

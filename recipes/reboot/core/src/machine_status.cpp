@@ -86,11 +86,11 @@ std::vector<MachineStatus> machine_statuses(const GroupView& view, WallMillis no
   }
   for (const WishView& wish : view.wishes) mark_reboot_needed(machines[wish.machine], wish.wish.at);
 
-  std::map<std::pair<bool, bool>, GroupState> states;  // the same for all machines of one kind
+  std::map<std::pair<bool, std::string>, GroupState> states;  // the same for all machines of one kind
   std::vector<MachineStatus> statuses;
   for (auto& [id, machine] : machines) {
     machine.id = id;
-    const std::pair kind(machine.is_failing, machine.has_regressed);
+    const std::pair kind(machine.is_failing, machine.has_regressed ? id : std::string());
     if (!states.contains(kind)) states[kind] = state_of(view, now, id);
     machine.blocked_by = cause_of(machine, states[kind]);
     CONCLAVE_ASSERT(!machine.blocked_by.empty() || !(machine.is_overdue || machine.needs_operator));
@@ -121,20 +121,21 @@ Result<bool> needs_acceptance(const MachineStatus& machine) {
 
 Result<std::string> resolve_machine(const GroupView& view, std::string_view name) {
   std::vector<std::string> ids;
+  std::string list;
   bool has_request = false;
   for (const MachineStatus& machine : machine_statuses(view, 0)) {
     // A request that was made under a host name must not hide the machine of that name.
     const bool exists = machine.holds_slot || machine.is_queued || machine_of(view, machine.id) != nullptr;
     if (machine.id == name && exists) return machine.id;
     has_request = has_request || machine.id == name;
-    if (machine.host == name) ids.push_back(machine.id);
+    if (machine.host != name) continue;
+    ids.push_back(machine.id);
+    list += (list.empty() ? "" : ", ") + machine.id + (machine.stage == "away" ? " (not reporting)" : "");
   }
   if (ids.size() == 1) return ids.front();
   if (ids.empty() && has_request) return std::string(name);
   if (ids.empty())
     return fail(Errc::key_not_found, "group " + view.name + " has no machine with the id or host name '" + std::string(name) + "'");
-  std::string list;
-  for (const std::string& id : ids) list += (list.empty() ? "" : ", ") + id;
   return fail(Errc::invalid_argument,
               "several machines have the host name '" + std::string(name) + "'; use one of their ids: " + list);
 }

@@ -26,6 +26,15 @@ Checks problems_of(const Safeguards& state, Checks checks) {
   return problems;
 }
 
+/// The first problem, with the details of all failures, so that an operator sees everything that `accept` would cover.
+std::optional<Check> summary_of(const Checks& problems) {
+  if (problems.empty()) return std::nullopt;
+  Check summary = problems.front();
+  for (std::size_t i = 1; i < problems.size() && problems[i].outcome == Check::Outcome::failed; ++i)
+    summary.detail += "; " + problems[i].detail;
+  return summary;
+}
+
 }  // namespace
 
 std::string encode(const Safeguards& safeguards) {
@@ -88,17 +97,15 @@ Safeguards accept_failures(Safeguards state, const Checks& checks) {
   return state;
 }
 
-std::optional<Check> first_problem(const Safeguards& state, const Checks& checks) {
-  const Checks problems = problems_of(state, checks);
-  return problems.empty() ? std::nullopt : std::optional(problems.front());
-}
+std::optional<Check> first_problem(const Safeguards& state, const Checks& checks) { return summary_of(problems_of(state, checks)); }
 
 std::optional<Check> first_regression(const Safeguards& state, const Checks& checks) {
-  for (const Check& problem : problems_of(state, checks)) {
-    if (mutants::ignore_health_command && !problem.name.starts_with("step ")) continue;
-    if (!state.baseline || state.baseline->contains(problem.name)) return problem;
-  }
-  return std::nullopt;
+  Checks problems = problems_of(state, checks);
+  std::erase_if(problems, [&](const Check& problem) {
+    if (mutants::ignore_health_command && !problem.name.starts_with("step ")) return true;
+    return state.baseline && !state.baseline->contains(problem.name);
+  });
+  return summary_of(problems);
 }
 
 Safeguards Probation::begin(Safeguards state) {

@@ -97,9 +97,6 @@ void Agent::act(const todo::PreHooks&) {
   progress_.clear();
   is_drain_stopped_ = false;
   ++epoch_;
-  // The first reboot has not proved itself, and an eviction may end this attempt without any release.
-  if (life_.has_used_slot()) set_safeguards(probation_.begin(safeguards_));
-  if (stop_->raised()) return;
   host_.check_health(HealthScope::baseline, if_running<Checks>([](Agent& self, const Checks& checks) { self.drain(checks); }));
 }
 

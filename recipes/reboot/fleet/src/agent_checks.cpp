@@ -11,6 +11,19 @@ using namespace recipes::core;
 namespace {
 constexpr Duration check_timeout = seconds(10);
 constexpr const char* not_connected = "not yet connected to the cluster";
+
+/// An evicted machine has no slot to hold the others back while it finds out whether its reboot did harm.
+std::string awaited_verdict(const GroupView& view) {
+  for (const MachineView& machine : view.machines) {
+    const auto& report = machine.presence;
+    if (!report || !report->accepts || report->regressed || report->needs_person) continue;
+    const bool is_back = report->state == "checking" || report->state == "restoring" || report->state == "verifying";
+    const bool is_checking = is_back && (report->blocked_by.empty() || report->blocked_by == name_of(Cause::health));
+    if (is_checking && slot_of(view, machine.id) == nullptr)
+      return "waiting for the health checks of " + report->host + ", which has rebooted";
+  }
+  return {};
+}
 }  // namespace
 
 bool Agent::is_at_rest() const {
@@ -62,9 +75,11 @@ Detached Agent::finish_check(Self self, MachineChecks machine, MemberChecks clus
 
 /// The slow checks come first, so that the quick ones are fresh when the machine acts on them.
 void Agent::act(const todo::Look&) {
-  const bool passes_freeze = !safeguards_.regression.empty() || life_.has_used_slot();
+  // Before a second reboot. The first has not proved itself, and this attempt may end without any release.
+  if (life_.is_recovering()) set_safeguards(probation_.begin(safeguards_));
+  if (stop_->raised()) return;
   const bool has_cluster = uses_slot() || registrar_->is_connected();
-  if (has_cluster && !passes_freeze && life_.stage() != Stage::rebooting && !mutants::trust_old_report) {
+  if (has_cluster && !life_.has_used_slot() && life_.stage() != Stage::rebooting && !mutants::trust_old_report) {
     gather_reports(shared_from_this());
     return;
   }
@@ -126,7 +141,7 @@ Detached Agent::look(Self self, bool goes_down, MachineChecks machine, MemberChe
     looked.moved = self->left_behind_ && slot == &self->left_behind_->slot;
     looked.members = slot->claim.members;
   }
-  looked.missing_report = missing_report;
+  looked.missing_report = missing_report.empty() && !self->life_.has_used_slot() ? awaited_verdict(*view) : missing_report;
   self->handle(looked);
 }
 
@@ -146,8 +161,10 @@ void Agent::judge_health(const Checks& checks, bool undrained) {
   const bool has_regressed = !safeguards_.regression.empty();
   if (problem) handle(happened::Health{false, problem->detail, Cause::health, problem->outcome == Check::Outcome::failed});
   // Until the machine is stuck its services may be starting, and while it is drained its steps cannot show a repair.
-  if (life_.is_stuck() && !has_regressed) set_safeguards(probation_.begin(safeguards_));
-  if (has_regressed ? undrained : life_.is_stuck()) record_checks(checks);
+  const bool is_evicted = life_.is_recovering() && life_.slot().is_zero() && uses_slot();
+  const bool counts = life_.is_stuck() || is_evicted;
+  if (counts && !has_regressed) set_safeguards(probation_.begin(safeguards_));
+  if (has_regressed ? undrained : counts) record_checks(checks);
   if (problem || stop_->raised()) return;
   if (undrained) return check_members_are_back();
   handle(happened::Health{});

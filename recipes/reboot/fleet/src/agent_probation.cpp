@@ -101,7 +101,7 @@ void Agent::record_checks(const Checks& checks) {
   update_safeguards();
   if (stop_->raised()) return;
   // A machine that is stuck after its boot has sent its notice already.
-  if (!had_regressed && !safeguards_.regression.empty() && !life_.is_recovering())
+  if (!had_regressed && !safeguards_.regression.empty() && !life_.is_stuck())
     host_.notify({"failure", "since the reboot: " + safeguards_.regression});
   tell();
 }

@@ -121,8 +121,8 @@ Task<Result<GroupView>> Group::look_at(Group self, Call call) {
   for (const KeyValue& kv : parts[2].kvs) view.waiters.push_back({kv.key, kv.create_revision, claim_from_json(kv.value)});
   std::map<std::string, Presence> alive;
   for (const KeyValue& kv : parts[4].kvs) alive[name_in(kv, self.directory("alive"))] = presence_from_json(kv.value);
-  std::map<std::string, Presence> unhealthy;
-  for (const KeyValue& kv : parts[11].kvs) unhealthy[name_in(kv, self.directory("unhealthy"))] = presence_from_json(kv.value);
+  std::map<std::string, const KeyValue*> unhealthy;
+  for (const KeyValue& kv : parts[11].kvs) unhealthy[name_in(kv, self.directory("unhealthy"))] = &kv;
   std::set<std::string> lost;
   for (const KeyValue& kv : parts[6].kvs) lost.insert(name_in(kv, self.directory("lost")));
   std::set<std::string> with_daemon;
@@ -131,7 +131,10 @@ Task<Result<GroupView>> Group::look_at(Group self, Call call) {
     machine.id = name_in(kv, self.directory("known"));
     machine.host = presence_from_json(kv.value).host;
     if (const auto found = alive.find(machine.id); found != alive.end()) machine.presence = found->second;
-    if (const auto found = unhealthy.find(machine.id); found != unhealthy.end()) machine.last_unhealthy = found->second;
+    if (const auto found = unhealthy.find(machine.id); found != unhealthy.end()) {
+      machine.last_unhealthy = presence_from_json(found->second->value);
+      machine.unhealthy_since = found->second->mod_revision;
+    }
     machine.was_auto_released = lost.erase(machine.id) > 0;
     with_daemon.insert(machine.id);
     view.machines.push_back(std::move(machine));

@@ -65,7 +65,14 @@ bool apply_event(const Group& group, GroupView& view, const conclave::Event& eve
   if (key.part == "unhealthy") {
     MachineView& machine = find_or_add(view, key.name);
     machine.last_unhealthy = exists ? std::optional(presence_from_json(kv.value)) : std::nullopt;
-    return set_presence(machine, presence_behind(machine.last_unhealthy.value_or(Presence{})));
+    machine.unhealthy_since = kv.mod_revision;
+    set_presence(machine, presence_behind(machine.last_unhealthy.value_or(Presence{})));
+    return true;
+  }
+  if (key.part == "wish") {
+    std::erase_if(view.wishes, [&](const WishView& wish) { return wish.machine == key.name; });
+    if (exists) view.wishes.push_back({key.name, wish_from_json(kv.value), kv.mod_revision});
+    return true;
   }
   if (key.part == "slot") {
     if (event.is_create()) view.slots.push_back(slot_from(group, kv));

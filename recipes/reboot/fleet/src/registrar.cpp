@@ -19,12 +19,14 @@ constexpr int leases_of_former_boot = 2;
 std::string text_of(const Presence& presence) { return "host '" + presence.host + "' (boot " + presence.boot + ")"; }
 
 /// The part of a presence that matters to a freeze, or empty if the machine is well. Each change makes a concurrent grant
-/// start over, so it leaves out a check's output, which may differ every time.
-std::string health_record(const Presence& presence) {
+/// start over, so it leaves out a check's output, which may differ every time. A regression keeps the text that was `stored` first.
+std::string health_record(const Presence& presence, const std::string& stored) {
+  if (const Presence before = presence_from_json(stored); presence.regressed && before.regressed && !before.on_probation)
+    return stored;
   if (presence.healthy && presence.failing.empty() && !presence.regressed && !presence.on_probation) return {};
   Presence health;
   health.healthy = presence.healthy;
-  if (!presence.failing.empty()) health.failing = "a service failed at its last report";
+  if (!presence.failing.empty()) health.failing = presence.regressed ? presence.failing : "a service failed at its last report";
   health.regressed = presence.regressed;
   if (presence.on_probation) {
     // The record counts only once the presence has expired, and then the machine has regressed. Version 0.4.0 reads it so too.
@@ -81,7 +83,7 @@ Txn Registrar::announcement(LeaseId lease) const {
   txn.when(Compare::exists(group_.key("known", machine_)));
   txn.when(written_.is_zero() ? Compare::missing(alive_key()) : Compare::mod_revision_is(alive_key(), written_));
   txn.then(put(alive_key(), to_json(presence_), lease)).then(erase(group_.key("lost", machine_)));
-  if (const std::string health = health_record(presence_); health.empty())
+  if (const std::string health = health_record(presence_, stored_health_); health.empty())
     txn.then(erase(group_.key("unhealthy", machine_)));
   else if (health != stored_health_)
     txn.then(put(group_.key("unhealthy", machine_), health));
@@ -152,7 +154,7 @@ Task<Result<bool>> Registrar::announce(Self self, LeaseId lease) {
   self->dirty_ = false;
   Call call{store.now() + write_patience, self->stop_};
   auto writing = execute(store, write_of(self->announcement(lease)), call);
-  std::string health = health_record(self->presence_);
+  std::string health = health_record(self->presence_, self->stored_health_);
   self->stored_health_.clear();
   Result<Reply> reply = co_await std::move(writing);
   if (!reply) self->dirty_ = true;

@@ -118,8 +118,23 @@ TEST_CASE("a regression freezes the group whatever unhealthy_max allows, and onl
   CHECK(judge(view, "place-a", now).why_not ==
         "b (web is down) began to fail after a reboot; repair it, or go on with `locksmithctl accept b`");
   CHECK(freeze_notice(view, now).exempt == "b");
-  view.machines[2] = failing("c", true);
   CHECK(judge(view, "place-b", now).slot);
+}
+
+TEST_CASE("of several regressed machines one reboots at a time, on a request that is newer than the others' failures") {
+  GroupView view = group(2);
+  view.machines = {failing("a", true), failing("b", true)};
+  view.machines[0].unhealthy_since = view.machines[1].unhealthy_since = Revision(10);
+  CHECK(is_frozen(view, now, "a"));
+  view.wishes = {{"a", {}, Revision(11)}, {"b", {}, Revision(12)}};
+  view.slots = {slot(0, "a")};
+  CHECK_FALSE(is_frozen(view, now, "a"));
+  CHECK(is_frozen(view, now, "b"));
+  view.slots.clear();
+  view.machines[0].unhealthy_since = Revision(20);  // its reboot did not help
+  CHECK(is_frozen(view, now, "b"));
+  view.wishes[1].revision = Revision(21);
+  CHECK_FALSE(is_frozen(view, now, "b"));
 }
 
 TEST_CASE("a machine that stops reporting on probation has regressed, unless it holds a slot") {

@@ -55,10 +55,14 @@ TEST_CASE("a request reboots a machine in every stuck stage") {
   }
   SECTION("through the queue, if it was evicted") {
     bench.happens(happened::SlotGone{});
-    for (int round = 0; round < 3; ++round, bench.now.time += 30s) bench.fails();
-    CHECK(bench.happens(happened::Released{}).find("fulfil") == std::string::npos);
-    bench.happens(happened::NeedKnown{bench.need});
-    CHECK(bench.life.stage() == Stage::queueing);
+    const Stage stage = bench.life.stage();
+    CHECK(bench.fails().ends_with("look"));
+    CHECK(bench.happens(happened::Looked{bench.need, {}}) == "queue");
+    CHECK(bench.fails().empty());
+    CHECK(bench.life.stage() == stage);
+    bench.happens(slot_seen(bench.life.journal().boot));
+    CHECK(bench.fails() == "look");
+    CHECK(bench.happens(happened::Looked{bench.need, Revision(7)}) == "save draining, drain");
   }
 }
 

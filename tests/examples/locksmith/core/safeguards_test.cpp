@@ -72,7 +72,7 @@ TEST_CASE_METHOD(Rebooted, "passing checks make up for one crash, but not for tw
 
 TEST_CASE("without a baseline, as version 0.4.0 leaves a machine, every check counts") {
   const Safeguards state = decode_safeguards(R"({"cluster":1,"on_probation":true,"regression":""})").value();
-  CHECK(first_regression(state, web_is(passed)));
+  CHECK(first_regression(state, web_is(failed)).value().detail == "legacy fails; web fails");
   CHECK(first_regression(record_baseline(state, web_is(passed), true), web_is(passed)));
 }
 

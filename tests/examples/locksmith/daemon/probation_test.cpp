@@ -93,6 +93,7 @@ TEST_CASE_METHOD(TwoMachines, "a machine that is unhealthy from its boot can be 
   await_freeze("unwell");
   SECTION("accepted") { CHECK(group.accept("first", "test").value()); }
   SECTION("rebooted") {
+    if (GENERATE(false, true)) REQUIRE(group.evict("first", "test"));
     REQUIRE(group.need_reboot("first", "the fix", "test"));
     REQUIRE(await(20s, [&] { return first.asked_to_reboot(); }));
     first.go_down();
@@ -101,6 +102,36 @@ TEST_CASE_METHOD(TwoMachines, "a machine that is unhealthy from its boot can be 
   }
   CHECK(next_reboots());
   CHECK(await(20s, [&] { return group.status()->wishes.empty(); }));
+}
+
+TEST_CASE_METHOD(TwoMachines, "a failing machine stays regressed through its eviction and the end of its daemon") {
+  first.set_flags({"--failure-pause", "10m", "--health-interval", "2s"});
+  take_first_down();
+  first.touch("unwell");
+  first.come_back();
+  start_next();
+  REQUIRE(await(20s, [&] {
+    return waits("next") && machine_of(group.status().value(), "first")->presence.value_or(Presence{}).blocked_by == "health";
+  }));
+  REQUIRE(group.evict("first", "test"));
+  await_freeze("unwell");
+  first.signal(SIGTERM);
+  REQUIRE(await(20s, [&] { return !machine_of(group.status().value(), "first")->presence; }));
+  CHECK(explain(group.status().value(), 0).find("unwell") != std::string::npos);
+}
+
+TEST_CASE_METHOD(TwoMachines, "a regressed machine does not follow a dead one into an update unless it is asked to") {
+  start_next();
+  REQUIRE(await(20s, [&] { return next.reboot_if_asked(); }));
+  update_first();
+  next.remove("notices");
+  next.touch("unwell");
+  REQUIRE(await(20s, [&] { return is_frozen(group.status().value(), 0); }));
+  first.kill();
+  next.touch("reboot-required");
+  await_freeze("stopped reporting");
+  REQUIRE(group.need_reboot("next", "the fix", "test"));
+  CHECK(next_reboots());
 }
 
 TEST_CASE_METHOD(TwoMachines, "a health command that any machine's drain breaks does not stop a good update") {

@@ -36,6 +36,7 @@ struct MachineView {
   bool has_daemon = true;            ///< else it speaks FleetLock, and nobody knows whether it is well
   /// What counts while there is no presence. It outlives the daemon, so a crash ends no freeze, and on probation begins one.
   std::optional<Presence> last_unhealthy{};
+  Revision unhealthy_since{};  ///< when that was written: at a regression, and again after each reboot
   [[nodiscard]] bool is_healthy() const { return presence && presence->healthy; }
 };
 
@@ -93,7 +94,8 @@ struct Failure {
 [[nodiscard]] std::vector<const MachineView*> regressed_machines(const GroupView& view);
 /// If `machine` is failing, failing machines do not count, because its fix may need a reboot.
 [[nodiscard]] bool exceeds_unhealthy_max(const GroupView& view, WallMillis now, std::string_view machine = {});
-/// A machine has regressed and `machine` has not, or exceeds_unhealthy_max(). Unlike state_of(), it also holds for a paused group.
+/// Another machine than `machine` has regressed, or exceeds_unhealthy_max(). Of several regressed machines one at a time is exempt,
+/// if its reboot was requested after the others regressed or rebooted. Unlike state_of(), it also holds for a paused group.
 [[nodiscard]] bool is_frozen(const GroupView& view, WallMillis now, std::string_view machine = {});
 /// For a frozen group: the machines that cause the freeze, and how to end it.
 [[nodiscard]] std::string explain_freeze(const GroupView& view, WallMillis now);

@@ -284,6 +284,7 @@ class Life {
   bool is_stopping_drain_ = false;  ///< `detail_` says why
   bool is_stopped_ = false;         ///< by a restore of the cluster
   bool is_readmitting_ = false;     ///< reboot_again() waits for its Look
+  bool is_requeued_ = false;        ///< it waits for a new slot for that reboot, without leaving its stage
   bool has_passed_ = false;         ///< a health check, in this stage
   std::string readmission_obstacle_;
   std::string release_detail_;
