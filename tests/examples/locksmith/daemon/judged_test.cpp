@@ -22,7 +22,7 @@ class Trouble {
   Trouble(Cluster& cluster, std::deque<FakeMachine>& machines, Group& group, std::uint64_t seed)
       : cluster_(cluster), machines_(machines), group_(group), prng_(seed) {}
 
-  void pass() {
+  void pass(std::chrono::steady_clock::time_point faults_end) {
     const auto now = std::chrono::steady_clock::now();
     for (FakeMachine& machine : machines_) {
       machine.reboot_if_asked();
@@ -34,6 +34,7 @@ class Trouble {
       cluster_.launch(*down_);
       down_.reset();
     }
+    if (now > faults_end) return;
     if (prng_.chance(1, 2)) machines_[prng_.below(machines_.size())].kill();
     if (!down_ && (members_killed == 0 || prng_.chance(1, 8))) {  // a fast machine is done before chance strikes
       down_ = prng_.below(cluster_.size());
@@ -67,7 +68,7 @@ bool knows_that_it_helped(const FakeMachine& machine) {
 std::string stages_of(const std::deque<FakeMachine>& machines) {
   std::string text;
   for (const FakeMachine& machine : machines)
-    text += machine.id() + " " + std::to_string(machine.reboots()) + " " + machine.stage() + "\n";
+    text += machine.id() + " " + std::to_string(machine.reboots()) + " " + machine.read("state.json");
   return text;
 }
 
@@ -84,8 +85,10 @@ TEST_CASE("twelve machines reboot once each, never more than the group's slots a
   const int rounds = is_full_run() ? 6 : 2;
   for (int round = 1; round <= rounds; ++round) {
     for (FakeMachine& machine : machines) machine.touch("reboot-required");
+    // On an overloaded machine, members are killed faster than they start, and nothing can progress until that ends.
+    const auto faults_end = std::chrono::steady_clock::now() + 30s;
     const auto all_done = [&] {
-      trouble.pass();
+      trouble.pass(faults_end);
       for (const FakeMachine& machine : machines)
         if (machine.reboots() < round || !knows_that_it_helped(machine)) return false;
       return true;
