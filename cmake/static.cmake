@@ -34,9 +34,12 @@ foreach(program IN LISTS static_programs)
   get_target_property(program_libraries ${program} LINK_LIBRARIES)
   target_link_libraries(${program}_static PRIVATE static_runtime ${program_libraries} static_toml)
   target_link_options(${program}_static PRIVATE -static-pie LINKER:--gc-sections,--strip-all)
-  set_target_properties(${program}_static PROPERTIES OUTPUT_NAME ${program} RUNTIME_OUTPUT_DIRECTORY "${static_dir}/bin"
+  set_target_properties(${program}_static PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${static_dir}"
     SKIP_BUILD_RPATH ON LINKER_LANGUAGE CXX CXX_LINKER_LAUNCHER "${static_tools}/link.py;${static_dir}"
     LINK_DEPENDS "${static_tools}/link.py;${static_dir}/libraries/versions")
+  # Not OUTPUT_NAME: CMake also makes that name a target of ninja, so `ninja conclaved` would build the static program.
+  add_custom_command(TARGET ${program}_static POST_BUILD BYPRODUCTS "${static_dir}/bin/${program}" VERBATIM
+    COMMAND ln -f $<TARGET_FILE:${program}_static> "${static_dir}/bin/${program}")
   # The archive's other files come from `cmake --install`, which needs the dynamic program.
   add_dependencies(${program}_static static_libraries ${program})
   add_dependencies(static_programs ${program}_static)

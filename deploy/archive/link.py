@@ -18,13 +18,13 @@ EXPECTED_WARNING = re.compile(r"(.*: in function .*\n)?.*warning: Using '\w+' in
 
 def main(static: pathlib.Path, compiler: str, *words: str) -> int:
     built = [f"-L{folder}" for folder in (static, *sorted(static.glob("libraries/*/lib")))]
-    replaced = [re.sub(r"^/.*/lib([^/]+)\.so[.\d]*$", r"-l\1", word) for word in words]
+    replaced = [re.sub(r"^[^-].*/lib([^/]+)\.so[.\d]*$", r"-l\1", word) for word in words]
     # Given twice, --trace also prints the members that are taken from each library, as "(LIBRARY)MEMBER".
     done = subprocess.run([compiler, *built, "-Wl,--trace,--trace,--start-group", *replaced, *INDIRECT, "-Wl,--end-group"],
                           capture_output=True, text=True, env={**os.environ, "LC_ALL": "C"})
     sys.stderr.write(EXPECTED_WARNING.sub("", done.stderr))
     used = {os.path.realpath(library) for library in set(re.findall(r"^\((.*\.a)\)", done.stdout, re.MULTILINE))}
-    program = pathlib.Path(words[words.index("-o") + 1]).name
+    program = pathlib.Path(words[words.index("-o") + 1]).name.removesuffix("_static")
     (static / f"{program}.inputs").write_text("".join(f"{library}\n" for library in sorted(used)))
     return done.returncode
 

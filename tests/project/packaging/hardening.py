@@ -17,7 +17,7 @@ class Hardening(TestCase):
     def setUp(self):
         self.build = self.programs.parent
         names = json.loads((self.build / "static/build.json").read_text())["programs"].split(";")
-        self.static = [self.build / "static/bin" / name for name in names] + [self.build / "static/lib/libconclave.so"]
+        self.static = [self.build / "static/bin" / name for name in names] + [self.build / "static/lib/libconclave-wheel.so"]
         self.dynamic = [*(self.programs / name for name in names), self.build / "lib/libconclave.so"]
 
     def test_addresses_are_random_relocations_read_only_and_no_data_executable(self):
