@@ -11,7 +11,7 @@ from production_test import ADD_PROGRAMS, INSTALL_ARCHIVE, INSTALL_BUNDLE, START
 SERVICE_FILE = blocks("use/fleet.md", "## 3. ")[0].replace("[[check]]", "[[check]]\ntimeout = 30")
 UPGRADE = blocks("operate/upgrade.md")[0]
 UNINSTALL = blocks("start/install.md", "## Upgrade or remove")[0]
-UNITS = "conclaved locksmithd conclave-discovery-agent conclave-scheduler conclave-scheduler-agent"
+UNITS = "conclaved locksmithd conclave-discovery-agent conclave-scheduler-agent"
 # The guest's agent starts no login shell.
 LOGIN = ". /etc/profile; export CONCLAVE_TIMEOUT=60s\n"
 READ_ONLY_USR = """[Unit]
@@ -32,6 +32,9 @@ echo CONCLAVED_AUDIT_LOG=journald >>/etc/default/conclaved"""
 SLOW_PROGRAMS = f"""cd /etc/default; cat >>locksmithd
 sed -i -e '/^AGENT_FLAGS/s/$/ --ttl {TTL_SECONDS}/' -e '/^SCHEDULER_FLAGS/s/$/ --ttl {TTL_SECONDS} --agent-ttl {TTL_SECONDS}/' \\
   -e '$a GLOBAL_FLAGS=--timeout 30s' conclave-discovery conclave-scheduler"""
+KEYS = "machines/n1/etc/conclave/tls"
+LOGINS = {"conclavectl": "users/shop", "locksmithctl": f"{KEYS}/locksmithd", "conclave-discovery": f"{KEYS}/conclave-discovery-agent",
+          "conclave-scheduler": f"{KEYS}/conclave-scheduler"}
 JOB = f"conclavectl --version && {REPORT} started; until [ -e /run/go-on ]; do sleep 3; done"
 
 
@@ -54,7 +57,11 @@ class Archive(ProductionPage):
         super().setUp()
         subprocess.run(["tar", "-xf", *self.packages(), "-C", self.folder, "--strip-components=1"], check=True, timeout=600)
         self.programs = self.folder / "bin"
-        self.login = ["--connection", self.folder / "cluster/connection.toml"]
+
+    def call(self, program, *words):
+        """Logs in with a certificate, because an emulated member needs seconds to check a password."""
+        keys = self.folder / "cluster" / LOGINS[program]
+        return super().call(program, "--cacert", keys / "ca.pem", "--cert", keys / "client.pem", "--key", keys / "client.key", *words)
 
     def install_bundle(self, guest, script=INSTALL_BUNDLE):
         return super().install_bundle(guest, LOGIN + script)
@@ -66,6 +73,8 @@ class Archive(ProductionPage):
         guest.write({"/etc/nginx/conf.d/web.conf": "server { listen 8080; return 200; }\n"})
         guest.run(f"systemctl enable --now nginx\n{start}\n{SERVICE_FILE}")
         guest.run("systemctl enable --now locksmithd")
+        if guest is not self.guest:  # each further client slows the emulated members down when they reconnect
+            guest.run("systemctl disable --now conclave-scheduler")
         self.await_machine(guest, present=True, healthy=True)
 
     def await_instances(self, up, draining):
@@ -83,7 +92,7 @@ class Archive(ProductionPage):
             maps = guest.run(f"cat /proc/{fields['MainPID']}/maps")
             self.assertIn("/opt/conclave/bin/", maps)
             self.assertNotRegex(maps, r"\.so\b")
-        self.call("conclavectl", "put", f"audited-{guest.name}", "1")
+        self.call("conclavectl", "put", f"shop/audited-{guest.name}", "1")
         slow_wait("a journal has the write",
                   lambda: any(f"audited-{guest.name}" in one.run("journalctl -q -o cat -n 20 -t conclave-audit _TRANSPORT=journal") for one in self.guests))
 
@@ -103,7 +112,7 @@ class Archive(ProductionPage):
 
     def roll(self):
         boots = {guest.boot_id() for guest in self.guests}
-        writes = Load(lambda number: self.call("conclavectl", "put", f"load/{number}", number), 3)
+        writes = Load(lambda number: self.call("conclavectl", "put", f"shop/load/{number}", number), 10)
         self.addCleanup(writes.stop)
         self.begin_rollout()
         slow_wait("all machines return", lambda: self.recorder.texts("event").count("return") == 3, 3 * BOOT_SECONDS, details=lambda: self.locksmith("machines"))
@@ -113,7 +122,7 @@ class Archive(ProductionPage):
         self.assertEqual(events, [(host, event) for host in dict(events) for event in ("drain", "reboot", "return")])
         self.assertFalse(boots & {guest.boot_id() for guest in self.guests})
         self.assertEqual((writes.failures, self.job("long")["phase"]), ([], "succeeded"))
-        self.assertEqual(len(self.call("conclavectl", "get", "load/", "--prefix", "--keys-only").split()), len(writes.results))
+        self.assertEqual(len(self.call("conclavectl", "get", "shop/load/", "--prefix", "--keys-only").split()), len(writes.results))
         self.await_instances(3, 0)
         print(f"{events}, with {len(writes.results)} writes", flush=True)
 
@@ -140,7 +149,8 @@ class Archive(ProductionPage):
         self.renew()
         self.revoke()
         self.shell(ADD_PROGRAMS)
-        self.on_all(self.start_fleet)
+        for guest in self.guests:  # the TLS handshakes of all at once would overload emulated members
+            self.start_fleet(guest)
         self.await_instances(3, 0)
         self.roll()
         for guest in self.guests:
