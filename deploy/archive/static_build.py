@@ -24,9 +24,11 @@ class StaticBuild:
 
     def libraries(self) -> set[pathlib.Path]:
         used = {pathlib.Path(line) for name in self.programs for line in (self._static / f"{name}.inputs").read_text().splitlines()}
+        # The build directory has conclave's own libraries, but a cross build also keeps its root there.
+        used = {file for file in used if not file.is_relative_to(self.directory) or (self.root != BUILDER and file.is_relative_to(self.root))}
         if not any(file.name == "libc.a" for file in used):
             raise BuildError("the linker did not say which libraries it used, so their licences are unknown; link with GNU ld")
-        return {file for file in used if not file.is_relative_to(self.directory)}
+        return used
 
     def packages(self) -> set[Package]:
         libraries = self.libraries()

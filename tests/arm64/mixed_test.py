@@ -43,7 +43,7 @@ class MixedTest(TestCase):
 
     def check_files(self, writer: str, reader: str) -> None:
         data, backups = self.folder / "directory.tar.xz", self.folder / "backups.tar.xz"
-        record.record(writer, data, backups)
+        record.record(writer, data, backups, may_checkpoint=writer == self.arm)  # emulation may take longer than the interval
         directory.check(reader, data)
         backup.check(reader, backups)
 
@@ -52,6 +52,12 @@ class MixedTest(TestCase):
 
     def test_directory_and_backups_from_arm_to_x86(self) -> None:
         self.check_files(self.arm, self.x86)
+
+    def test_the_archive_has_the_libraries_of_the_root(self) -> None:
+        listing = only_file(self.folder, "conclave-*/share/doc/conclave/libraries.txt").read_text()
+        for source in ("glibc", "openssl", "jemalloc", "wiredtiger"):
+            self.assertIn(f"\n{source} ", listing)
+        self.assertNotIn("cross", listing, "the cross compiler's libraries get no security updates")
 
     def test_the_wheel_writes_to_an_x86_member(self) -> None:
         with zipfile.ZipFile(only_file(self.build / "packages", "*manylinux*_aarch64.whl")) as wheel:

@@ -49,14 +49,15 @@ def record_backups(cluster: LoginCluster, step: int, encrypted: bool) -> list[di
     return [{"source": snapshot, "key": key, "state": saved}, {"source": backup, "key": key, "state": backed_up_state(), "earlier": saved}]
 
 
-def record(programs: str, directory: pathlib.Path, backup: pathlib.Path) -> None:
+def record(programs: str, directory: pathlib.Path, backup: pathlib.Path, may_checkpoint: bool = False) -> None:
     # One member, because a member of several would connect to the recorded ports of the others.
     with LoginCluster(programs, members=1) as cluster:
         (cluster.directory / KEY).write_text(secrets.token_hex(32) + "\n")
         oldest = fill(cluster)
         sources = record_backups(cluster, 2, encrypted=False) + record_backups(cluster, 4, encrypted=True)
         expected = read_state(cluster) | read_history(cluster, oldest)
-        assert cluster[0].metrics()["conclave_checkpoints_total"] == 0, "a checkpoint has left too little log to replay; record on an idle machine"
+        checkpoints = cluster[0].metrics()["conclave_checkpoints_total"]
+        assert may_checkpoint or checkpoints == 0, "a checkpoint has left too little log to replay; record on an idle machine"
         cluster.kill()  # a graceful stop would leave no log after the last checkpoint
         archives.pack(directory, cluster.directory, cluster.names, expected)
         archives.pack(backup, cluster.directory, [KEY, *(str(one["source"]) for one in sources)], sources)
