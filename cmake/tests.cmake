@@ -100,7 +100,7 @@ function(conclave_command_test name)
   if(T_IDLE)
     list(PREPEND T_COMMAND chrt --idle 0)
   elseif(T_UNIT AND CMAKE_CROSSCOMPILING)
-    list(PREPEND T_COMMAND ${CMAKE_CROSSCOMPILING_EMULATOR})
+    list(TRANSFORM T_COMMAND PREPEND "${CMAKE_CROSSCOMPILING_EMULATOR};" REGEX "TARGET_FILE:")
   endif()
   if(NOT T_TIMEOUT AND T_UNIT)
     set(T_TIMEOUT 900)  # they compute, perhaps on a slow and busy machine
@@ -220,7 +220,8 @@ function(conclave_test name folder)
   conclave_warnings(${target})
   conclave_use_precompiled(${target} tests)
   set(command $<TARGET_FILE:${target}> --order rand --rng-seed time)
-  if(T_FORKS AND thread_sanitizer)  # which cannot follow a process that forks when it has had threads
+  # Neither the sanitizer nor QEMU 7.2 can follow a process that forks when it has had threads.
+  if(T_FORKS AND (thread_sanitizer OR CMAKE_CROSSCOMPILING))
     set(command "${conclave_SOURCE_DIR}/tests/support/one_by_one.sh" $<TARGET_FILE:${target}>)
   endif()
   if(T_ALONE_TAG)
