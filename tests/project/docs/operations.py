@@ -26,8 +26,9 @@ class Site(Group):
         super().__init__()
         self.folder = self.start_options["cwd"] = self.directory
         self.text = "\n".join((pages.TREE / f"docs/{name}.md").read_text(encoding="utf-8") for name in PAGES)
+        # Installing and restarting need a machine with systemd, so tests/machines runs those commands.
         self.left = {self.plain(command) for start, mark, lines in pages.blocks(self.text) if mark == "options"
-                     for _, command in pages.commands(start, lines) if command.strip() and not re.search(r"\b(apt|systemctl) ", command)}
+                     for _, command in pages.commands(start, lines) if command.strip() and not re.search(r"\b(apt|systemctl) |\barchive[ /]", command)}
         prose = re.sub(r"^ *```.*?^ *```$", "", self.text, flags=re.M | re.S)
         self.left |= {self.plain(code) for code in re.findall(r"`([^`]+)`", prose) if re.match(r"(conclaved|conclavectl)( |$)", code)} - NAMED_ONLY
         self.environment = {**os.environ, "PATH": f"{programs}:{os.environ['PATH']}",
