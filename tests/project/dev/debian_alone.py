@@ -20,7 +20,7 @@ SCRIPTS = {
     "kubernetes/templates_test.py": ([], SKIPPED),
     "kubernetes/chart_test.py": (["Everyday"], SKIPPED),
 }
-NOT_IN_DEV_TEST = {"kubernetes/kubeadm_test.py", "kubernetes/move_test.py"}
+NOT_IN_DEV_TEST = {"kubernetes/kubeadm_test.py", "kubernetes/move_test.py", "machines/kubelet_test.py"}
 
 
 class DebianAlone(TestCase):
