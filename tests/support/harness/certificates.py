@@ -18,7 +18,7 @@ class Certificates:
         require("openssl")
         self.directory = pathlib.Path(directory)
         self.ca = self.certificate("ca")
-        self._openssl(*NEW, "-subj", "/CN=ca", "-keyout", "ca.key", "-out", "ca.pem")
+        self._openssl(*NEW, "-subj", "/CN=ca", "-keyout", "ca.key", "-out", "ca.pem", "-addext", "keyUsage=critical,keyCertSign,cRLSign")
         for name in names:
             self.issue(name)
 
