@@ -26,6 +26,7 @@ struct Options {
   bool verbose = false;
   bool until_failure = false;
   bool once = false;
+  bool hashes = false;
   std::uint64_t tail = 0;
   std::optional<seconds> campaign;
   RunOptions run;
@@ -33,10 +34,11 @@ struct Options {
 
 constexpr std::string_view usage =
     "usage: conclave-sim [--seeds N | --for SECONDS] [--first S] [--duration SECONDS] [--members M] [--world NAME|all] [--verbose] [--tail NOTES] "
-    "[--until-failure] [--once]\n"
+    "[--until-failure] [--once] [--hashes]\n"
     "Runs N seeds from S on, each twice, in every simulated world; prints what fails and exits with 1.\n"
     "--for runs one seed after another for that long, from a new first seed unless --first names one.\n"
     "--until-failure ends with the first seed that fails. --once saves the second run, which checks determinism.\n"
+    "--hashes runs each seed once and prints the hash of its trace, which stays the same if a change keeps the behaviour.\n"
     "--tail prints that many notes of the trace before a failure; --verbose says what each world is like.\n";
 
 std::optional<Options> parse(int argc, char** argv) {
@@ -45,6 +47,10 @@ std::optional<Options> parse(int argc, char** argv) {
     const std::string_view word = argv[i];
     if (word == "--verbose" || word == "--until-failure" || word == "--once") {
       (word == "--verbose" ? options.verbose : word == "--once" ? options.once : options.until_failure) = true;
+      continue;
+    }
+    if (word == "--hashes") {
+      options.hashes = options.once = true;
       continue;
     }
     if (i + 1 >= argc) return std::nullopt;
@@ -98,7 +104,11 @@ bool run(const Options& options, const NamedScenario& scenario, std::uint64_t se
     std::printf("%s %llu: %s\n", scenario.name.data(), static_cast<unsigned long long>(seed),
                 draw_swarm(draws, options.run.members).describe().c_str());
   }
-  if (options.once && !run_once(scenario.run, seed, options.run).violation) return true;
+  if (options.once) {
+    const Outcome outcome = run_once(scenario.run, seed, options.run);
+    if (options.hashes) std::puts((std::string(scenario.name) + " " + std::to_string(seed) + " " + std::to_string(outcome.hash)).c_str());
+    if (!outcome.violation) return true;
+  }
   const auto failure = check_seed(scenario.run, seed, options.run);
   if (!failure) return true;
   std::printf("%s: %s\n  repeat: %s", scenario.name.data(), failure->c_str(), abort_text.c_str());
