@@ -1,3 +1,4 @@
+#include "conclave/recipes_core/barrier.hpp"
 #include "conclave/recipes_core/names.hpp"
 #include "conclave/recipes_core/reboot_lock.hpp"
 #include "recipe_bench.hpp"
@@ -46,6 +47,22 @@ TEST_CASE("a slot that a process was told its machine has is not taken away by a
                microseconds(500 * stop + 250 * ask), race);
   CHECK(race.found > 0);
   CHECK(race.lost == 0);
+}
+
+TEST_CASE("a wait at a barrier or a latch times out, also if the process stalls before it has sent anything") {
+  Bench bench;
+  const Barrier barrier(bench.other->hub, key_of(kind::barrier, "a"));
+  const Number latch(bench.other->hub, key_of(kind::latch, "a"), 1);
+  bench.run(barrier.close(Call{}));
+  bench.pause_other(seconds(1));
+  const Call call{.deadline = bench.other->store.now() + milliseconds(50)};
+  const std::array waits{bench.begin(barrier.wait(call)), bench.begin(latch.await_at_most(0, call))};
+  bench.pass(seconds(2));
+  for (const auto& wait : waits) {
+    REQUIRE(wait->has_value());
+    REQUIRE_FALSE(wait->value().has_value());
+    CHECK(wait->value().error().code == deadline_passed);
+  }
 }
 
 }  // namespace conclave::sim

@@ -15,7 +15,9 @@ class Barrier {
   Barrier(HubPtr hub, std::string key) : hub_(std::move(hub)), key_(std::move(key)) {}
   [[nodiscard]] Task<Result<bool>> close(Call call) const { return put_key(*this, std::move(call)); }
   [[nodiscard]] Task<Result<bool>> open(Call call) const { return erase_key(*this, std::move(call)); }
-  [[nodiscard]] Task<Result<bool>> wait(Call call) const { return await_open(*this, with_time_to_ask(hub_->store(), call)); }
+  [[nodiscard]] Task<Result<bool>> wait(Call call) const {
+    return outlast_outages<bool>(hub_->store(), std::move(call), [self = *this](const Call& attempt) { return await_open(self, attempt); });
+  }
 
  private:
   static Task<Result<bool>> put_key(Barrier self, Call call);
@@ -38,7 +40,8 @@ class Number {
   [[nodiscard]] Task<Result<bool>> set(std::int64_t value, Call call) const { return write(*this, value, std::move(call)); }
   /// Waits until it is not above `value`.
   [[nodiscard]] Task<Result<bool>> await_at_most(std::int64_t value, Call call) const {
-    return await(*this, value, with_time_to_ask(hub_->store(), call));
+    return outlast_outages<bool>(hub_->store(), std::move(call),
+                                 [self = *this, value](const Call& attempt) { return await(self, value, attempt); });
   }
 
  private:
