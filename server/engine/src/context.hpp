@@ -5,8 +5,8 @@
 #include <optional>
 #include <string>
 
-#include "client_table.hpp"
-#include "clock_comparison.hpp"
+#include "requests/client_table.hpp"
+#include "health/clock_comparison.hpp"
 #include "conclave/base/log_sink.hpp"
 #include "conclave/base/prng.hpp"
 #include "conclave/engine/config.hpp"
@@ -15,8 +15,8 @@
 #include "conclave/engine/status.hpp"
 #include "conclave/mvcc/machine.hpp"
 #include "conclave/raft/core.hpp"
-#include "full_disks.hpp"
-#include "memory_account.hpp"
+#include "health/full_disks.hpp"
+#include "requests/memory_account.hpp"
 
 namespace conclave::engine {
 

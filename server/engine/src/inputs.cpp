@@ -2,7 +2,7 @@
 
 #include "conclave/base/overload.hpp"
 #include "parts.hpp"
-#include "repairs.hpp"
+#include "maintenance/repairs.hpp"
 
 namespace conclave::engine {
 namespace {

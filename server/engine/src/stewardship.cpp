@@ -7,8 +7,8 @@
 #include "conclave/base/member_list.hpp"
 #include "conclave/engine/member_id.hpp"
 #include "mutants.hpp"
-#include "root_setup.hpp"
-#include "placement.hpp"
+#include "access/root_setup.hpp"
+#include "membership/placement.hpp"
 
 namespace conclave::engine {
 namespace {

@@ -4,13 +4,13 @@
 #include <optional>
 #include <vector>
 
-#include "backup_record.hpp"
-#include "checkpoint_turns.hpp"
+#include "maintenance/backup_record.hpp"
+#include "maintenance/checkpoint_turns.hpp"
 #include "conclave/engine/event.hpp"
 #include "context.hpp"
-#include "departure.hpp"
-#include "leader_latency.hpp"
-#include "proposals.hpp"
+#include "leadership/departure.hpp"
+#include "leadership/leader_latency.hpp"
+#include "requests/proposals.hpp"
 
 namespace conclave::engine {
 

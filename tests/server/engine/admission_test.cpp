@@ -1,5 +1,5 @@
 /// Members that answer nothing but their status: while they join, and after they have lost acknowledged entries.
-#include "admission.hpp"
+#include "membership/admission.hpp"
 
 #include <array>
 

@@ -1,4 +1,4 @@
-#include "clock_comparison.hpp"
+#include "health/clock_comparison.hpp"
 
 #include <limits>
 

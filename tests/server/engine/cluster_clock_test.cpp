@@ -1,4 +1,4 @@
-#include "cluster_clock.hpp"
+#include "leases/cluster_clock.hpp"
 
 #include "conclave/test/catch.hpp"
 

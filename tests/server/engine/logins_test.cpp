@@ -1,7 +1,7 @@
 /// Login tokens in a cluster: what they are bound to, how long they last, and the switch to machine version 5.
+#include "access/tokens.hpp"
 #include "bench.hpp"
 #include "conclave/test/catch.hpp"
-#include "tokens.hpp"
 
 using namespace conclave;
 using namespace conclave::engine;

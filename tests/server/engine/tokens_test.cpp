@@ -1,4 +1,4 @@
-#include "tokens.hpp"
+#include "access/tokens.hpp"
 
 #include "conclave/test/catch.hpp"
 #include "fakes.hpp"

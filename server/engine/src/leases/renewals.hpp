@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "lease_keeper.hpp"
-#include "reads.hpp"
+#include "requests/reads.hpp"
 #include "stewardship.hpp"
 
 namespace conclave::engine {

@@ -7,8 +7,8 @@
 
 #include "conclave/engine/event.hpp"
 #include "context.hpp"
-#include "proposals.hpp"
-#include "watch_feed.hpp"
+#include "requests/proposals.hpp"
+#include "watches/watch_feed.hpp"
 
 namespace conclave::engine {
 

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "context.hpp"
-#include "lease_keeper.hpp"
-#include "proposals.hpp"
+#include "leases/lease_keeper.hpp"
+#include "requests/proposals.hpp"
 
 namespace conclave::engine {
 

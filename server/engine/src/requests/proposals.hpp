@@ -15,7 +15,7 @@
 #include "conclave/engine/event.hpp"
 #include "context.hpp"
 #include "lag_grace.hpp"
-#include "disk_lag.hpp"
+#include "health/disk_lag.hpp"
 
 namespace conclave::engine {
 

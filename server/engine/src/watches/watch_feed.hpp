@@ -10,9 +10,9 @@
 
 #include "conclave/engine/event.hpp"
 #include "context.hpp"
-#include "lag_grace.hpp"
+#include "requests/lag_grace.hpp"
 #include "long_apply.hpp"
-#include "recent_bytes.hpp"
+#include "requests/recent_bytes.hpp"
 
 namespace conclave::engine {
 

@@ -5,7 +5,7 @@
 
 #include "context.hpp"
 #include "mutants.hpp"
-#include "proposals.hpp"
+#include "requests/proposals.hpp"
 
 namespace conclave::engine {
 

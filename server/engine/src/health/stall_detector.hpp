@@ -1,7 +1,7 @@
 #pragma once
 
-#include "proposals.hpp"
-#include "reads.hpp"
+#include "requests/proposals.hpp"
+#include "requests/reads.hpp"
 
 namespace conclave::engine {
 

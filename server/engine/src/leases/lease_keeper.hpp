@@ -4,7 +4,7 @@
 
 #include "cluster_clock.hpp"
 #include "context.hpp"
-#include "proposals.hpp"
+#include "requests/proposals.hpp"
 
 namespace conclave::engine {
 

@@ -9,11 +9,11 @@
 #include "certificate_logins.hpp"
 #include "conclave/engine/event.hpp"
 #include "context.hpp"
-#include "lease_keeper.hpp"
-#include "proposals.hpp"
-#include "reads.hpp"
+#include "leases/lease_keeper.hpp"
+#include "requests/proposals.hpp"
+#include "requests/reads.hpp"
 #include "token_keeper.hpp"
-#include "watch_feed.hpp"
+#include "watches/watch_feed.hpp"
 
 namespace conclave::engine {
 

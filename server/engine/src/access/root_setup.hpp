@@ -5,7 +5,7 @@
 
 #include "conclave/engine/event.hpp"
 #include "context.hpp"
-#include "proposals.hpp"
+#include "requests/proposals.hpp"
 
 namespace conclave::engine {
 
