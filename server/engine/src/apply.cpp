@@ -37,7 +37,7 @@ void Engine::Parts::queue_to_apply(const std::vector<raft::EntryPtr>& entries) {
 /// A follower that serves nobody applies what came between two ticks in one go: what applying takes is fetched into the processor's
 /// caches once for all of it, and not on the way to the leader's next acknowledgement (docs/decisions/0040-idle-members-apply-in-batches.md).
 bool Engine::Parts::applying_can_wait() const {
-  return to_apply.size() < together_max && to_apply_bytes < together_bytes_max && !stewardship.serves_clients() &&
+  return to_apply.size() < together_max && to_apply_bytes < together_bytes_max && !reporter.serves_clients() &&
          !context.core.is_leader() && !context.core.withholds_committed();
 }
 
@@ -111,7 +111,9 @@ void Engine::Parts::on_membership_applied(const raft::Membership& membership) {
   context.take_timeline(membership);
   if (admission == Admission::admitted) return;
   const Admission before = std::exchange(admission, admission_in(membership, context.config.self, context.config.incarnation));
-  if (before == Admission::founding && admission == Admission::joining) turn_clients_away(why_not_serving());
+  const bool joining = admission == Admission::joining;
+  context.health.set_joining(joining);
+  if (before == Admission::founding && joining) turn_clients_away(why_not_serving(health(), context.config.name));
 }
 
 void Engine::Parts::on_access_changed() {

@@ -5,17 +5,16 @@
 #include <optional>
 #include <string>
 
-#include "requests/client_table.hpp"
-#include "health/clock_comparison.hpp"
 #include "conclave/base/log_sink.hpp"
 #include "conclave/base/prng.hpp"
 #include "conclave/engine/config.hpp"
 #include "conclave/engine/ports.hpp"
-#include "conclave/engine/scrub_status.hpp"
 #include "conclave/engine/status.hpp"
 #include "conclave/mvcc/machine.hpp"
 #include "conclave/raft/core.hpp"
-#include "health/full_disks.hpp"
+#include "health/health_monitor.hpp"
+#include "health/peer_table.hpp"
+#include "requests/client_table.hpp"
 #include "requests/memory_account.hpp"
 
 namespace conclave::engine {
@@ -65,17 +64,8 @@ struct Context {
   mutable ClientTable usage{log, now};
   Counters counters;
   MemoryAccount memory;
-  ScrubStatus scrub;
-  ClockComparison clocks{log};
-  bool leaderless = false;  ///< clients were told that this member has had no leader for an election timeout
-  bool disk_low = false;
-  bool disk_full = false;
-  bool disk_exhausted = false;
-  FullDisks full_disks;
-  bool has_rival = false;
-  bool loss_acknowledged = false;
-  bool memory_low = false;
-  bool others_memory_low = false;  ///< of a member that is connected
+  HealthMonitor health{*this};
+  PeerTable peers{config, core};
   std::optional<Instant> backup_complete{};  ///< writes before this moment are in the backup that this member keeps
   std::optional<Index> backup_shipped{};  ///< the log behind it is kept as for a slow follower
   std::shared_ptr<const BackupStatus> backup_status{};
@@ -114,8 +104,8 @@ struct Context {
            "; upgrade all members first";
   }
   [[nodiscard]] ReplyHeader header() const {
-    return {config.self, core.leader().value_or(MemberId{}), core.term(), machine->revision(), leaderless && !core.leader(),
-            clocks.median()};
+    return {config.self, core.leader().value_or(MemberId{}), core.term(), machine->revision(), health.is_leaderless() && !core.leader(),
+            health.clocks().median()};
   }
   void reply(ConnectionId connection, RequestId request, const ReplyBody& body) const {
     usage.on_reply(connection, body);

@@ -52,10 +52,6 @@ Engine::Parts::Parts(const Config& config, Recovered recovered, const Ports& por
       checkpoints(context, recovered.checkpoint),
       history(context, proposals, watches),
       hashes(context),
-      stewardship(context, proposals, checkpoints),
-      members(context, proposals, stewardship),
-      member_changes(context, members),
-      reconciler(context, members, stewardship),
       client_snapshots(context),
       accounts(context, proposals, reads, leases),
       next_tick(now + config.tick),
@@ -121,7 +117,15 @@ void Engine::Parts::tick() {
   watch_for_stalls();
   renewals.tick();
   context.usage.tick();
-  stewardship.tick();
+  if (checkpoint_turns.tick()) reporter.broadcast();
+  reporter.tick();
+  context.peers.expire_disk_reports(context.now);
+  latency.tick();
+  context.health.compare_clocks();
+  leadership.tick();
+  departure.tick();
+  backup_record.tick();
+  records.update();
   members.tick();
   member_changes.tick();
   reconciler.tick();
@@ -129,7 +133,9 @@ void Engine::Parts::tick() {
   accounts.tick(watches);
   root_setup.tick();
   history.propose_if_due();
-  if (stewardship.is_any_disk_low()) history.pass_compacted_revision();
+  // A peer's report does not say whether it is for lack of space that the peer is unfit.
+  const auto may_lack_space = [](const PeerHealth& peer) { return peer.connected && peer.is_unfit_to_lead(); };
+  if (health().disk_space.low || context.peers.any(may_lack_space)) history.pass_compacted_revision();
   hashes.announce_if_due();
   watches.send_bookmarks();
   watches.retry_starved();
@@ -144,8 +150,8 @@ void Engine::Parts::work() {
   applied_bytes = 0;
   for (int round = 0; round < readies_max && applied_bytes < context.config.raft.apply_bytes_max; ++round) {
     if (!long_apply && !throttled) {
-      stewardship.raise_machine_version();
-      if (!stewardship.first_write_waits()) proposals.cut_batch(leases.time());
+      version.raise();
+      if (!version.first_write_waits()) proposals.cut_batch(leases.time());
     }
     reads.start_round();
     if (!carry_out_ready()) break;
@@ -185,17 +191,23 @@ void Engine::Parts::carry_out(raft::Ready& ready) {
   for (const raft::ReadGrant& grant : ready.reads) reads.on_granted(grant);
   for (const raft::ReadRoundId& round : ready.reads_lost) reads.on_round_lost(round);
   for (const raft::LogRead& read : ready.log_reads) context.ports.log.read(read.peer, read.from, read.bytes_max);
-  for (const raft::SnapshotRead& read : ready.snapshot_reads) context.ports.snapshots.read(read, stewardship.snapshot_content_for(read.peer));
+  for (const raft::SnapshotRead& read : ready.snapshot_reads) context.ports.snapshots.read(read, snapshot_content_for(read.peer));
   for (const MemberId peer : ready.snapshot_released) {
     checkpoints.on_transfer_released(peer);
     context.ports.snapshots.release(peer);
   }
-  if (ready.snapshot_received) stalls.on_snapshot_chunk(ready.snapshot_received->meta.last.index);
+  if (ready.snapshot_received) context.health.on_snapshot_chunk(ready.snapshot_received->meta.last.index);
   if (ready.snapshot_received) context.ports.snapshots.store(std::move(*ready.snapshot_received), when_to_load_keys());
   log_durable = ready.durable;
   proposals.on_log_durable(log_durable);
   queue_to_apply(ready.apply);
   if (!applying_can_wait()) apply_queued();
+}
+
+/// References would keep the peer from being rolled back, which is allowed until that machine version.
+SnapshotContent Engine::Parts::snapshot_content_for(MemberId peer) const {
+  const bool may_refer = context.peers[peer].report.reads_references && context.machine->meta().machine_version >= mvcc::large_changes;
+  return may_refer ? SnapshotContent::history_with_references : SnapshotContent::history;
 }
 
 void Engine::Parts::link_to_members() {
@@ -233,41 +245,36 @@ void Engine::Parts::leader_changed() {
   leases.on_leader_changed();
   reads.on_leader_changed();
   proposals.on_leader_changed();
-  stewardship.on_leader_changed();
+  latency.on_leader_changed();
+  version.on_leader_changed();
+  leadership.on_leader_changed();
   members.on_leader_changed();
 }
 
 /// A member without a leader for an election timeout says so, and says when there is one again.
 void Engine::Parts::watch_for_silence() {
-  if (context.core.leader()) {
-    without_leader = {};
-    if (context.leaderless) watches.tell_leader(true);
-    context.leaderless = false;
-    return;
-  }
-  without_leader += context.config.tick;
-  if (context.leaderless || without_leader < context.config.election_timeout) return;
-  context.leaderless = true;
-  watches.tell_leader(false);
+  if (context.health.count_time_without_leader()) watches.tell_leader(!context.health.is_leaderless());
 }
 
 void Engine::Parts::watch_for_stalls() {
-  const bool was_left_behind = stalls.is_left_behind();
+  const Health before = health();
   stalls.tick();
-  stewardship.set_commit_stalled(stalls.commit_stalled());
-  if (was_left_behind || !stalls.is_left_behind()) return;
-  context.log.warning("sending clients on", {{"why", why_left_behind()}});
+  const Health after = health();
+  if (after.commit_stalled != before.commit_stalled) reporter.broadcast();
+  if (before.left_behind || !after.left_behind) return;
+  const std::string why = why_left_behind(after, context.config.name);
+  context.log.warning("sending clients on", {{"why", why}});
   lag_grace.begin(context.now);
-  proposals.give_up(why_left_behind(), lag_grace);
-  turn_clients_away(why_left_behind());
+  proposals.give_up(why, lag_grace);
+  turn_clients_away(why);
 }
 
 void Engine::Parts::tick_lag_grace() {
   if (!lag_grace.is_running()) return;
-  if (!is_loading() && !stalls.is_left_behind()) return lag_grace.end();
+  if (!is_loading() && !health().left_behind) return lag_grace.end();
   if (!lag_grace.is_due(context.now)) return reads.restart_timeouts(lag_grace);
   lag_grace.end();
-  const std::string why = is_loading() ? why_loading() : why_left_behind();
+  const std::string why = is_loading() ? why_loading(context.config.name) : why_left_behind(health(), context.config.name);
   proposals.give_up(why, lag_grace);
   turn_clients_away(why);
   if (is_loading()) handle_deferred();  // refuses the requests among them
@@ -275,11 +282,13 @@ void Engine::Parts::tick_lag_grace() {
 
 void Engine::Parts::watch_for_log_loss() {
   const auto loss = raft::log_loss(context.core);
-  if (!loss || std::exchange(log_lost, true)) return;
+  if (!loss || health().log_lost) return;
+  context.health.on_log_lost();
+  const std::string why = why_not_serving(health(), context.config.name);
   context.log.error("acknowledged log entries are lost",
-                    {{"acknowledged", loss->acknowledged.value()}, {"last", loss->last.value()}, {"why", why_not_serving()}});
+                    {{"acknowledged", loss->acknowledged.value()}, {"last", loss->last.value()}, {"why", why}});
   lag_grace.end();
-  turn_clients_away(why_not_serving());
+  turn_clients_away(why);
 }
 
 Instant Engine::next_deadline() const {
@@ -294,7 +303,7 @@ Instant Engine::next_deadline() const {
 
 std::optional<Error> Engine::finished() const {
   if (parts_->context.finished) return parts_->context.finished;
-  if (parts_->stewardship.done()) return Error{Errc::shutting_down, "graceful shutdown complete"};
+  if (parts_->departure.done()) return Error{Errc::shutting_down, "graceful shutdown complete"};
   return std::nullopt;
 }
 
@@ -327,32 +336,25 @@ StatusReply Engine::Parts::status() const {
   reply.cluster_time_millis = to_millis(leases.time());
   reply.version = context.config.version;
   reply.machine_version = context.machine->meta().machine_version;
-  if (context.disk_full) reply.alarms.emplace_back("disk-full");
-  if (context.disk_low) reply.alarms.emplace_back("disk-low");
-  if (proposals.disk_stalled()) reply.alarms.emplace_back("disk-stalled");
-  if (stewardship.commit_stalled()) reply.alarms.emplace_back("commit-stalled");
-  if (context.scrub.damaged != 0) reply.alarms.emplace_back("disk-damaged");
-  if (context.scrub.recent_cases >= damage_per_day_max) reply.alarms.emplace_back("disk-failing");
-  if (log_lost) reply.alarms.emplace_back("log-lost");
-  if (context.memory_low) reply.alarms.emplace_back("memory-low");
-  const bool short_of_room = long_apply ? long_apply->before.short_of_room : context.machine->short_of_room();
-  if (short_of_room || reply.data_bytes > context.quota_bytes()) reply.alarms.emplace_back("quota");
-  if (reconciler.member_down()) reply.alarms.emplace_back("member-down");
-  if (reconciler.spare_missing()) reply.alarms.emplace_back("spare-missing");
-  if (reconciler.zone_at_risk()) reply.alarms.emplace_back("zone-at-risk");
-  if (context.clocks.is_skewed()) reply.alarms.emplace_back("clock-skew");
-  if (context.has_rival) reply.alarms.emplace_back("split-cluster");
-  if (!context.timeline.loss.empty()) reply.alarms.emplace_back("data-lost");
+  const Health own = health();
   reply.quota_bytes = context.quota_bytes();
-  reply.joining = admission == Admission::joining;
-  reply.step = why_not_serving();
+  reply.joining = own.joining;
+  reply.step = why_not_serving(own, context.config.name);
   if (reply.step.empty()) reply.step = reconciler.step();
   reply.timeline = context.timeline.id;
   if (context.backup_status) reply.backup = *context.backup_status;
   // The lag grows by itself, because an uploader that waits for a hanging request sends no news.
   if (context.backup_complete) reply.backup_behind = context.now - *context.backup_complete;
-  if (reply.backup_behind > backup_behind_max || (reply.backup && reply.backup->failing)) reply.alarms.emplace_back("backup-behind");
-  stewardship.backup_record().add_alarm(reply);
+
+  std::vector<AlarmId> alarms = alarms_of(own);
+  alarms.insert(alarms.end(), reconciler.alarms().begin(), reconciler.alarms().end());
+  const bool short_of_room = long_apply ? long_apply->before.short_of_room : context.machine->short_of_room();
+  if (short_of_room || reply.data_bytes > context.quota_bytes()) alarms.push_back(AlarmId::quota);
+  if (!context.timeline.loss.empty()) alarms.push_back(AlarmId::data_lost);
+  if (reply.backup_behind > backup_behind_max || (reply.backup && reply.backup->failing)) alarms.push_back(AlarmId::backup_behind);
+  std::ranges::sort(alarms);
+  for (const AlarmId alarm : alarms) reply.alarms.emplace_back(name_of(alarm));
+  backup_record.add_alarm(reply);
   return reply;
 }
 
@@ -386,7 +388,7 @@ const Counters& Engine::counters() const { return parts_->context.counters; }
 ClientList Engine::clients() const {
   return parts_->context.usage.list([this](ConnectionId connection) { return parts_->watches.watch_count(connection); });
 }
-const ScrubStatus& Engine::scrub() const { return parts_->context.scrub; }
+const ScrubStatus& Engine::scrub() const { return parts_->context.health.scrub(); }
 std::pair<std::uint64_t, std::uint64_t> Engine::reader_memory() const {
   return {parts_->context.memory.used(), parts_->context.memory.capacity()};
 }

@@ -26,7 +26,7 @@ void Engine::Parts::handle(Event& event) {
                        ClusterTime::max()};
                    accounts.on_connected(connected);
                    watches.on_connected(connected.connection);
-                   stewardship.on_clients(context.clients.size());
+                   reporter.on_clients_changed();
                    apply_queued();  // what waited because nobody looked
                  },
                  [&](ClientClosed& closed) {
@@ -36,21 +36,23 @@ void Engine::Parts::handle(Event& event) {
                    watches.on_closed(closed.connection);
                    proposals.on_connection_closed(closed.connection);
                    reads.on_connection_closed(closed.connection);
-                   stewardship.on_connection_closed(closed.connection);
-                   stewardship.on_clients(context.clients.size());
+                   leadership.on_connection_closed(closed.connection);
+                   reporter.on_clients_changed();
                    member_changes.on_connection_closed(closed.connection);
                    client_snapshots.on_connection_closed(closed.connection);
                  },
                  [&](ClientAsked& asked) { handle_or_hold(asked); },
                  [&](ClientWritten& written) { watches.on_written(written.connection, written.bytes); },
                  [&](PeerConnected& connected) {
-                   stewardship.on_peer_connected(connected.peer, connected.incarnation);
-                   reconciler.on_peer_connected(connected.peer);
+                   context.peers.on_connected(connected.peer, connected.incarnation);
+                   reporter.send(connected.peer);
+                   if (!context.peers[connected.peer].report.client_address.empty()) records.update();
                    proposals.on_peer_connected(connected.peer);
                  },
                  [&](PeerClosed& closed) {
-                   stewardship.on_peer_closed(closed.peer);
-                   reconciler.on_peer_closed(closed.peer, closed.by_other_side);
+                   context.peers.on_closed(closed.peer, closed.by_other_side);
+                   checkpoint_turns.on_peer_closed(closed.peer);
+                   departure.on_peer_closed(closed.peer);
                    proposals.on_peer_closed(closed.peer);
                    if (closed.by_other_side) context.core.on_link_closed(closed.peer);
                  },
@@ -75,8 +77,14 @@ void Engine::Parts::handle(Event& event) {
                    context.core.on_snapshot_stored(stored.last, stored.next_offset, stored.complete, stored.ok);
                  },
                  [&](MachineLoaded& loaded) { handle_machine(loaded); },
-                 [&](DiskSpace& space) { handle_disk(space); },
-                 [&](MemorySpace& space) { handle_memory(space); },
+                 [&](DiskSpace& space) {
+                   context.health.on_disk_space(space);
+                   reporter.broadcast();
+                 },
+                 [&](MemorySpace& space) {
+                   context.health.on_memory_space(space);
+                   reporter.broadcast();
+                 },
                  [&](BackupNews& news) {
                    context.backup_complete = news.behind ? std::optional(context.now - *news.behind) : std::nullopt;
                    context.backup_shipped = news.shipped;
@@ -89,20 +97,22 @@ void Engine::Parts::handle(Event& event) {
                  [](WorkDone&) {},  // handle_or_defer() takes it
                  [&](StorageFailed& failed) { context.finished = std::move(failed.error); },
                  [&](MemberRemoved&) { member_changes.on_removed(); },
-                 [&](RivalCluster& rival) { context.has_rival = rival.seen; },
+                 [&](RivalCluster& rival) { context.health.on_rival(rival.seen); },
                  [&](RollCallAsked&) {
                    if (context.core.is_leader()) static_cast<void>(members.call_roll());
                  },
-                 [&](LossAcknowledged&) { context.loss_acknowledged = context.core.is_leader(); },
+                 [&](LossAcknowledged&) { records.on_loss_acknowledged(); },
                  [&](ScrubAsked& asked) { context.ports.scrub->begin(asked.pass); },
                  [&](ScrubNews& news) {
-                   if (std::exchange(context.scrub, *news.status).needs_rejoin != news.status->needs_rejoin) stewardship.on_room_changed();
+                   const bool is_news = health().needs_rejoin != news.status->needs_rejoin;
+                   context.health.on_scrub(*news.status);
+                   if (is_news) reporter.broadcast();
                  },
                  [&](MemoryWanted&) { repairs::supply_memory(context); },
-                 [&](CopiesWanted& wanted) { repairs::ask_peer(context, stewardship, std::move(wanted)); },
+                 [&](CopiesWanted& wanted) { repairs::ask_peer(context, std::move(wanted)); },
                  [&](CopiesRead& read) { context.ports.peers.send(read.peer, std::move(read.answer)); },
                  [&](ShutdownAsked&) {
-                   stewardship.shut_down();
+                   departure.begin();
                    reads.refuse_all(Errc::shutting_down);
                    watches.end_all(Errc::shutting_down);
                  },
@@ -112,13 +122,14 @@ void Engine::Parts::handle(Event& event) {
 
 void Engine::Parts::handle_or_hold(ClientAsked& asked) {
   release_held_requests();
-  if (admission != Admission::joining || std::holds_alternative<StatusRequest>(asked.body)) return handle_request(asked);
+  if (!health().joining || std::holds_alternative<StatusRequest>(asked.body)) return handle_request(asked);
   held_requests.push_back({context.now + context.config.forward_patience, std::move(asked)});
 }
 
 /// may_ask() refuses those that are released before the admission.
 void Engine::Parts::release_held_requests() {
-  const bool may_wait = admission == Admission::joining && !log_lost && !stewardship.shutting_down();
+  if (held_requests.empty()) return;
+  const bool may_wait = health().joining && !health().log_lost && !departure.has_begun();
   while (!held_requests.empty()) {
     if (may_wait && context.now < held_requests.front().deadline && held_requests.size() < held_requests_max) return;
     handle_request(held_requests.front().request);
@@ -131,7 +142,7 @@ void Engine::Parts::handle_request(ClientAsked& asked) {
   const RequestId request = asked.request;
   if (!context.clients.contains(connection)) return;  // closed meanwhile
   context.usage.on_asked(asked);
-  if (stewardship.shutting_down()) return context.refuse(connection, request, Errc::shutting_down);
+  if (departure.has_begun()) return context.refuse(connection, request, Errc::shutting_down);
   if (const auto may = may_ask(connection, asked.body); !may) {
     context.refuse(connection, request, may.error().code, may.error().context);
     if (std::holds_alternative<WriteRequest>(asked.body))  // a turn may be planned with it
@@ -167,7 +178,7 @@ void Engine::Parts::handle_request(ClientAsked& asked) {
                  [&](StatusRequest&) {
                    StatusReply reply = status();
                    // Anybody may ask for the status, but the place and errors of the backup are not for anybody.
-                   if (admission == Admission::joining || !context.machine->permits_all(context.clients.at(connection).caller(), {}))
+                   if (reply.joining || !context.machine->permits_all(context.clients.at(connection).caller(), {}))
                      reply.backup.reset();
                    context.reply(connection, request, reply);
                  },
@@ -178,7 +189,7 @@ void Engine::Parts::handle_request(ClientAsked& asked) {
                    reply.membership.timeline = {};  // it holds a secret
                    context.reply(connection, request, reply);
                  },
-                 [&](MoveLeaderRequest& move) { stewardship.move_leader(connection, request, move.to); },
+                 [&](MoveLeaderRequest& move) { leadership.move_leader(connection, request, move.to); },
                  [&](MemberAddRequest& add) { members.add(connection, request, add); },
                  [&](MemberRemoveRequest& remove) { members.remove(connection, request, remove); },
                  [&](MemberUpdateRequest& update) { members.update(connection, request, update); },
@@ -194,23 +205,6 @@ void Engine::Parts::handle_request(ClientAsked& asked) {
              asked.body);
 }
 
-std::string Engine::Parts::why_not_serving() const {
-  const std::string& name = context.config.name;
-  if (log_lost) {
-    return name + " lacks log entries that it had acknowledged, as after a rollback of its disk, and neither votes nor serves. " +
-           "It rejoins by itself once the others have a quorum";
-  }
-  if (admission == Admission::joining) return name + " is joining the cluster, and serves no requests until it has caught up";
-  return is_loading() ? why_loading() : std::string();
-}
-
-std::string Engine::Parts::why_left_behind() const {
-  if (!context.disk_exhausted && !proposals.disk_hangs())
-    return stalls.awaits_snapshot() ? why_loading() : context.config.name + " is catching up with the leader; use another member";
-  return context.config.name + " cannot follow the leader while its disk " + (context.disk_exhausted ? "is full" : "hangs") +
-         "; use another member";
-}
-
 /// Native clients of all versions go to another member at these two codes.
 void Engine::Parts::turn_clients_away(const std::string& why) {
   reads.refuse_all(Errc::no_leader, why, lag_grace);
@@ -222,15 +216,16 @@ void Engine::Parts::turn_clients_away(const std::string& why) {
 
 /// What is no command and reads no keys: whatever changes the cluster, or shows all of the state, is for root.
 Result<void> Engine::Parts::may_ask(ConnectionId connection, const ClientBody& body) {
+  const Health own = health();
   if (!std::holds_alternative<StatusRequest>(body)) {
-    if (std::string why = why_not_serving(); !why.empty()) return fail(Errc::no_leader, std::move(why));
+    if (std::string why = why_not_serving(own, context.config.name); !why.empty()) return fail(Errc::no_leader, std::move(why));
     if (auto secured = root_setup.check_done(); !secured) return secured;
   }
   const auto is_one_of = [&]<class... Kinds>(std::variant<Kinds...>*) { return (std::holds_alternative<Kinds>(body) || ...); };
   const auto* const write = std::get_if<WriteRequest>(&body);
   const bool is_renewal = write != nullptr && write->is_renewal;
-  if (stalls.is_left_behind() && needs_current_state(body) && !lag_grace.keeps(connection))
-    return fail(Errc::no_leader, why_left_behind());
+  if (own.left_behind && needs_current_state(body) && !lag_grace.keeps(connection))
+    return fail(Errc::no_leader, why_left_behind(own, context.config.name));
   if (!context.machine->access().enabled || std::holds_alternative<LoginRequest>(body)) return {};
   if (std::holds_alternative<WatchCancel>(body)) return {};  // a watch outlives its token, and must still be able to end
   if (!std::holds_alternative<StatusRequest>(body)) {
@@ -293,15 +288,16 @@ void Engine::Parts::handle_member_change(ConnectionId connection, RequestId requ
 /// Entries stay in memory until they are applied. The leader sends again what is dropped.
 bool Engine::Parts::has_room_for_entries() const {
   constexpr std::uint64_t unapplied_max = 256;
-  if (!throttled) return !context.disk_exhausted;
+  if (health().disk_space.exhausted) return false;
+  if (!throttled) return true;
   const raft::Status raft = context.core.status();
-  return !context.disk_exhausted && raft.committed.value() <= raft.applied.value() + unapplied_max;
+  return raft.committed.value() <= raft.applied.value() + unapplied_max;
 }
 
 void Engine::Parts::handle_peer(PeerSaid& said) {
   std::visit(Overload{
                  [&](raft::Message& message) {
-                   if (stewardship.is_ignored(said.from)) return;
+                   if (latency.is_ignored(said.from)) return;
                    const auto* append = std::get_if<raft::AppendRequest>(&message);
                    if (append != nullptr && !append->entries.empty() && !has_room_for_entries()) return;
                    const bool from_leader = append != nullptr || std::holds_alternative<raft::Heartbeat>(message);
@@ -312,14 +308,21 @@ void Engine::Parts::handle_peer(PeerSaid& said) {
                  [&](ForwardRefused& refused) { proposals.on_forward_refused(said.from, refused); },
                  [&](ReadIndexAsk& ask) { reads.on_index_ask(said.from, ask); },
                  [&](ReadIndexAnswer& answer) {
-                   stewardship.on_index_answer(said.from, answer.round);
+                   departure.on_index_answer(said.from, answer.round);
                    reads.on_index_answer(said.from, answer);
                  },
                  [&](LeaseQuery& query) { renewals.on_query(said.from, std::move(query)); },
                  [&](LeaseAnswer& answer) { renewals.on_answer(answer); },
-                 [&](LatencyProbe& probe) { stewardship.on_probe(said.from, probe); },
+                 [&](LatencyProbe& probe) {
+                   if (probe.number == 0) return context.health.on_clock_probe(said.from, probe);
+                   latency.on_probe(said.from, probe);
+                 },
                  [&](StateHash& hash) { hashes.on_hash(said.from, hash); },
-                 [&](MemberNews& news) { stewardship.on_news(said.from, news); },
+                 [&](MemberNews& news) {
+                   context.peers.on_report(said.from, news, context.now);
+                   checkpoint_turns.on_news(said.from, news);
+                   records.update();  // before a learner can catch up and be promoted, so that a voter has its addresses
+                 },
                  [&](MemberChangeForward& forward) { member_changes.on_forward(said.from, forward); },
                  [&](MemberChangeDone& done) { member_changes.on_done(done); },
                  [&](RepairMessage& message) { repairs::on_message(context, said.from, std::move(message)); },
@@ -364,22 +367,6 @@ void Engine::Parts::handle_machine(MachineLoaded& loaded) {
   history.measure();
   watches.on_machine_replaced(before);
   apply_queued();
-}
-
-void Engine::Parts::handle_disk(const DiskSpace& space) {
-  if (space.low != context.disk_low || space.full != context.disk_full || space.exhausted != context.disk_exhausted)
-    context.log.warning("disk space", {{"low", space.low ? "yes" : "no"}, {"full", space.full ? "yes" : "no"},
-                                       {"exhausted", space.exhausted ? "yes" : "no"}});
-  context.disk_low = space.low;
-  context.disk_full = space.full;
-  context.disk_exhausted = space.exhausted;
-  stewardship.on_room_changed();
-}
-
-void Engine::Parts::handle_memory(const MemorySpace& space) {
-  if (space.low != context.memory_low) context.log.warning("memory", {{"low", space.low ? "yes" : "no"}});
-  context.memory_low = space.low;
-  stewardship.on_room_changed();
 }
 
 }  // namespace conclave::engine

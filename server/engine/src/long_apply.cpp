@@ -57,16 +57,16 @@ LoadKeys Engine::Parts::when_to_load_keys() const {
 /// The snapshot is durable, so nothing can need the old state again.
 void Engine::Parts::begin_long_load() {
   // Loading takes seconds for each gigabyte. Native clients that only renew leases move on when they hear of no leader.
-  if (!stalls.is_left_behind()) lag_grace.begin(context.now);
-  proposals.give_up(why_loading(), lag_grace);
-  turn_clients_away(why_loading());
-  if (!context.leaderless) watches.tell_leader(false);
+  const std::string why = why_loading(context.config.name);
+  if (!health().left_behind) lag_grace.begin(context.now);
+  proposals.give_up(why, lag_grace);
+  turn_clients_away(why);
+  if (!context.health.is_leaderless()) watches.tell_leader(false);
+  context.health.set_loading_snapshot(true);
   long_apply = std::make_shared<LongApply>();
   long_apply->before = sizes_of(*context.machine);
   context.machine = stand_in_for(*context.machine);
 }
-
-std::string Engine::Parts::why_loading() const { return context.config.name + " is loading a snapshot; use another member"; }
 
 bool Engine::Parts::answer_while_loading(const Event& event) {
   const auto* const asked = std::get_if<ClientAsked>(&event);
@@ -77,8 +77,9 @@ bool Engine::Parts::answer_while_loading(const Event& event) {
     context.reply(asked->connection, asked->request, reply);
     return true;
   }
-  context.refuse(asked->connection, asked->request, Errc::no_leader, why_loading());
-  watches.on_write_done(asked->connection, asked->request, mvcc::Refused{Errc::no_leader, why_loading(), {}});
+  const std::string why = why_loading(context.config.name);
+  context.refuse(asked->connection, asked->request, Errc::no_leader, why);
+  watches.on_write_done(asked->connection, asked->request, mvcc::Refused{Errc::no_leader, why, {}});
   return true;
 }
 
@@ -109,6 +110,7 @@ void Engine::Parts::end_long_load(MachineLoaded& loaded) {
   // No other install can have begun, because SnapshotStored was deferred.
   CONCLAVE_ASSERT(installing && loaded.meta.last == installing->install_snapshot->last);
   long_apply.reset();
+  context.health.set_loading_snapshot(false);
   if (context.core.leader()) watches.tell_leader(true);
   handle_machine(loaded);
   handle_deferred();

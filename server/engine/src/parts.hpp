@@ -4,24 +4,27 @@
 #include <vector>
 
 #include "access/accounts.hpp"
-#include "membership/admission.hpp"
-#include "requests/client_snapshots.hpp"
+#include "access/root_setup.hpp"
 #include "conclave/base/arena.hpp"
 #include "conclave/engine/engine.hpp"
 #include "context.hpp"
-#include "requests/lag_grace.hpp"
+#include "health/reporter.hpp"
+#include "health/stall_detector.hpp"
+#include "leadership/leadership.hpp"
 #include "leases/lease_keeper.hpp"
+#include "leases/renewals.hpp"
 #include "long_apply.hpp"
+#include "maintenance/upkeep.hpp"
+#include "membership/admission.hpp"
+#include "membership/machine_version.hpp"
 #include "membership/member_changes.hpp"
+#include "membership/member_records.hpp"
 #include "membership/membership_keeper.hpp"
 #include "membership/membership_reconciler.hpp"
+#include "requests/client_snapshots.hpp"
+#include "requests/lag_grace.hpp"
 #include "requests/proposals.hpp"
 #include "requests/reads.hpp"
-#include "leases/renewals.hpp"
-#include "access/root_setup.hpp"
-#include "health/stall_detector.hpp"
-#include "stewardship.hpp"
-#include "maintenance/upkeep.hpp"
 #include "watches/watch_feed.hpp"
 
 namespace conclave::engine {
@@ -30,14 +33,13 @@ namespace conclave::engine {
 struct Engine::Parts {
   Parts(const Config& config, Recovered recovered, const Ports& ports, LogSink& log, Prng prng, Instant now);
 
+  [[nodiscard]] Health health() const { return context.health.current(); }
+
   // inputs.cpp
   void handle(Event& event);
   void handle_or_hold(ClientAsked& asked);
   void release_held_requests();
   void handle_request(ClientAsked& asked);
-  /// Why this member answers nothing but the status; empty: it serves.
-  [[nodiscard]] std::string why_not_serving() const;
-  [[nodiscard]] std::string why_left_behind() const;
   void turn_clients_away(const std::string& why);
   [[nodiscard]] Result<void> may_ask(ConnectionId connection, const ClientBody& body);
   void handle_write(ConnectionId connection, RequestId request, std::uint64_t client, WriteRequest& write);
@@ -47,8 +49,6 @@ struct Engine::Parts {
   void handle_durable(const LogDurable& durable);
   void load_if_installed();
   void handle_machine(MachineLoaded& loaded);
-  void handle_disk(const DiskSpace& space);
-  void handle_memory(const MemorySpace& space);
 
   // engine.cpp
   void run_ticks();
@@ -56,6 +56,7 @@ struct Engine::Parts {
   void work();
   bool carry_out_ready();
   void carry_out(raft::Ready& ready);
+  [[nodiscard]] SnapshotContent snapshot_content_for(MemberId peer) const;
   void link_to_members();
   void allow_on_disk();
   void leader_changed();
@@ -81,8 +82,7 @@ struct Engine::Parts {
   void begin_long_apply(raft::EntryPtr entry, const mvcc::Batch& batch);
   [[nodiscard]] LoadKeys when_to_load_keys() const;
   void begin_long_load();
-  [[nodiscard]] bool is_loading() const { return long_apply && !long_apply->entry; }
-  [[nodiscard]] std::string why_loading() const;
+  [[nodiscard]] bool is_loading() const { return long_apply && health().loading_snapshot; }
   /// False: the event is not a request that can be refused or answered without the state.
   [[nodiscard]] bool answer_while_loading(const Event& event);
   void handle_or_defer(Event& event);
@@ -99,21 +99,27 @@ struct Engine::Parts {
   CheckpointKeeper checkpoints;
   HistoryKeeper history;
   HashKeeper hashes;
-  Stewardship stewardship;
-  MembershipKeeper members;
-  MemberChanges member_changes;
-  MembershipReconciler reconciler;
+  CheckpointTurns checkpoint_turns{context, checkpoints};
+  BackupRecord backup_record{context, proposals};
+  Reporter reporter{context, checkpoint_turns};
+  LeaderLatency latency{context};
+  Departure departure{context, proposals};
+  Leadership leadership{context, proposals, latency, departure};
+  MemberRecords records{context, backup_record};
+  VersionRaiser version{context, proposals};
+  MembershipKeeper members{context, proposals, leadership};
+  MemberChanges member_changes{context, members};
+  MembershipReconciler reconciler{context, members, departure};
   ClientSnapshots client_snapshots;
   Accounts accounts;
   RootSetup root_setup{context, proposals};
-  Renewals renewals{context, proposals, reads, leases, stewardship};
+  Renewals renewals{context, proposals, reads, leases};
   StallDetector stalls{context, proposals, reads};
   LagGrace lag_grace;
 
   Admission admission = Admission::joining;
   std::deque<HeldRequest> held_requests;  ///< in the order of their arrival
   bool links_departing = false;  ///< the links include members whose removal was not committed
-  bool log_lost = false;  ///< and this member has said so
 
   std::vector<Event> inbox;
   std::shared_ptr<LongApply> long_apply;  ///< null: none is under way
@@ -133,7 +139,6 @@ struct Engine::Parts {
 
   Instant next_tick;
   Instant last_run;
-  Duration without_leader{};  ///< the sum of ticks, because a pause of this process says nothing about its leader
   std::optional<MemberId> known_leader;
   bool was_leader = false;
   Term known_term;

@@ -118,12 +118,12 @@ Rehearsal rehearse(const Options& options, const OwnView& view) {
     problems.push_back(name + " has reached its limit of HTTP connections, and refuses new watches and waits; " +
                        "`conclavectl clients` shows who holds them");
   for (const std::string& alarm : view.status->alarms) {
-    if (alarm == "data-lost") continue;
+    if (alarm == name_of(AlarmId::data_lost)) continue;
     std::string& problem = problems.emplace_back(name).append(" has the alarm ").append(alarm);
-    if (alarm == "disk-damaged") problem.append(": ").append(view.scrub.problem);
+    if (alarm == name_of(AlarmId::disk_damaged)) problem.append(": ").append(view.scrub.problem);
     if (const Alarm* known = find_alarm(alarm); known != nullptr && !known->remedy.empty())
       problem.append(": ").append(known->remedy);
-    if (alarm == "zone-at-risk") found.risks[alarm] = problem;
+    if (alarm == name_of(AlarmId::zone_at_risk)) found.risks[alarm] = problem;
     if (alarm.starts_with("backup-") && backup && backup->failing) problem.append(": ").append(backup->error);
   }
   return found;

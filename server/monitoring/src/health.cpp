@@ -31,7 +31,7 @@ Checks local_checks(const engine::Engine& engine) {
           {"serializable_read", unless(!finished, "this member is stopping")},
           {"leader", unless(!status.leader.is_zero(), "no leader is known")},
           {"non_learner", unless(!learner, "this member is a learner that has not been promoted yet")},
-          {"disk", unless(!has_alarm(status, "disk-full"), "the disk is full")}};
+          {"disk", unless(!is_raised(AlarmId::disk_full, status.alarms), "the disk is full")}};
 }
 
 bool is_named(const http::Parameters& parameters, std::string_view name, std::string_view value) {
@@ -109,10 +109,6 @@ void etcd_health(const Sources& sources, const ExchangePtr& exchange) {
 }
 
 }  // namespace
-
-bool has_alarm(const engine::StatusReply& status, std::string_view alarm) {
-  return std::find(status.alarms.begin(), status.alarms.end(), alarm) != status.alarms.end();
-}
 
 http::Reply health_reply(const std::vector<Check>& checks, std::string_view page, bool verbose) {
   const bool healthy = std::none_of(checks.begin(), checks.end(), [](const Check& check) { return check.trouble.has_value(); });

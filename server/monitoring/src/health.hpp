@@ -22,8 +22,6 @@ struct Check {
 /// {"health":"true","reason":""}, as etcd has it.
 [[nodiscard]] http::Reply etcd_health_reply(const std::optional<std::string>& trouble);
 
-[[nodiscard]] bool has_alarm(const engine::StatusReply& status, std::string_view alarm);
-
 /// The health checks of add_pages_without_engine().
 void add_health_without_engine(http::Router& router, const std::string& reason);
 

@@ -150,7 +150,7 @@ void add_state(MetricsPage& page, const engine::StatusReply& status, const engin
   const bool backup_warns = status.backup && !status.backup->warning.empty();
   page.gauge("conclave_backup_warning", "1 while conclavectl backup status shows a warning, else 0", backup_warns ? 1 : 0);
   for (const Alarm& alarm : all_alarms) {
-    page.gauge("conclave_alarm", "1 while the alarm is active, else 0", has_alarm(status, alarm.name) ? 1 : 0,
+    page.gauge("conclave_alarm", "1 while the alarm is active, else 0", is_raised(alarm.id, status.alarms) ? 1 : 0,
                {{"alarm", std::string(alarm.name)}});
   }
   page.gauge("conclave_info", "Always 1; the labels identify this member and its version", 1,

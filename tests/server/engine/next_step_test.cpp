@@ -31,7 +31,7 @@ MemberSeen member_of(const std::string& line, std::uint64_t number) {
     } else if (what == "never-leads") {
       member.never_leads = true;
     } else if (what == "disk-low") {
-      member.disk_low = true;
+      member.unfit_to_lead = true;
     } else if (what == "unconfirmed") {
       member.unconfirmed = true;
     } else if (what == "votes") {

@@ -38,7 +38,8 @@ void Accounts::login(ConnectionId connection, RequestId request, LoginRequest lo
     return accept_unverified(connection, request, login.user);
   // A password that has since been changed gains only this member's old state: every later request is checked against the
   // credential, and whatever needs a leader is checked on a current state.
-  if (context_.machine->access().enabled && ((context_.leaderless && !context_.core.leader()) || proposals_.is_quorum_exhausted()))
+  if (context_.machine->access().enabled &&
+      ((context_.health.is_leaderless() && !context_.core.leader()) || proposals_.is_quorum_exhausted()))
     return check_password(connection, request, login, true);
   reads_.ask_then(connection, request, {},
                   [this, connection, request, login = std::move(login)] { check_password(connection, request, login, false); });

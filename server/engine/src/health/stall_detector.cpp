@@ -17,33 +17,32 @@ void StallDetector::tick() {
   } else if (!proposals_.has_pending()) {
     holds_until_ = {};
   }
-  const bool was_alarmed = std::exchange(alarmed_, waited() >= 2 * context_.config.election_timeout);
-  if (alarmed_ && !was_alarmed)
+  const Health health = context_.health.current();
+  const bool stalled = waited() >= 2 * config.election_timeout;
+  context_.health.set_commit_stalled(stalled);
+  if (stalled && !health.commit_stalled)
     context_.log.warning(
         "nothing commits",
         {{"committed", raft.committed.value()}, {"last", raft.last.value()}, {"on_own_disk", raft.durable.value()}});
-  if (was_alarmed && progressed) context_.log.info("commits go on", {{"committed", raft.committed.value()}});
+  if (health.commit_stalled && progressed) context_.log.info("commits go on", {{"committed", raft.committed.value()}});
 
-  if (proposals_.disk_hangs() && context_.now >= next_warning_) {
+  if (health.disk_hangs && context_.now >= next_warning_) {
     next_warning_ = context_.now + std::chrono::minutes(1);
     context_.log.warning("a write of the log hangs", {{"last", raft.last.value()}, {"on_own_disk", raft.durable.value()}});
   }
   // Heartbeats name no commit beyond what this member has stored, but a read index does.
-  const bool hangs = !leads && (proposals_.disk_hangs() || context_.disk_exhausted);
-  if ((hangs || left_behind_) && context_.now >= next_question_) {
+  const bool hangs = !leads && (health.disk_hangs || health.disk_space.exhausted);
+  if ((hangs || health.left_behind) && context_.now >= next_question_) {
     next_question_ = context_.now + context_.config.heartbeat_interval;
     reads_.confirm_then([] {});
   }
   const bool lacks_entries = reads_.leaders_index() > raft.last;
-  const bool snapshot_is_slow = awaits_snapshot() && context_.now - snapshot_began_ >= config.election_timeout;
+  const bool snapshot_is_slow =
+      health.awaits_snapshot && context_.now - context_.health.snapshot_began() >= config.election_timeout;
   // Without a leader it cannot catch up, and must let an operator log in to recover the cluster.
-  const bool catches_up = context_.other_leader() && (snapshot_is_slow || (left_behind_ && lacks_entries));
-  left_behind_ = (hangs && lacks_entries) || catches_up;
-}
-
-void StallDetector::on_snapshot_chunk(Index last) {
-  if (!awaits_snapshot()) snapshot_began_ = context_.now;
-  snapshot_last_ = last;
+  const bool catches_up = context_.other_leader() && (snapshot_is_slow || (health.left_behind && lacks_entries));
+  // It lasts until this member has caught up, since a disk that finishes a flush now and then serves clients no better.
+  context_.health.set_left_behind((hangs && lacks_entries) || catches_up);
 }
 
 }  // namespace conclave::engine

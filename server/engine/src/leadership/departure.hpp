@@ -2,32 +2,35 @@
 
 #include <cstdint>
 #include <map>
-#include <span>
+#include <optional>
 
 #include "conclave/engine/event.hpp"
 #include "context.hpp"
+#include "requests/proposals.hpp"
 
 namespace conclave::engine {
 
-/// The last step of a graceful shutdown. Peers that still take this member for the leader forward requests to it, and any that it
-/// leaves unread have an unknown outcome. So it sends all peers the term in which it no longer leads, and waits until each has
-/// responded to a later request. By then it has read and rejected everything that they sent before.
+/// A graceful shutdown. A leader first hands over (Leadership). Peers that still take this member for the leader forward requests
+/// to it, and any that it leaves unread have an unknown outcome. So it sends all peers the term in which it no longer leads, and
+/// waits until each has responded to a later request. By then it has read and rejected everything that they sent before.
 class Departure {
  public:
-  explicit Departure(Context& context) : context_(context) {}
+  Departure(Context& context, Proposals& proposals) : context_(context), proposals_(proposals) {}
 
-  /// Call on each tick while this member is shutting down and does not lead.
-  void tick(std::span<const MemberId> connected);
+  void begin();
+  void tick();
   void on_index_answer(MemberId from, std::uint64_t request_id);
   void on_peer_closed(MemberId peer) { pending_.erase(peer); }
-  /// Starts over, because this member leads again.
-  void reset();
-  [[nodiscard]] bool done() const { return phase_ == Phase::waiting && pending_.empty(); }
+  [[nodiscard]] bool has_begun() const { return since_.has_value(); }
+  /// The process may end. That is so after two election timeouts at the latest.
+  [[nodiscard]] bool done() const;
 
  private:
   enum class Phase : std::uint8_t { begins, term_sent, waiting };
 
   Context& context_;
+  Proposals& proposals_;
+  std::optional<Instant> since_;
   Phase phase_ = Phase::begins;
   std::map<MemberId, std::uint64_t> pending_;  ///< not answered yet
 };

@@ -50,7 +50,8 @@ bool LeaderLatency::was_slow(MemberId leader) const {
   return to_leader >= context_.config.election_timeout / 10 && raft::is_quorum(context_.core.membership(), is_fast);
 }
 
-void LeaderLatency::probe(std::span<const MemberId> peers) {
+void LeaderLatency::tick() {
+  if (context_.now < next_round_) return;
   // At a fixed pace it could keep missing a leader that is throttled at a fixed pace.
   const Duration timeout = context_.config.election_timeout;
   next_round_ = context_.now + prng_.between(timeout * 3 / 10, timeout * 7 / 10);
@@ -68,7 +69,7 @@ void LeaderLatency::probe(std::span<const MemberId> peers) {
   round_trips_.clear();
   round_began_ = context_.now;
   ++round_;
-  for (const MemberId peer : peers) {
+  for (const MemberId peer : context_.peers.select(&PeerHealth::answers_probes)) {
     if (!raft::is_voter(membership, peer)) continue;
     round_trips_[peer] = std::nullopt;
     if (peer == judged_ && unanswered_.size() < slow_rounds_.size()) unanswered_[round_] = context_.now;

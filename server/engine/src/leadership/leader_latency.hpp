@@ -3,7 +3,6 @@
 #include <bitset>
 #include <map>
 #include <optional>
-#include <span>
 
 #include "context.hpp"
 
@@ -17,9 +16,8 @@ class LeaderLatency {
 
   void on_probe(MemberId from, const LatencyProbe& probe);
   void on_leader_changed();
-  [[nodiscard]] bool is_due() const { return context_.now >= next_round_; }
-  /// Judges the last round of probes, and sends the next to those of `peers` that vote.
-  void probe(std::span<const MemberId> peers);
+  /// If a round of probes is over, judges it and sends the next to the other voters.
+  void tick();
 
   /// This member leads, and followers that are a quorum without it find it slow.
   [[nodiscard]] bool is_reported() const;

@@ -9,7 +9,6 @@
 
 #include "lease_keeper.hpp"
 #include "requests/reads.hpp"
-#include "stewardship.hpp"
 
 namespace conclave::engine {
 
@@ -18,8 +17,8 @@ namespace conclave::engine {
 /// the leader is asked for the ages of the leases as well, and whichever answer comes first counts (decision 0304).
 class Renewals {
  public:
-  Renewals(Context& context, Proposals& proposals, Reads& reads, const LeaseKeeper& leases, const Stewardship& stewardship)
-      : context_(context), proposals_(proposals), reads_(reads), leases_(leases), stewardship_(stewardship) {}
+  Renewals(Context& context, Proposals& proposals, Reads& reads, const LeaseKeeper& leases)
+      : context_(context), proposals_(proposals), reads_(reads), leases_(leases) {}
 
   /// `client` is as in Flow.
   void renew(ConnectionId connection, RequestId request, std::uint64_t client, WriteRequest write);
@@ -58,7 +57,6 @@ class Renewals {
   Proposals& proposals_;
   Reads& reads_;
   const LeaseKeeper& leases_;
-  const Stewardship& stewardship_;
   std::map<std::pair<std::string, std::uint64_t>, std::vector<Renewal>> gathered_;  // by user and credential: a command has one
   std::size_t gathered_ids_ = 0;
   std::optional<Instant> due_;

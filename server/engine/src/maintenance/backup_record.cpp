@@ -35,6 +35,7 @@ std::string BackupRecord::problem() const {
 }
 
 void BackupRecord::tick() {
+  send_heartbeat();
   if (!lacks_backup()) {
     lacking_since_.reset();
     missing_ = false;
@@ -46,17 +47,20 @@ void BackupRecord::tick() {
   context_.log.warning("the cluster has lost its backup", {{"why", problem()}});
 }
 
-bool BackupRecord::take_heartbeat() {
+/// While the backup names a successor of this cluster, as after a drill, the leader logs an entry every few seconds. Even an idle
+/// cluster's backup then shows that it has lived on, and no restore takes the other for its replacement.
+void BackupRecord::send_heartbeat() {
   const auto& status = context_.backup_status;
-  if (!status || !status->has_rival) return false;
-  if (!context_.core.is_leader() || context_.now < next_heartbeat_) return false;
+  if (!status || !status->has_rival || !context_.core.is_leader() || context_.now < next_heartbeat_) return;
   next_heartbeat_ = context_.now + backup_heartbeat_interval;
-  return true;
+  // This command changes nothing in any version.
+  proposals_.submit({Identity::of_member(), context_.ports.batches.expire_leases({}), false, false, std::nullopt},
+                    [](const Outcome&) {});
 }
 
 void BackupRecord::add_alarm(StatusReply& status) const {
   if (!missing_ || !lacks_backup()) return;
-  status.alarms.emplace_back("backup-missing");
+  status.alarms.emplace_back(name_of(AlarmId::backup_missing));
   status.backup = BackupStatus{.place = context_.core.membership().timeline.backup_place, .failing = true, .error = problem()};
 }
 

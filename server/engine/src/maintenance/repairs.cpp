@@ -12,8 +12,8 @@ void supply_memory(const Context& context) {
   context.ports.scrub->take_memory(std::move(state));
 }
 
-void ask_peer(const Context& context, const Stewardship& stewardship, CopiesWanted wanted) {
-  const std::vector<MemberId> peers = stewardship.peers_that_repair();
+void ask_peer(const Context& context, CopiesWanted wanted) {
+  const auto peers = context.peers.select([](const PeerHealth& peer) { return peer.connected && peer.report.reads_references; });
   if (wanted.skipped_peers >= peers.size()) return context.ports.scrub->take_copies(wanted.token, std::nullopt);
   context.ports.peers.send(peers[wanted.skipped_peers], RepairMessage{wanted.token, false, std::move(wanted.request)});
 }

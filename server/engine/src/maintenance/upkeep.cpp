@@ -30,7 +30,7 @@ void CheckpointKeeper::tick() {
 
 bool CheckpointKeeper::due() const {
   if (running_) return false;
-  if (context_.disk_low && context_.now - done_at_ >= low_disk_checkpoint_pause) return true;
+  if (context_.health.current().disk_space.low && context_.now - done_at_ >= low_disk_checkpoint_pause) return true;
   if (context_.machine->applied() <= last_.index) return false;
   if (log_bytes_ >= std::max(context_.ports.state.log_room_bytes(), checkpoint_log_bytes_min)) return true;
   const std::uint64_t entries = context_.machine->applied().minus(last_.index);
@@ -95,7 +95,7 @@ Index CheckpointKeeper::kept_before(Index limit, std::uint64_t entries, std::uin
   for (auto mark = bytes_until_.begin(); mark != end && std::prev(end)->second - mark->second >= bytes; ++mark)
     kept = std::max(kept, mark->first);
   // The sizes of the entries from before this start are not known.
-  if (context_.disk_low) kept = std::max(kept, std::min(limit, started_at_));
+  if (context_.health.current().disk_space.low) kept = std::max(kept, std::min(limit, started_at_));
   return kept;
 }
 
@@ -114,7 +114,7 @@ Index CheckpointKeeper::cut_limit() {
   for (const auto& peer : context_.core.status().peers) {
     if (peer.snapshotting) continue;
     const auto extra = extras.find(peer.id);
-    if (extra != extras.end() && !context_.disk_low && cut_ <= peer.match && peer.match < kept && is_within(peer.match, 10 * keep + extra->second)) {
+    if (extra != extras.end() && !context_.health.current().disk_space.low && cut_ <= peer.match && peer.match < kept && is_within(peer.match, 10 * keep + extra->second)) {
       extra_entries_.insert(*extra);
       cut = std::min(cut, peer.match);
     } else if (peer.active) {
@@ -190,7 +190,7 @@ std::optional<Revision> HistoryKeeper::wanted() const {
   std::optional<Revision> to;
   for (const Sample& sample : samples_) {
     // A member that started with its clock ahead takes all of its history for old.
-    const Instant at = context_.clocks.was_wrong() ? std::max(sample.at, measured_at_) : sample.at;
+    const Instant at = context_.health.clocks().was_wrong() ? std::max(sample.at, measured_at_) : sample.at;
     const bool old = context_.now - at >= context_.history_retention();
     const bool much = bytes_ - sample.bytes >= context_.history_bytes_max();
     if (!old && !much) break;

@@ -10,6 +10,7 @@
 #include "conclave/engine/declaration.hpp"
 #include "conclave/engine/member_id.hpp"
 #include "conclave/raft/membership_change.hpp"
+#include "machine_version.hpp"
 #include "mutants.hpp"
 
 namespace conclave::engine {
@@ -241,7 +242,7 @@ Result<void> MembershipKeeper::propose_removal(const Change& change, MemberId id
     return fail(api.loses_quorum, "removing this member would lose quorum: " + unsound_voters(now, id, *change.roll_call) +
                                       " did not store a new log entry; repair or remove members that are down or have a full or hung disk first");
   if (is_self) {
-    if (const auto successor = stewardship_.best_successor()) static_cast<void>(context_.core.transfer_leadership(*successor));
+    if (const auto successor = leadership_.best_successor()) static_cast<void>(context_.core.transfer_leadership(*successor));
     return fail(Errc::membership_busy, "the leader could not hand over to another member");
   }
   Roles roles = roles_of(now);
@@ -299,7 +300,7 @@ Result<void> MembershipKeeper::propose_settings(const raft::ClusterSettings& wan
 Result<void> MembershipKeeper::check_version(MachineVersion needed) const {
   const MachineVersion in_force = context_.machine->meta().machine_version;
   if (in_force >= needed) return {};
-  const std::string silent = stewardship_.members_of_unknown_version();
+  const std::string silent = members_of_unknown_version(context_);
   const std::string remedy =
       "upgrade all members first" + (silent.empty() ? "" : ", and start or remove those that have not reported their version: " + silent);
   return fail(Errc::unsupported, "this change of spares or cluster settings needs machine version " + to_string(needed) +

@@ -6,8 +6,8 @@
 
 #include "conclave/engine/event.hpp"
 #include "context.hpp"
+#include "leadership/leadership.hpp"
 #include "roll_call.hpp"
-#include "stewardship.hpp"
 
 namespace conclave::engine {
 
@@ -26,8 +26,8 @@ class MembershipKeeper {
   /// Called once: with the refusal, when the change is committed, or when its outcome cannot be known.
   using Done = std::function<void(const Result<void>&)>;
 
-  MembershipKeeper(Context& context, Proposals& proposals, const Stewardship& stewardship)
-      : context_(context), proposals_(proposals), stewardship_(stewardship) {}
+  MembershipKeeper(Context& context, Proposals& proposals, Leadership& leadership)
+      : context_(context), proposals_(proposals), leadership_(leadership) {}
 
   /// The native API, which names members. The reply comes when the change is committed.
   void add(ConnectionId connection, RequestId request, const MemberAddRequest& wanted);
@@ -94,7 +94,7 @@ class MembershipKeeper {
 
   Context& context_;
   Proposals& proposals_;
-  const Stewardship& stewardship_;
+  Leadership& leadership_;
   std::vector<std::pair<Change, Done>> calling_;  ///< changes that wait for their roll call
   std::vector<Waiting> waiting_;
   Term promoting_in_;  ///< the term in which this member, leading, last named every learner for promotion

@@ -1,7 +1,6 @@
 #include "membership_reconciler.hpp"
 
 #include <algorithm>
-#include <set>
 #include <utility>
 
 #include "conclave/engine/declaration.hpp"
@@ -16,8 +15,6 @@ constexpr Duration check_interval = milliseconds(100);
 constexpr Duration passed_max = seconds(1);
 /// A hand-over that fails holds writes up for one election timeout, so the next one waits for this many.
 constexpr int hand_over_pause_timeouts = 10;
-/// In election timeouts. A leader hands over when its own disk is that far behind (DiskLag).
-constexpr int stalled_timeouts = 10;
 
 raft::Member take(std::vector<raft::Member>& from, MemberId id) {
   const auto found = std::ranges::find(from, id, &raft::Member::id);
@@ -55,21 +52,14 @@ struct Changed {
 
 }  // namespace
 
-/// The system closes the links of a process that ends. A link over a broken network is closed later, after a silence.
-void MembershipReconciler::on_peer_closed(MemberId peer, bool by_other_side) {
-  Liveness& peer_state = liveness_[peer];
-  peer_state.restarted = by_other_side && peer_state.silent == Duration{};
-  peer_state.connected = false;
-}
-
 void MembershipReconciler::tick() {
   const Duration passed = context_.now - checked_;
   if (passed < check_interval) return;
   checked_ = context_.now;
-  update_liveness(std::min(passed, passed_max));
+  context_.peers.update_liveness(std::min(passed, passed_max));
   if (!context_.core.is_leader()) {
     step_.clear();
-    member_down_ = spare_missing_ = zone_at_risk_ = false;
+    alarms_.clear();
     leading_ = short_of_voters_ = {};
     next_hand_over_ = {};
     return;
@@ -79,92 +69,24 @@ void MembershipReconciler::tick() {
   const bool is_short = membership.voters.size() < voters_wanted(membership.settings);
   short_of_voters_ = is_short ? short_of_voters_ + std::min(passed, passed_max) : Duration{};
   members_.record_declared_roles();
-  const ClusterSeen cluster = seen();
+  ClusterSeen cluster = context_.peers.seen_as_leader(leading_);
+  cluster.short_of_voters = short_of_voters_;
   note_alarms(cluster);
   execute(next_step(cluster));
 }
 
-bool MembershipReconciler::is_stalled(const Liveness& peer) const {
-  return peer.connected && peer.stalled >= stalled_timeouts * context_.config.election_timeout;
-}
-
-/// A leader counts a member as alive only if it also responds and stores entries: a connection may work in one direction only, and
-/// heartbeats need no disk.
-void MembershipReconciler::update_liveness(Duration passed) {
-  std::set<MemberId> inactive;
-  if (context_.core.is_leader()) {
-    const raft::Status status = context_.core.status();
-    for (const raft::PeerStatus& peer : status.peers) {
-      Liveness& peer_state = liveness_[peer.id];
-      if (std::exchange(peer_state.stored, peer.match) != peer.match || peer.match >= status.last || !peer_state.connected) {
-        peer_state.stalled = {};
-      } else if (peer.active && !peer.snapshotting) {  // a snapshot is acknowledged only at its end
-        peer_state.stalled += passed;
-      }
-      if (!peer.active || is_stalled(peer_state)) inactive.insert(peer.id);
-    }
-  } else {
-    for (auto& [id, peer_state] : liveness_) peer_state.stalled = {};
-  }
-  const raft::Membership& membership = context_.core.membership();
-  std::erase_if(liveness_, [&](const auto& each) { return !each.second.connected && !is_member(membership, each.first); });
-  for (const raft::Member& member : membership.members) {
-    if (member.id == context_.config.self) continue;
-    Liveness& peer_state = liveness_[member.id];
-    if (peer_state.connected && !inactive.contains(member.id)) {
-      peer_state.ever = true;
-      peer_state.silent = {};
-      peer_state.steady += passed;
-    } else {
-      peer_state.silent += passed;
-      peer_state.steady = {};
-    }
-  }
-}
-
-ClusterSeen MembershipReconciler::seen() const {
-  const raft::Membership& membership = context_.core.membership();
-  const raft::Status raft = context_.core.status();
-  const bool changing = !context_.core.membership_committed() || !context_.core.is_term_committed() || membership.is_joint();
-  ClusterSeen cluster{context_.config.self, changing, membership.settings, {}, leading_, short_of_voters_};
-  // Raft counts every peer as active for the first election timeout of a term.
-  cluster.just_elected = leading_ <= 2 * context_.config.election_timeout;
-  for (const raft::Member& member : membership.members) {
-    MemberSeen one{member.id, member.name, is_voter(membership, member.id), member.standby};
-    one.replica = member.replica;
-    one.never_leads = member.never_leads;
-    one.disk_low = stewardship_.is_disk_low(member.id);
-    one.zone = member.zone;
-    const auto peer_state = liveness_.find(member.id);
-    if (peer_state == liveness_.end()) {  // this member
-      one.answers = one.was_heard = true;
-      one.steady = Duration::max();
-    } else {
-      one.answers = peer_state->second.silent == Duration{};
-      one.stalled = is_stalled(peer_state->second);
-      one.was_heard = peer_state->second.ever;
-      one.restarted = peer_state->second.restarted;
-      one.silent = peer_state->second.silent;
-      one.steady = peer_state->second.steady;
-      const auto peer = std::ranges::find(raft.peers, member.id, &raft::PeerStatus::id);
-      one.behind = raft.last.minus(peer == raft.peers.end() ? Index() : std::min(peer->match, raft.last));
-      one.unconfirmed = one.behind == raft.last.value() && !mutants::presume_alive;
-    }
-    cluster.members.push_back(std::move(one));
-  }
-  return cluster;
-}
-
 void MembershipReconciler::note_alarms(const ClusterSeen& cluster) {
   std::uint32_t spares = 0;
-  member_down_ = false;
+  bool is_one_down = false;
   for (const MemberSeen& member : cluster.members) {
     if (!member.votes && !member.replica && member.answers) ++spares;
     // A learner that was added and never started is not down.
-    member_down_ = member_down_ || (member.silent >= down_after && (member.votes || member.was_heard));
+    is_one_down = is_one_down || (member.silent >= down_after && (member.votes || member.was_heard));
   }
-  spare_missing_ = spares < cluster.wanted.spares;
-  zone_at_risk_ = !engine::zone_at_risk(cluster).empty();
+  alarms_.clear();
+  if (is_one_down) alarms_.push_back(AlarmId::member_down);
+  if (spares < cluster.wanted.spares) alarms_.push_back(AlarmId::spare_missing);
+  if (!zone_at_risk(cluster).empty()) alarms_.push_back(AlarmId::zone_at_risk);
 }
 
 void MembershipReconciler::execute(const NextStep& step) {
@@ -185,7 +107,7 @@ void MembershipReconciler::execute(const NextStep& step) {
 }
 
 void MembershipReconciler::hand_over(MemberId to, const std::string& why) {
-  if (context_.now < next_hand_over_ || stewardship_.shutting_down() || !context_.core.transfer_leadership(to)) return;
+  if (context_.now < next_hand_over_ || departure_.has_begun() || !context_.core.transfer_leadership(to)) return;
   next_hand_over_ = context_.now + hand_over_pause_timeouts * context_.config.election_timeout;
   context_.log.info("handing over leadership", {{"to", to.value()}, {"why", why}});
 }

@@ -74,7 +74,7 @@ const MemberSeen* fittest_successor(const ClusterSeen& seen, Duration steady_min
   };
   const MemberSeen* best = nullptr;
   for (const MemberSeen& member : seen.members) {
-    if (!member.votes || member.id == seen.leader || !is_caught_up(member) || member.disk_low || member.steady < steady_min)
+    if (!member.votes || member.id == seen.leader || !is_caught_up(member) || member.unfit_to_lead || member.steady < steady_min)
       continue;
     if (best == nullptr || order(member) < order(*best)) best = &member;
   }

@@ -27,7 +27,7 @@ class RollCall {
   [[nodiscard]] bool has_answered(MemberId member) const {
     const raft::Status status = context_->core.status();
     if (status.term != term_) return false;
-    if (context_->full_disks.is_full(member) && !mutants::skip_roll_call) return false;  // its reserve may end at any time
+    if (context_->peers[member].disk_full && !mutants::skip_roll_call) return false;  // its reserve may end at any time
     if (member == context_->config.self) return status.durable > asked_at_ || mutants::skip_roll_call;
     const auto peer = std::ranges::find(status.peers, member, &raft::PeerStatus::id);
     if (peer == status.peers.end()) return false;

@@ -28,11 +28,8 @@ void Proposals::submit(Command command, Done done) {
 /// Why the leader takes nothing that adds data; nothing: it does. From machine version 2 on the state machine keeps the quota: it
 /// knows what a command adds.
 std::optional<std::string> Proposals::no_room() const {
-  if (context_.disk_low) return "the leader's disk is nearly full; free disk space or run `conclavectl compact`";
-  if (quorum_needs([this](MemberId voter) { return context_.full_disks.is_full(voter); }))
-    return "the quorum needs a member whose disk is full; free disk space or run `conclavectl compact`";
-  if (context_.memory_low) return "the leader's memory is nearly full; delete keys or give the leader more memory";
-  if (context_.others_memory_low) return "a member's memory is nearly full; delete keys or give that member more memory";
+  const bool needs_full_disk = quorum_needs([this](MemberId voter) { return context_.peers[voter].disk_full; });
+  if (auto why = why_no_room(context_.health.current(), needs_full_disk, context_.peers.any(&PeerHealth::lacks_memory))) return why;
   if (context_.machine->meta().machine_version >= mvcc::quota_in_apply) return std::nullopt;
   if (context_.machine->data_bytes() <= context_.quota_bytes()) return std::nullopt;
   return "the current data is over the quota of " + std::to_string(context_.quota_bytes()) + " bytes; delete keys or raise the quota";
@@ -40,9 +37,8 @@ std::optional<std::string> Proposals::no_room() const {
 
 /// Whether a voter is unfit because of its full disk, and the other connected voters are no majority.
 bool Proposals::quorum_needs(const std::function<bool(MemberId)>& is_unfit) const {
-  if (context_.full_disks.empty() && !context_.disk_full) return false;
   const auto& voters = context_.core.membership().voters;
-  const auto is_fit = [&](MemberId voter) { return !is_unfit(voter) && (voter == context_.config.self || linked_.contains(voter)); };
+  const auto is_fit = [&](MemberId voter) { return !is_unfit(voter) && (voter == context_.config.self || context_.peers[voter].connected); };
   return std::ranges::any_of(voters, is_unfit) && std::ranges::count_if(voters, is_fit) <= std::ssize(voters) / 2;
 }
 
@@ -50,7 +46,7 @@ bool Proposals::quorum_needs(const std::function<bool(MemberId)>& is_unfit) cons
 bool Proposals::is_quorum_exhausted() const {
   return quorum_needs([this](MemberId voter) {
     if (voter == context_.core.leader()) return false;
-    return voter == context_.config.self ? context_.disk_exhausted : context_.full_disks.is_exhausted(voter);
+    return voter == context_.config.self ? context_.health.current().disk_space.exhausted : context_.peers[voter].disk_exhausted;
   });
 }
 
@@ -60,7 +56,7 @@ bool Proposals::can_forward_to(MemberId leader) const {
   const auto is_this = [this](const raft::Member& member) {
     return member.id == context_.config.self && (member.incarnation.is_zero() || member.incarnation == context_.config.incarnation);
   };
-  return linked_.contains(leader) && std::ranges::any_of(context_.core.membership().members, is_this);
+  return context_.peers[leader].connected && std::ranges::any_of(context_.core.membership().members, is_this);
 }
 
 void Proposals::forward_held() {
@@ -222,12 +218,10 @@ void Proposals::on_frame_dropped(MemberId peer) {
 }
 
 void Proposals::on_peer_connected(MemberId peer) {
-  linked_.insert(peer);
   if (context_.other_leader() == peer) forward_held();
 }
 
 void Proposals::on_peer_closed(MemberId peer) {
-  linked_.erase(peer);
   if (context_.other_leader() == peer) clear_forwards();
   on_frame_dropped(peer);
   // What was sent on the closed link may have arrived. Repeatable commands are routed again when a leader is known; others wait for

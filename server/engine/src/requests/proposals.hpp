@@ -5,7 +5,6 @@
 #include <functional>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -15,7 +14,6 @@
 #include "conclave/engine/event.hpp"
 #include "context.hpp"
 #include "lag_grace.hpp"
-#include "health/disk_lag.hpp"
 
 namespace conclave::engine {
 
@@ -67,9 +65,6 @@ class Proposals {
   /// `flush`: what the disk took for the last of them; zero if nobody knows.
   void on_writes_done(std::uint64_t count, Duration flush);
   void on_log_durable(Index index) { disk_.on_durable(index); }
-  [[nodiscard]] bool disk_stalled() const { return disk_.is_stalled(context_.now); }
-  [[nodiscard]] bool disk_too_far_behind() const { return disk_.is_too_far_behind(context_.now); }
-  [[nodiscard]] bool disk_hangs() const { return disk_.hangs(context_.now); }
   /// Nothing can commit, because the quorum needs a follower that has no space left for log entries.
   [[nodiscard]] bool is_quorum_exhausted() const;
   /// Fails the commands of clients, whose entries this member will not see soon, except those that `grace` keeps.
@@ -145,12 +140,11 @@ class Proposals {
   FairQueue<std::uint64_t> to_forward_;  ///< numbers, some of which wait no more
   PerLane<std::size_t> forwarded_bytes_;
   std::map<std::uint64_t, Waiting> waiting_;
-  std::set<MemberId> linked_;
   BatchQueue pending_{context_.config};
   bool is_unhurried_ = false;  ///< all that is pending is
   Instant company_until_{};    ///< for how long that may wait
   std::map<Index, Proposed> proposed_;
-  DiskLag disk_{context_.config};
+  DiskLag& disk_ = context_.health.disk_lag();
   BatchPacing pacing_;
   Duration last_flush_{};
   bool shut_down_ = false;

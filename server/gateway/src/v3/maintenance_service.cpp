@@ -116,7 +116,7 @@ void status(const CallContext& context, const RequestPtr<etcdserverpb::StatusReq
     if (status.leader.is_zero()) response.add_errors("etcdserver: no leader");
     // Cluster API takes a member with any error for lost, so only what keeps this member from serving is one.
     for (const std::string& alarm : status.alarms)
-      if (is_space_alarm(alarm) || alarm == "log-lost") response.add_errors(alarm);
+      if (is_space_alarm(alarm) || alarm == name_of(AlarmId::log_lost)) response.add_errors(alarm);
     caller->respond(response);
   });
 }

@@ -1,0 +1,50 @@
+#include "machine_version.hpp"
+
+#include <algorithm>
+
+#include "access/root_setup.hpp"
+#include "mutants.hpp"
+
+namespace conclave::engine {
+
+void VersionRaiser::on_leader_changed() {
+  proposed_ = {};
+  leader_since_ = context_.now;
+}
+
+void VersionRaiser::raise() {
+  if (!may_rise()) return;
+  const auto all = version_of_all();
+  if (all && *all > reached() && proposals_.propose_ahead({context_.ports.batches.set_machine_version(*all)})) proposed_ = *all;
+}
+
+bool VersionRaiser::first_write_waits() const {
+  if (context_.core.is_leader() && context_.core.membership().timeline.founding) return true;
+  return may_rise() && context_.machine->revision().is_zero() && !version_of_all() && !has_waited();
+}
+
+std::optional<MachineVersion> VersionRaiser::version_of_all() const {
+  // Under the oldest rules a new cluster could have no users, and could not even replace a lost founder. It waits for an unheard
+  // member only as long as a first write does. If that member turns out to be older, it stops.
+  const bool is_new = is_root_due(context_) || (context_.machine->revision().is_zero() && !context_.timeline.id.is_zero());
+  const bool skips_unheard = is_new && context_.machine->meta().applied_term == context_.core.term() && has_waited();
+  MachineVersion all = context_.config.machine_version_max;
+  for (const raft::Member& member : context_.core.membership().members) {
+    if (member.id == context_.config.self) continue;
+    const MachineVersion known = context_.peers[member.id].report.machine_version_max;
+    if (known.is_zero() && !skips_unheard && !mutants::raise_unheard) return std::nullopt;
+    if (!known.is_zero()) all = std::min(all, known);
+  }
+  return all;
+}
+
+std::string members_of_unknown_version(const Context& context) {
+  std::string names;
+  for (const raft::Member& member : context.core.membership().members) {
+    if (member.id != context.config.self && context.peers[member.id].report.machine_version_max.is_zero())
+      names += (names.empty() ? "" : ", ") + member.name;
+  }
+  return names;
+}
+
+}  // namespace conclave::engine

@@ -1,0 +1,71 @@
+#include "member_records.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "conclave/base/lineage.hpp"
+#include "conclave/base/member_list.hpp"
+#include "conclave/engine/member_id.hpp"
+
+namespace conclave::engine {
+namespace {
+
+constexpr MachineVersion timeline_since{5};
+
+/// A member may come back with other addresses or in another zone, but its data directory stays the same.
+template <class Source>
+void record_place(raft::Member& member, Incarnation incarnation, const Source& source, bool never_leads) {
+  if (member.incarnation.is_zero()) member.incarnation = incarnation;
+  if (source.client_address.empty() || member.incarnation != incarnation) return;
+  member.client_address = source.client_address;
+  member.http_address = source.http_address;
+  member.zone = source.zone;
+  member.never_leads = never_leads;
+}
+
+}  // namespace
+
+void MemberRecords::update() {
+  if (!context_.core.is_leader() || !context_.core.membership_committed()) return;
+  const Config& own = context_.config;
+  const raft::Membership& recorded = context_.core.membership();
+  std::vector<raft::Member> members = recorded.members;
+  for (raft::Member& member : members) {
+    if (member.id == own.self) record_place(member, own.incarnation, own, own.never_lead);
+    // A report from before the link closed may be of a directory that was lost, whose member has been added again since.
+    const PeerHealth& peer = context_.peers[member.id];
+    if (!peer.connected) continue;
+    record_place(member, peer.incarnation, peer.report, peer.report.never_leads);
+    const std::string& name = peer.report.name;
+    const bool is_free = is_member_name(name) && std::ranges::count(members, name, &raft::Member::name) == 0;
+    if (is_nameless(member) && member.incarnation == peer.incarnation && is_free) member.name = name;
+  }
+  raft::Timeline timeline = next_timeline();
+  if (members == recorded.members && timeline == recorded.timeline) return;
+  static_cast<void>(context_.core.propose_records(std::move(members), std::move(timeline)));
+}
+
+/// Older programs drop the timeline from a membership, so an existing cluster gets one only when none of them is left. A new
+/// cluster cannot wait for that: a founder that has not been heard from may be the survivor of an earlier life.
+raft::Timeline MemberRecords::next_timeline() const {
+  raft::Timeline timeline = context_.core.membership().timeline;
+  if (loss_acknowledged_) timeline.loss.clear();
+  if (context_.core.membership().voters.size() >= timeline.former_voters) timeline.former_voters = 0;
+  if (!timeline.id.is_zero()) {
+    timeline.backup_place = backup_.next_place();
+    return timeline;
+  }
+  const auto is_older = [](const PeerHealth& peer) {
+    return !peer.report.machine_version_max.is_zero() && peer.report.machine_version_max < timeline_since;
+  };
+  const bool founding = std::exchange(timeline.founding, false) && context_.config.machine_version_max >= timeline_since &&
+                        !context_.peers.any(is_older);
+  if (!founding && context_.machine->meta().machine_version < timeline_since) return timeline;
+  if (!context_.timeline.id.is_zero()) return context_.timeline;
+  timeline.id = timeline.recovered ? recovered_timeline_id(timeline.parent, drawn_timeline_) : drawn_timeline_;
+  timeline.adopted = !founding;
+  timeline.login_secret = context_.config.login_secret;
+  return timeline;
+}
+
+}  // namespace conclave::engine
