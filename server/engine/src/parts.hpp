@@ -109,7 +109,7 @@ struct Engine::Parts {
   VersionRaiser version{context, proposals};
   MembershipKeeper members{context, proposals, leadership};
   MemberChanges member_changes{context, members};
-  MembershipReconciler reconciler{context, members, departure};
+  MembershipReconciler reconciler{context, members, leadership};
   ClientSnapshots client_snapshots;
   Accounts accounts;
   RootSetup root_setup{context, proposals};

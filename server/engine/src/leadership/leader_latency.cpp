@@ -79,17 +79,16 @@ void LeaderLatency::tick() {
   }
 }
 
-void LeaderLatency::replace_late_leader() {
-  const Duration timeout = context_.config.election_timeout;
-  if (context_.now >= late_until_ || context_.now < next_replacement_) return;
+bool LeaderLatency::quorum_wants_election() const {
+  if (context_.now >= late_until_) return false;
   const raft::Membership& membership = context_.core.membership();
   const auto agrees = [&](MemberId voter) { return voter == context_.config.self || has_reported(voter); };
   const auto could_lead = [&](const raft::Member& member) { return agrees(member.id) && !member.never_leads; };
-  if (!raft::is_quorum(membership, agrees) || std::ranges::none_of(membership.members, could_lead)) return;
-  context_.log.warning("electing another leader",
-                       {{"why", "the leader responds later than the election timeout, and the others do not"}});
-  ignored_until_ = context_.now + 2 * timeout;
-  next_replacement_ = context_.now + 10 * timeout;
+  return raft::is_quorum(membership, agrees) && std::ranges::any_of(membership.members, could_lead);
+}
+
+void LeaderLatency::ignore_leader() {
+  ignored_until_ = context_.now + 2 * context_.config.election_timeout;
   context_.core.on_link_closed(judged_);
 }
 

@@ -22,9 +22,10 @@ class LeaderLatency {
   /// This member leads, and followers that are a quorum without it find it slow.
   [[nodiscard]] bool is_reported() const;
 
-  /// Begins an election if followers that are a quorum find the leader late: it takes more than an election timeout to respond.
-  /// Such a leader cannot hand over in time, while its delayed heartbeats would prevent an ordinary election.
-  void replace_late_leader();
+  /// Followers that are a quorum, this one among them, find the leader late: it takes more than an election timeout to respond.
+  [[nodiscard]] bool quorum_wants_election() const;
+  /// Treats the link to the leader as closed for two election timeouts, which begins an election.
+  void ignore_leader();
   /// The Raft messages of this peer are to be dropped.
   [[nodiscard]] bool is_ignored(MemberId peer) const { return peer == judged_ && context_.now < ignored_until_; }
 
@@ -46,7 +47,6 @@ class LeaderLatency {
   std::map<std::uint64_t, Instant> unanswered_;  // the rounds that the leader has not echoed, and when they began
   Instant late_until_{};
   Instant ignored_until_{};
-  Instant next_replacement_{};
 };
 
 }  // namespace conclave::engine

@@ -242,7 +242,7 @@ Result<void> MembershipKeeper::propose_removal(const Change& change, MemberId id
     return fail(api.loses_quorum, "removing this member would lose quorum: " + unsound_voters(now, id, *change.roll_call) +
                                       " did not store a new log entry; repair or remove members that are down or have a full or hung disk first");
   if (is_self) {
-    if (const auto successor = leadership_.best_successor()) static_cast<void>(context_.core.transfer_leadership(*successor));
+    leadership_.step_aside("this member is to be removed");
     return fail(Errc::membership_busy, "the leader could not hand over to another member");
   }
   Roles roles = roles_of(now);

@@ -13,8 +13,6 @@ namespace {
 constexpr Duration check_interval = milliseconds(100);
 /// The time between two checks counts for at most this: a process that was paused could not hear its peers meanwhile.
 constexpr Duration passed_max = seconds(1);
-/// A hand-over that fails holds writes up for one election timeout, so the next one waits for this many.
-constexpr int hand_over_pause_timeouts = 10;
 
 raft::Member take(std::vector<raft::Member>& from, MemberId id) {
   const auto found = std::ranges::find(from, id, &raft::Member::id);
@@ -61,7 +59,6 @@ void MembershipReconciler::tick() {
     step_.clear();
     alarms_.clear();
     leading_ = short_of_voters_ = {};
-    next_hand_over_ = {};
     return;
   }
   const raft::Membership& membership = context_.core.membership();
@@ -72,7 +69,10 @@ void MembershipReconciler::tick() {
   ClusterSeen cluster = context_.peers.seen_as_leader(leading_);
   cluster.short_of_voters = short_of_voters_;
   note_alarms(cluster);
-  execute(next_step(cluster));
+  const NextStep step = next_step(cluster);
+  step_ = !step.text.empty() ? step.text : !leadership_.note().empty() ? leadership_.note() : remark(cluster);
+  leadership_.on_membership_step(step);
+  execute(step);
 }
 
 void MembershipReconciler::note_alarms(const ClusterSeen& cluster) {
@@ -90,9 +90,8 @@ void MembershipReconciler::note_alarms(const ClusterSeen& cluster) {
 }
 
 void MembershipReconciler::execute(const NextStep& step) {
-  step_ = step.text;
   if (std::holds_alternative<std::monostate>(step.change)) return roll_call_.reset();
-  if (const auto* successor = std::get_if<HandOver>(&step.change)) return hand_over(successor->to, step.text);
+  if (std::holds_alternative<HandOver>(step.change)) return;  // Leadership carries it out
   Changed changed{roles_of(context_.core.membership())};
   std::visit(changed, step.change);
   const Index membership = context_.core.membership_index();
@@ -104,12 +103,6 @@ void MembershipReconciler::execute(const NextStep& step) {
   roll_call_.reset();
   // A proposal that fails is made again at the next check.
   if (members_.propose(std::move(changed.roles))) context_.log.warning("members changed", {{"why", step.text}});
-}
-
-void MembershipReconciler::hand_over(MemberId to, const std::string& why) {
-  if (context_.now < next_hand_over_ || departure_.has_begun() || !context_.core.transfer_leadership(to)) return;
-  next_hand_over_ = context_.now + hand_over_pause_timeouts * context_.config.election_timeout;
-  context_.log.info("handing over leadership", {{"to", to.value()}, {"why", why}});
 }
 
 }  // namespace conclave::engine

@@ -12,8 +12,8 @@ namespace conclave::engine {
 /// On the leader, moves the membership towards the cluster settings, one step at a time.
 class MembershipReconciler {
  public:
-  MembershipReconciler(Context& context, MembershipKeeper& members, const Departure& departure)
-      : context_(context), members_(members), departure_(departure), checked_(context.now) {}
+  MembershipReconciler(Context& context, MembershipKeeper& members, Leadership& leadership)
+      : context_(context), members_(members), leadership_(leadership), checked_(context.now) {}
 
   void tick();
 
@@ -25,15 +25,13 @@ class MembershipReconciler {
  private:
   void note_alarms(const ClusterSeen& cluster);
   void execute(const NextStep& step);
-  void hand_over(MemberId to, const std::string& why);
 
   Context& context_;
   MembershipKeeper& members_;
-  const Departure& departure_;
+  Leadership& leadership_;
   Instant checked_;
   Duration leading_{};
   Duration short_of_voters_{};
-  Instant next_hand_over_{};
   std::optional<RollCall> roll_call_;  // for the change that is due
   Index roll_call_membership_;         // that change follows from the membership at this index
   std::string step_;

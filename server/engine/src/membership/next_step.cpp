@@ -174,23 +174,6 @@ NextStep undeclared_learner(const ClusterSeen& seen) {
   return {};
 }
 
-/// What is amiss, although the leader can do nothing about it.
-NextStep remark(const ClusterSeen& seen) {
-  std::size_t spares = 0;
-  for (const MemberSeen& member : seen.members) {
-    if (member.votes) continue;
-    if (member.answers && !is_caught_up(member)) return {{}, catching_up(member)};
-    spares += is_caught_up(member) && !member.replica ? 1U : 0U;
-  }
-  if (std::string absent = absent_member(seen); !absent.empty()) return {{}, std::move(absent)};
-  if (spares < seen.wanted.spares)
-    return {{},
-            counted(spares, "spare") + " of " + std::to_string(seen.wanted.spares) + ": start another with --join and --standby"};
-  if (const std::string zone = zone_at_risk(seen); !zone.empty())
-    return {{}, "the loss of zone " + zone + " would lose quorum; start a spare in a zone that has no voter"};
-  return {};
-}
-
 }  // namespace
 
 NextStep next_step(const ClusterSeen& seen) {
@@ -198,17 +181,29 @@ NextStep next_step(const ClusterSeen& seen) {
   const std::optional<NextStep> about_silence = replacement(seen);
   // A count does not say whether a silent voter is still wanted, so that is settled first. A declaration does.
   const bool waits = about_silence && !has_declaration(seen.wanted);
-  const std::array steps{about_silence.value_or(NextStep{}),       undeclared_learner(seen), waits ? NextStep{} : voter_count(seen),
-                         waits ? NextStep{} : better_voters(seen), better_leader(seen),      remark(seen)};
+  const std::array steps{about_silence.value_or(NextStep{}), undeclared_learner(seen), waits ? NextStep{} : voter_count(seen),
+                         waits ? NextStep{} : better_voters(seen)};
   if (const auto* const change = std::ranges::find_if(steps, has_change); change != steps.end()) {
-    // Whatever took the last leader may have taken others too, and their connections stay open for a while.
-    const auto unheard =
-        std::ranges::find_if(seen.members, [](const MemberSeen& member) { return member.answers && member.unconfirmed; });
-    if (!seen.just_elected || unheard == seen.members.end()) return *change;
-    return {{}, "the new leader waits to hear from " + unheard->name};
+    std::string why = why_new_leader_waits(seen);
+    return why.empty() ? *change : NextStep{{}, std::move(why)};
   }
   const auto* const said = std::ranges::find_if(steps, [](const NextStep& step) { return !step.text.empty(); });
   return said == steps.end() ? NextStep{} : *said;
+}
+
+std::string remark(const ClusterSeen& seen) {
+  std::size_t spares = 0;
+  for (const MemberSeen& member : seen.members) {
+    if (member.votes) continue;
+    if (member.answers && !is_caught_up(member)) return catching_up(member);
+    spares += is_caught_up(member) && !member.replica ? 1U : 0U;
+  }
+  if (std::string absent = absent_member(seen); !absent.empty()) return absent;
+  if (spares < seen.wanted.spares)
+    return counted(spares, "spare") + " of " + std::to_string(seen.wanted.spares) + ": start another with --join and --standby";
+  if (const std::string zone = zone_at_risk(seen); !zone.empty())
+    return "the loss of zone " + zone + " would lose quorum; start a spare in a zone that has no voter";
+  return {};
 }
 
 }  // namespace conclave::engine

@@ -3,18 +3,16 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <tuple>
 #include <utility>
 
 #include "conclave/engine/declaration.hpp"
+#include "leadership/leader_policy.hpp"
 #include "mutants.hpp"
 #include "quorum_rule.hpp"
 
 namespace conclave::engine {
 namespace {
-
-/// A change that is only an improvement waits until its members have been steady for this long, so that one which keeps restarting,
-/// or has just given up the leadership, does not draw votes and leadership back and forth.
-constexpr Duration settle_time = seconds(10);
 
 struct VotersCost {
   std::size_t forbidden = 0;  ///< voters that must not vote
@@ -64,21 +62,11 @@ bool is_due(const ClusterSeen& seen, const Exchange& exchange, const VotersCost&
   return exchange.cost.forbidden < now.forbidden || learner.steady >= settle_time;
 }
 
-LeaderRank rank_of(const ClusterSeen& seen, const MemberSeen& member) {
-  return leader_rank(seen.wanted, member.name, member.never_leads, member.zone);
-}
-
-const MemberSeen* fittest_successor(const ClusterSeen& seen, Duration steady_min) {
-  const auto order = [&](const MemberSeen& member) {
-    return std::tuple(rank_of(seen, member), declared_as(seen.wanted, member.name) == Declared::spare, member.behind);
-  };
-  const MemberSeen* best = nullptr;
-  for (const MemberSeen& member : seen.members) {
-    if (!member.votes || member.id == seen.leader || !is_caught_up(member) || member.unfit_to_lead || member.steady < steady_min)
-      continue;
-    if (best == nullptr || order(member) < order(*best)) best = &member;
-  }
-  return best;
+/// The voter that can take over so that the leader may give up its vote; null if there is none. Two voters that both must go would
+/// only hand the leadership back and forth.
+const MemberSeen* staying_successor(const ClusterSeen& seen) {
+  const MemberSeen* const best = best_successor(seen);
+  return best != nullptr && is_caught_up(*best) && !must_not_vote(seen.wanted, best->name) ? best : nullptr;
 }
 
 }  // namespace
@@ -96,15 +84,16 @@ std::size_t zone_mates(const ClusterSeen& seen, const MemberSeen& member, Member
   }));
 }
 
-LeaderRank leader_rank(const raft::ClusterSettings& wanted, const std::string& name, bool never_leads, const std::string& zone) {
-  return {must_not_vote(wanted, name), never_leads, !wanted.leader_zone.empty() && zone != wanted.leader_zone};
+std::string why_new_leader_waits(const ClusterSeen& seen) {
+  const auto unheard =
+      std::ranges::find_if(seen.members, [](const MemberSeen& member) { return member.answers && member.unconfirmed; });
+  return seen.just_elected && unheard != seen.members.end() ? "the new leader waits to hear from " + unheard->name : std::string();
 }
 
 NextStep unless_leading(const ClusterSeen& seen, const MemberSeen& voter, NextStep change) {
   if (voter.id != seen.leader) return change;
-  const MemberSeen* successor = fittest_successor(seen, {});
-  // Two voters that both must go would only hand the leadership back and forth.
-  if (successor == nullptr || must_not_vote(seen.wanted, successor->name))
+  const MemberSeen* const successor = staying_successor(seen);
+  if (successor == nullptr)
     return {{}, voter.name + " must give up its vote, and waits for a declared voter that can take over as leader"};
   return {HandOver{successor->id}, voter.name + " must give up its vote, and hands over to " + successor->name};
 }
@@ -125,29 +114,12 @@ NextStep better_voters(const ClusterSeen& seen) {
   const MemberSeen& voter = *best->voter;
   const MemberSeen& learner = *best->learner;
   // Nobody else can lead until the learner votes beside the leader; that is one voter too many, which the next steps remove.
-  const MemberSeen* successor = fittest_successor(seen, {});
   if (voter.id == seen.leader && declared_as(seen.wanted, learner.name) == Declared::voter &&
-      declared_as(seen.wanted, voter.name) != Declared::voter &&
-      (successor == nullptr || must_not_vote(seen.wanted, successor->name)))
+      declared_as(seen.wanted, voter.name) != Declared::voter && staying_successor(seen) == nullptr)
     return {Promote{learner.id}, learner.name + " is promoted to voter, to take over from " + voter.name};
   const bool spreads = best->cost.forbidden == now.forbidden && best->cost.crowding < now.crowding;
   const std::string why = spreads ? "zone " + voter.zone + " has too many voters" : learner.name + " is declared as a voter";
   return unless_leading(seen, voter, {Swap{voter.id, learner.id}, why + "; " + learner.name + " takes the vote of " + voter.name});
-}
-
-NextStep better_leader(const ClusterSeen& seen) {
-  const MemberSeen& leader = *std::ranges::find(seen.members, seen.leader, &MemberSeen::id);
-  const auto [forbidden, never_leads, elsewhere] = rank_of(seen, leader);
-  if (!forbidden && !never_leads && !elsewhere) return {};
-  const bool urgent = forbidden || never_leads;
-  const std::string why = forbidden     ? leader.name + " is not declared as a voter"
-                          : never_leads ? leader.name + " was started with --never-lead"
-                                        : "the leader should be in zone " + seen.wanted.leader_zone;
-  const MemberSeen* successor = fittest_successor(seen, urgent ? Duration{} : settle_time);
-  if (successor == nullptr || rank_of(seen, *successor) >= rank_of(seen, leader))
-    return {{}, why + (urgent ? ", but no other voter can take over" : ", but no voter there is ready to lead")};
-  if (!urgent && seen.leading < settle_time) return {{}, why + "; " + successor->name + " takes over in a few seconds"};
-  return {HandOver{successor->id}, why + "; " + successor->name + " takes over"};
 }
 
 std::string zone_at_risk(const ClusterSeen& seen) {

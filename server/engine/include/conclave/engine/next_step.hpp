@@ -68,6 +68,7 @@ struct Remove {
   MemberId member;
   bool operator==(const Remove&) const = default;
 };
+/// The leader must give up its vote, and first its leadership.
 struct HandOver {
   MemberId to;
   bool operator==(const HandOver&) const = default;
@@ -82,6 +83,8 @@ struct NextStep {
 /// time, a spare has caught up, and nothing suggests a network partition: every other voter has responded steadily for a while or
 /// since its process restarted, or became unreachable at a very different time, or is in the same zone.
 [[nodiscard]] NextStep next_step(const ClusterSeen& seen);
+/// For the operator: what is amiss, although the leader can do nothing about it; empty: nothing.
+[[nodiscard]] std::string remark(const ClusterSeen& seen);
 
 /// A member that has been silent for less than this may be restarting, and raises no alarm.
 inline constexpr Duration down_after = seconds(10);
