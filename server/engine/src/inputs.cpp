@@ -298,6 +298,8 @@ void Engine::Parts::handle_peer(PeerSaid& said) {
   std::visit(Overload{
                  [&](raft::Message& message) {
                    if (latency.is_ignored(said.from)) return;
+                   if (const auto* vote = std::get_if<raft::VoteRequest>(&message); vote != nullptr && vote->pre_vote)
+                     latency.on_pre_vote(said.from, vote->term);
                    const auto* append = std::get_if<raft::AppendRequest>(&message);
                    if (append != nullptr && !append->entries.empty() && !has_room_for_entries()) return;
                    const bool from_leader = append != nullptr || std::holds_alternative<raft::Heartbeat>(message);

@@ -52,7 +52,7 @@ bool Bench::step() {
     for (auto& [to, message] : std::exchange(node.peers.sent, {})) {
       if (to.value() > nodes_.size()) continue;  // a member that does not run
       Node& target = *nodes_[to.value() - 1];
-      if (node.cut_off || target.cut_off) continue;
+      if (node.cut_off || target.cut_off || node.cut_from.contains(to.value() - 1) || target.cut_from.contains(i)) continue;
       target.engine->deliver(PeerSaid{MemberId(i + 1), std::move(message)});
       moved = true;
     }

@@ -35,6 +35,7 @@ class Bench {
     bool disk_stopped = false;
     bool cut_off = false;
     bool paused = false;
+    std::set<std::size_t> cut_from;  ///< the members whose links with this one pass nothing
   };
 
   /// Gives a member a new engine, which has no peer links yet.

@@ -79,6 +79,8 @@ constexpr auto policy_rows = std::to_array<PolicyRow>({
   // A follower deposes its leader together with a quorum, if its own disk can store a vote, and once in ten election timeouts.
   {"follows", "", "", "", "stay"},
   {"follows quorum-agrees", "", "", "", "depose: the leader responds later than the election timeout, and the others do not"},
+  {"follows leader-stalled", "", "", "", "stay"},
+  {"follows leader-stalled quorum-agrees", "", "", "", "depose: the leader commits nothing, and a quorum can work without it"},
   {"follows quorum-agrees stalled", "", "", "", "stay"},
   {"follows quorum-agrees tried=9", "", "", "", "stay"},
 });
@@ -96,6 +98,7 @@ LeaderFacts facts_of(const PolicyRow& row) {
                                            {"stalled", &facts.health.disk_stalled},
                                            {"far-behind", &facts.health.disk_too_far_behind},
                                            {"commit-stalled", &facts.health.commit_stalled},
+                                           {"leader-stalled", &facts.health.leader_stalled},
                                            {"all-committed", &facts.all_committed},
                                            {"slow", &facts.is_reported_slow},
                                            {"flooded", &facts.was_flooded},

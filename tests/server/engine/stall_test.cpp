@@ -203,6 +203,35 @@ TEST_CASE_METHOD(HeldLease, "a leader that alone is slow hands over, but not aga
   CHECK(throttle(bench.leader()) == 0);
 }
 
+TEST_CASE("a quorum replaces a leader whose disk hangs and that cannot reach all of it") {
+  const std::size_t size = GENERATE(3U, 5U);
+  Bench bench(size);
+  const std::size_t leader = bench.elect();
+  bench.run(milliseconds(500));
+  const Term term = bench[leader].engine->core().term();
+  bench[leader].cut_from = {(leader + 1) % size};
+  if (size == 5) bench[(leader + 3) % size].cut_off = true;
+  bench[leader].disk_stopped = true;
+  bench.write(leader, "put a 1");
+  bench.run(seconds(6));
+  REQUIRE(bench.leader() != leader);
+  CHECK(bench[bench.leader()].engine->core().term() == term.next());
+  const RequestId put = bench.write(bench.leader(), "put b 1");
+  bench.run(milliseconds(100));
+  CHECK(bench.response(bench.leader(), put) != nullptr);
+}
+
+TEST_CASE_METHOD(HeldLease, "a leader stays and keeps the leases if no quorum would work better without it") {
+  const std::size_t third = (leader + 2) % 3;
+  SECTION("its disk hangs, and a member is dead") { bench[leader].disk_stopped = bench[third].cut_off = true; }
+  SECTION("a link is cut, and both other disks hang") { bench[leader].disk_stopped = bench[follower].disk_stopped = true; }
+  SECTION("a link is cut, and the follower's disk hangs") { bench[follower].disk_stopped = true; }
+  SECTION("only a link is cut") {}
+  bench[leader].cut_from = {third};
+  for (int second = 0; second < 20; ++second) REQUIRE(age_at(follower));
+  CHECK(bench.leader() == leader);
+}
+
 TEST_CASE_METHOD(HeldLease, "followers replace a leader whose messages arrive later and later, and only a leader") {
   const std::size_t late = GENERATE(0U, 1U) == 0 ? leader : follower;
   const Term before = bench[leader].engine->core().term();

@@ -26,6 +26,24 @@ void LeaderLatency::on_probe(MemberId from, const LatencyProbe& probe) {
   if (probe.number == round_ && asked != round_trips_.end()) asked->second = context_.now - round_began_;
 }
 
+/// A leader whose own disk hangs commits nothing if it has also lost a link, although the other voters may be a sound quorum. It
+/// cannot tell a cut link from a dead peer, and with a dead peer an election would only cost the holders their leases. A follower
+/// can tell: the pre-vote proves that the peer runs, reaches this member and does not hear the leader.
+void LeaderLatency::on_pre_vote(MemberId from, Term term) {
+  const Health health = context_.health.current();
+  if (!health.leader_stalled || term <= context_.core.term() || context_.peers[from].disk_full) return;
+  if (health.disk_stalled || health.disk_space.full) return;  // then this member is itself a cause of the stall
+  pre_votes_[from] = context_.now;
+  late_until_ = context_.now + 3 * context_.config.election_timeout;
+}
+
+/// A voter with --never-lead campaigns only once in four election timeouts.
+bool LeaderLatency::is_cut_off(MemberId voter) const {
+  const auto last = pre_votes_.find(voter);
+  return last != pre_votes_.end() && context_.now - last->second < 5 * context_.config.election_timeout &&
+         context_.health.current().leader_stalled;
+}
+
 void LeaderLatency::on_leader_changed() {
   // A leader behind a lossy link is lost and found again, and may even win the next term. It keeps its record.
   const auto leader = context_.core.leader();
@@ -34,6 +52,7 @@ void LeaderLatency::on_leader_changed() {
   slow_rounds_.reset();
   round_trips_.clear();
   reported_.clear();
+  pre_votes_.clear();
   unanswered_.clear();
   late_until_ = ignored_until_ = {};
 }
@@ -82,7 +101,7 @@ void LeaderLatency::tick() {
 bool LeaderLatency::quorum_wants_election() const {
   if (context_.now >= late_until_) return false;
   const raft::Membership& membership = context_.core.membership();
-  const auto agrees = [&](MemberId voter) { return voter == context_.config.self || has_reported(voter); };
+  const auto agrees = [&](MemberId voter) { return voter == context_.config.self || has_reported(voter) || is_cut_off(voter); };
   const auto could_lead = [&](const raft::Member& member) { return agrees(member.id) && !member.never_leads; };
   return raft::is_quorum(membership, agrees) && std::ranges::any_of(membership.members, could_lead);
 }

@@ -9,12 +9,14 @@
 namespace conclave::engine {
 
 /// Finds out whether the leader alone is slow (decision 0306). A leader cannot tell that from slow followers, so the followers
-/// compare their round trips to it with those to each other, and report to it.
+/// compare their round trips to it with those to each other, and report to it. They likewise find out whether a quorum could
+/// work without a leader that commits nothing.
 class LeaderLatency {
  public:
   explicit LeaderLatency(Context& context) : context_(context), prng_(Prng(context.prng).split(4)) {}
 
   void on_probe(MemberId from, const LatencyProbe& probe);
+  void on_pre_vote(MemberId from, Term term);
   void on_leader_changed();
   /// If a round of probes is over, judges it and sends the next to the other voters.
   void tick();
@@ -22,7 +24,8 @@ class LeaderLatency {
   /// This member leads, and followers that are a quorum without it find it slow.
   [[nodiscard]] bool is_reported() const;
 
-  /// Followers that are a quorum, this one among them, find the leader late: it takes more than an election timeout to respond.
+  /// Voters that are a quorum, this one among them, have given up on the leader. Either it takes more than an election timeout to
+  /// respond, or it commits nothing while some of them cannot reach it.
   [[nodiscard]] bool quorum_wants_election() const;
   /// Treats the link to the leader as closed for two election timeouts, which begins an election.
   void ignore_leader();
@@ -31,6 +34,7 @@ class LeaderLatency {
 
  private:
   [[nodiscard]] bool has_reported(MemberId voter) const;
+  [[nodiscard]] bool is_cut_off(MemberId voter) const;
   [[nodiscard]] bool was_slow(MemberId leader) const;
 
   Context& context_;
@@ -45,6 +49,7 @@ class LeaderLatency {
   Instant quiet_until_{};
   std::map<MemberId, Instant> reported_;         // when by whom
   std::map<std::uint64_t, Instant> unanswered_;  // the rounds that the leader has not echoed, and when they began
+  std::map<MemberId, Instant> pre_votes_;        // the last of each peer during a stall of the leader
   Instant late_until_{};
   Instant ignored_until_{};
 };

@@ -85,10 +85,12 @@ LeaderDecision decide_as_leader(const LeaderFacts& facts) {
   return decision;
 }
 
-/// A leader that responds late cannot hand over in time, while its delayed heartbeats prevent an ordinary election.
+/// A leader that responds late cannot hand over in time, while its delayed heartbeats prevent an ordinary election. A leader
+/// that commits nothing does not hand over, because it cannot know whether a successor would reach a quorum.
 LeaderDecision decide_as_follower(const LeaderFacts& facts) {
   if (!facts.quorum_wants_election || facts.since_last_attempt < retry_timeouts * facts.election_timeout) return Stay{};
   if (facts.health.disk_stalled) return Stay{};  // a vote needs the disk
+  if (facts.health.leader_stalled) return Depose{"the leader commits nothing, and a quorum can work without it"};
   return Depose{"the leader responds later than the election timeout, and the others do not"};
 }
 
