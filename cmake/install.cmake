@@ -39,7 +39,7 @@ list(TRANSFORM api_dirs PREPEND "${conclave_SOURCE_DIR}/")
 list(TRANSFORM api_headers PREPEND "${conclave_SOURCE_DIR}/")
 
 add_library(conclave_package STATIC)
-foreach(layer base net protocol session_core client asio recipes_core locksmith_core locksmith_fleet recipes testing)
+foreach(layer base posix net protocol session_core client asio recipes_core locksmith_core locksmith_fleet recipes testing)
   target_sources(conclave_package PRIVATE $<TARGET_OBJECTS:conclave_${layer}>)
 endforeach()
 target_sources(conclave_package PUBLIC FILE_SET HEADERS BASE_DIRS ${api_dirs} FILES ${api_headers})

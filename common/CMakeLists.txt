@@ -5,6 +5,9 @@ conclave_layer(base)
 # The one file of a pure layer that may write to standard error is an object of its own, so that the check can tell it apart.
 set_source_files_properties(base/src/assert.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
+# Small wrappers of system calls, which base may not make.
+conclave_layer(posix OPTIMISE -O1)
+
 # Name lookup, and TLS contexts that reload their files.
 conclave_layer(net PUBLIC_LIBS conclave_asio OpenSSL::SSL OpenSSL::Crypto Threads::Threads)
 

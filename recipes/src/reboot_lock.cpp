@@ -2,11 +2,10 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <fstream>
-#include <sstream>
 
 #include "conclave/locksmith_core/zone_file.hpp"
 #include "conclave/locksmith_fleet/group.hpp"
+#include "conclave/posix/read_file.hpp"
 #include "conclave/recipes_core/names.hpp"
 #include "conclave/recipes_core/reboot_lock.hpp"
 #include "hold_access.hpp"
@@ -15,10 +14,8 @@ namespace conclave::recipes {
 namespace {
 
 std::string first_line_of(const char* path) {
-  std::ifstream file(path);
-  std::string line;
-  std::getline(file, line);
-  return line;
+  const std::string text = posix::read_file(path).bytes;
+  return text.substr(0, text.find('\n'));
 }
 
 core::Machine machine_of(const RebootLockOptions& options) {
@@ -75,10 +72,9 @@ Result<locksmith::OffsetAt> read_zone(const std::string& name) {
   if (name == "UTC") return locksmith::fixed_offset(0);  // needs no database
   const char* const directory = std::getenv("TZDIR");
   const std::string path = std::string(directory != nullptr && *directory != '\0' ? directory : "/usr/share/zoneinfo") + "/" + name;
-  std::ostringstream bytes;
   // The name comes from the store, and must not lead out of the database.
-  if (name.find("..") == std::string::npos) bytes << std::ifstream(path, std::ios::binary).rdbuf();
-  if (auto zone = locksmith::parse_zone_file(bytes.str())) return std::move(*zone);
+  const std::string bytes = name.find("..") == std::string::npos ? posix::read_file(path).bytes : std::string();
+  if (auto zone = locksmith::parse_zone_file(bytes)) return std::move(*zone);
   return fail(Errc::invalid_argument, "cannot read the time zone '" + name + "' of the group's reboot windows from " + path +
                                           "; install tzdata, or correct the group's zone");
 }

@@ -2,15 +2,13 @@
 
 #include <algorithm>
 #include <array>
-#include <cerrno>
-#include <cstring>
 #include <filesystem>
-#include <fstream>
 #include <map>
 #include <sstream>
 
 #include "conclave/base/address.hpp"
 #include "conclave/base/text.hpp"
+#include "conclave/posix/read_file.hpp"
 
 namespace conclave {
 namespace {
@@ -42,13 +40,11 @@ std::string add_connection_setting(std::string_view line, ConnectionSettings& se
 }
 
 Result<ConnectionSettings> read_connection_settings(const std::string& path) {
-  std::string bytes(connection_file_bytes_max + 1, '\0');
-  std::ifstream file(path, std::ios::binary);
-  if (!file || file.read(bytes.data(), std::ssize(bytes)).bad())
-    return fail(Errc::io_error, "cannot read the connection file " + path + ": " + std::strerror(errno));
-  bytes.resize(static_cast<std::size_t>(file.gcount()));
-  if (bytes.size() > connection_file_bytes_max) return fail(Errc::invalid_argument, path + ": too large for a connection file");
-  const auto text = decode_text(bytes, path);
+  const auto file = posix::read_file(path, connection_file_bytes_max + 1);
+  if (file.error != 0) return fail(Errc::io_error, "cannot read the connection file " + path + ": " + file.reason());
+  if (file.bytes.size() > connection_file_bytes_max)
+    return fail(Errc::invalid_argument, path + ": too large for a connection file");
+  const auto text = decode_text(file.bytes, path);
   if (!text) return fail(Errc::invalid_argument, text.error().context);
   ConnectionSettings settings;
   std::istringstream lines(*text);

@@ -3,16 +3,13 @@
 #include <sys/stat.h>
 
 #include <algorithm>
-#include <cerrno>
-#include <cstdio>
-#include <cstring>
 #include <map>
-#include <memory>
 #include <mutex>
 #include <utility>
 #include <vector>
 
 #include "conclave/base/text.hpp"
+#include "conclave/posix/read_file.hpp"
 
 namespace conclave {
 namespace {
@@ -35,15 +32,11 @@ Result<std::string> only_line_of(std::string_view text, const std::string& path)
 }
 
 Result<std::string> read_password_now(const std::string& path) {
-  const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(std::fopen(path.c_str(), "re"),
-                                                             [](std::FILE* it) { return it == nullptr ? 0 : std::fclose(it); });
-  std::string bytes(password_file_bytes_max + 1, '\0');
-  if (file) bytes.resize(std::fread(bytes.data(), 1, bytes.size(), file.get()));
-  if (!file || std::ferror(file.get()) != 0)
-    return fail(Errc::io_error, "cannot read the password file " + path + ": " + std::strerror(errno));
-  if (bytes.size() > password_file_bytes_max)
+  const auto file = posix::read_file(path, password_file_bytes_max + 1);
+  if (file.error != 0) return fail(Errc::io_error, "cannot read the password file " + path + ": " + file.reason());
+  if (file.bytes.size() > password_file_bytes_max)
     return fail(Errc::invalid_argument, "the password file " + path + " is longer than 4096 bytes");
-  const auto text = decode_text(bytes, path);
+  const auto text = decode_text(file.bytes, path);
   if (!text) return text;
   return only_line_of(*text, path);
 }

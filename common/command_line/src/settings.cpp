@@ -4,11 +4,8 @@
 
 #include <algorithm>
 #include <array>
-#include <cerrno>
 #include <cstdio>
 #include <cstdlib>
-#include <cstring>
-#include <fstream>
 #include <optional>
 #include <sstream>
 #include <utility>
@@ -16,6 +13,7 @@
 #include "assignments.hpp"
 #include "conclave/base/text.hpp"
 #include "conclave/command_line/file_extras.hpp"
+#include "conclave/posix/read_file.hpp"
 
 namespace conclave::command_line {
 namespace {
@@ -294,13 +292,10 @@ Result<Settings> read_settings(const std::string& path, FileKind kind, const Kno
 }
 
 Result<Settings> read_settings(const std::string& path, FileKind kind, const KnownSettings& known, FileExtras& extras) {
-  std::ifstream file(path, std::ios::binary);
-  std::string bytes(file_bytes_max + 1, '\0');
-  if (file.is_open()) file.read(bytes.data(), static_cast<std::streamsize>(bytes.size()));
-  if (!file.is_open() || file.bad()) return fail(Errc::io_error, "cannot read " + path + ": " + std::strerror(errno));
-  bytes.resize(static_cast<std::size_t>(file.gcount()));
-  if (bytes.size() > file_bytes_max) return fail(Errc::too_large, "cannot read " + path + ": the file is larger than 1 MiB");
-  return parse_settings(bytes, path, kind, known, extras);
+  const auto file = posix::read_file(path, file_bytes_max + 1);
+  if (file.error != 0) return fail(Errc::io_error, "cannot read " + path + ": " + file.reason());
+  if (file.bytes.size() > file_bytes_max) return fail(Errc::too_large, "cannot read " + path + ": the file is larger than 1 MiB");
+  return parse_settings(file.bytes, path, kind, known, extras);
 }
 
 void apply_extras(const std::string& program, const FileExtras& extras) {

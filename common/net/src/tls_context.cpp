@@ -12,16 +12,15 @@
 #include <array>
 #include <cerrno>
 #include <cstring>
-#include <fstream>
 #include <map>
 #include <mutex>
 #include <new>
-#include <sstream>
 #include <system_error>
 #include <utility>
 
 #include "certificate_rules.hpp"
 #include "conclave/net/certificate_text.hpp"
+#include "conclave/posix/read_file.hpp"
 #include "handshake_rules.hpp"
 #include "latest_rules.hpp"
 
@@ -72,11 +71,7 @@ Result<void> check_readable(const char* what, const std::string& file) {
   struct stat info {};
   int code = ::stat(file.c_str(), &info) == 0 ? 0 : errno;
   if (code == 0 && S_ISDIR(info.st_mode)) code = EISDIR;
-  if (code == 0 && S_ISREG(info.st_mode)) {
-    const int descriptor = ::open(file.c_str(), O_RDONLY | O_CLOEXEC);
-    if (descriptor < 0) code = errno;
-    if (descriptor >= 0) ::close(descriptor);
-  }
+  if (code == 0 && S_ISREG(info.st_mode)) code = posix::read_file(file, 0).error;
   if (code != 0) return cannot_use(what, file, std::generic_category().message(code));
   return {};
 }
@@ -92,9 +87,8 @@ std::string stamp_of(const char* file) {
 /// Of a regular file's contents. Anything else counts as empty, because a pipe can be read only once.
 std::string digest_of(const std::string& file) {
   struct stat info {};
-  std::ostringstream contents;
-  if (::stat(file.c_str(), &info) == 0 && S_ISREG(info.st_mode)) contents << std::ifstream(file, std::ios::binary).rdbuf();
-  const std::string bytes = contents.str();
+  const bool is_regular = ::stat(file.c_str(), &info) == 0 && S_ISREG(info.st_mode);
+  const std::string bytes = is_regular ? posix::read_file(file).bytes : std::string();
   std::array<unsigned char, SHA256_DIGEST_LENGTH> digest{};
   SHA256(reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size(), digest.data());
   return {digest.begin(), digest.end()};

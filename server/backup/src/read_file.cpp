@@ -9,6 +9,8 @@
 #include <system_error>
 #include <utility>
 
+#include "conclave/posix/read_file.hpp"
+
 namespace conclave::backup {
 namespace {
 
@@ -72,19 +74,9 @@ Result<void> read_pieces(const std::filesystem::path& path, const std::function<
 }
 
 Result<std::string> read_start(const std::filesystem::path& path, std::size_t count) {
-  const OpenFile file(path, O_RDONLY);
-  if (file.fd < 0) return file_error("open", path, errno);
-  std::string bytes(count, '\0');
-  std::size_t got = 0;
-  while (got < count) {
-    const ::ssize_t more = ::read(file.fd, bytes.data() + got, count - got);
-    if (more < 0 && errno == EINTR) continue;
-    if (more < 0) return file_error("read", path, errno);
-    if (more == 0) break;
-    got += static_cast<std::size_t>(more);
-  }
-  bytes.resize(got);
-  return bytes;
+  auto file = posix::read_file(path, count);
+  if (file.error != 0) return file_error(file.opened ? "read" : "open", path, file.error);
+  return std::move(file.bytes);
 }
 
 Result<FileTail> read_tail(const std::filesystem::path& path, std::size_t count) {

@@ -8,13 +8,11 @@
 
 #include <algorithm>
 #include <array>
-#include <cerrno>
 #include <cmath>
-#include <fstream>
 #include <set>
-#include <system_error>
 
 #include "conclave/base/text.hpp"
+#include "conclave/posix/read_file.hpp"
 #include "etcd_flags.hpp"
 
 namespace conclave::options {
@@ -246,13 +244,11 @@ class EtcdFileReader {
 }  // namespace
 
 Result<FileSettings> read_etcd_config_file(const std::string& path) {
-  std::ifstream file(path, std::ios::binary);
-  std::string text(config_file_bytes_max + 1, '\0');
-  text.resize(static_cast<std::size_t>(file.read(text.data(), std::ssize(text)).gcount()));
-  if (!file.is_open() || file.bad())
-    return fail(Errc::invalid_argument, "--config-file: cannot read " + path + ": " + std::generic_category().message(errno));
-  if (text.size() > config_file_bytes_max) return fail(Errc::invalid_argument, "--config-file: " + path + " is larger than 1 MiB");
-  const auto decoded = decode_text(text, path);
+  const auto file = posix::read_file(path, config_file_bytes_max + 1);
+  if (file.error != 0) return fail(Errc::invalid_argument, "--config-file: cannot read " + path + ": " + file.reason());
+  if (file.bytes.size() > config_file_bytes_max)
+    return fail(Errc::invalid_argument, "--config-file: " + path + " is larger than 1 MiB");
+  const auto decoded = decode_text(file.bytes, path);
   if (!decoded) return fail(Errc::invalid_argument, decoded.error().context);
   FileSettings settings;
   try {

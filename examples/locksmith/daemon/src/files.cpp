@@ -11,6 +11,7 @@
 #include <thread>
 #include <utility>
 
+#include "conclave/posix/read_file.hpp"
 #include "conclave/program/atomic_file.hpp"
 #include "conclave/program/input.hpp"
 
@@ -53,23 +54,11 @@ StateDirectory::~StateDirectory() {
 Result<void> StateDirectory::save(const std::string& journal) const { return program::write_atomically(journal_path(), journal); }
 
 Result<std::optional<Journal>> StateDirectory::load() const {
-  const int file = ::open(journal_path().c_str(), O_RDONLY | O_CLOEXEC);
-  if (file < 0 && errno == ENOENT) return std::optional<Journal>();
-  if (file < 0) return failed("cannot open " + journal_path());
-  std::string bytes(journal_bytes_max + 1, '\0');
-  std::size_t size = 0;
-  ssize_t count = 0;
-  while (size < bytes.size() && (count = ::read(file, bytes.data() + size, bytes.size() - size)) != 0) {
-    if (count < 0 && errno == EINTR) continue;
-    if (count < 0) break;
-    size += static_cast<std::size_t>(count);
-  }
-  const int why = errno;
-  close(file);
-  errno = why;
-  if (count < 0) return failed("cannot read " + journal_path());
-  bytes.resize(size);
-  auto journal = decode_journal(bytes);
+  const auto file = posix::read_file(journal_path(), journal_bytes_max + 1);
+  if (!file.opened && file.error == ENOENT) return std::optional<Journal>();
+  if (file.error != 0)
+    return fail(Errc::io_error, (file.opened ? "cannot read " : "cannot open ") + journal_path() + ": " + file.reason());
+  auto journal = decode_journal(file.bytes);
   if (!journal)
     return fail(journal.error().code,
                 journal_path() + ": " + journal.error().context +

@@ -9,6 +9,7 @@
 #include <nlohmann/json.hpp>
 
 #include "conclave/base/assert.hpp"
+#include "conclave/posix/read_file.hpp"
 #include "conclave/program/atomic_file.hpp"
 #include "run_files.hpp"
 
@@ -20,13 +21,7 @@ constexpr std::size_t reboot_word_bytes_max = 64;
 constexpr std::size_t reboot_status_bytes_max = std::size_t{1} << 20U;
 
 std::string read_without_link(const std::filesystem::path& path, std::size_t bytes_max) {
-  const int file = ::open(path.c_str(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-  if (file < 0) return {};
-  std::string text(bytes_max, '\0');
-  const ssize_t count = ::read(file, text.data(), text.size());
-  ::close(file);
-  text.resize(count < 0 ? 0 : static_cast<std::size_t>(count));
-  return text;
+  return posix::read_file(path, bytes_max, O_NOFOLLOW | O_NONBLOCK).bytes;
 }
 
 }  // namespace

@@ -1,10 +1,10 @@
 #include "run_files.hpp"
 
 #include <charconv>
-#include <fstream>
 #include <nlohmann/json.hpp>
 #include <sstream>
 
+#include "conclave/posix/read_file.hpp"
 #include "conclave/program/atomic_file.hpp"
 
 namespace conclave::scheduler {
@@ -63,11 +63,8 @@ Result<void> write_whole(const std::filesystem::path& path, const std::string& t
 }
 
 std::optional<std::string> read_whole(const std::filesystem::path& path) {
-  std::ifstream file(path, std::ios::binary);
-  if (!file) return std::nullopt;
-  std::ostringstream text;
-  text << file.rdbuf();
-  return text.str();
+  auto file = posix::read_file(path);
+  return file.opened ? std::optional(std::move(file.bytes)) : std::nullopt;
 }
 
 std::string to_text(const ProcessMark& mark) { return std::to_string(mark.pid) + " " + std::to_string(mark.started) + "\n"; }

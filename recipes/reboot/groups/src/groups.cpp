@@ -1,10 +1,9 @@
 #include "conclave/locksmith/groups.hpp"
 
-#include <fstream>
-
 #include "conclave/base/text.hpp"
 #include "conclave/command_line/zones.hpp"
 #include "conclave/locksmith_fleet/group.hpp"
+#include "conclave/posix/read_file.hpp"
 #include "conclave/program/process.hpp"
 #include "conclave/recipes/own/run.hpp"
 #include "conclave/recipes_core/names.hpp"
@@ -36,11 +35,7 @@ Result<void> check_zone_of(const Policy& policy) {
 
 /// Empty if it cannot be read.
 std::string first_line_of(const std::string& path) {
-  std::ifstream file(path, std::ios::binary);
-  std::string bytes(4096, '\0');
-  file.read(bytes.data(), static_cast<std::streamsize>(bytes.size()));
-  bytes.resize(static_cast<std::size_t>(file.gcount()));
-  const std::string text = decode_text(bytes, path).value_or("");
+  const std::string text = decode_text(posix::read_file(path, 4096).bytes, path).value_or("");
   const std::string line = text.substr(0, text.find('\n'));
   return line.substr(0, line.find_last_not_of(" \t") + 1);
 }

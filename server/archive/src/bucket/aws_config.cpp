@@ -9,19 +9,15 @@
 #include <cerrno>
 #include <cstdio>
 #include <cstdlib>
-#include <memory>
 #include <system_error>
 
 #include "aws_responses.hpp"
+#include "conclave/posix/read_file.hpp"
 #include "limits.hpp"
 #include "url.hpp"
 
 namespace conclave::archive {
 namespace {
-
-struct CloseFile {
-  void operator()(std::FILE* file) const { static_cast<void>(std::fclose(file)); }
-};
 
 std::string value_in(const IniSection& section, const std::string& name) {
   const auto found = section.find(name);
@@ -59,16 +55,10 @@ Result<std::string> read_settings_file(const std::string& path) {
   const auto failed = [&](int code) {
     return fail(code == ENOENT ? Errc::key_not_found : Errc::io_error, path + ": " + std::generic_category().message(code));
   };
-  const std::unique_ptr<std::FILE, CloseFile> file(std::fopen(path.c_str(), "rbe"));
-  if (!file) return failed(errno);
-  std::string text;
-  std::array<char, 4096> buffer{};
-  while (const std::size_t count = std::fread(buffer.data(), 1, buffer.size(), file.get())) {
-    text.append(buffer.data(), count);
-    if (text.size() > settings_bytes_max) return failed(EFBIG);
-  }
-  if (std::ferror(file.get()) != 0) return failed(errno);
-  return text;
+  auto file = posix::read_file(path, settings_bytes_max + 1);
+  if (file.error != 0) return failed(file.error);
+  if (file.bytes.size() > settings_bytes_max) return failed(EFBIG);
+  return std::move(file.bytes);
 }
 
 std::string AwsProfile::get(const std::string& setting) const {

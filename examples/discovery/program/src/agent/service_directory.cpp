@@ -6,10 +6,10 @@
 #include <asio/buffer.hpp>
 #include <cstring>
 #include <filesystem>
-#include <fstream>
 #include <memory>
 
 #include "command_line.hpp"
+#include "conclave/posix/read_file.hpp"
 
 namespace conclave::discovery {
 namespace {
@@ -20,11 +20,8 @@ constexpr std::size_t file_bytes_max = 64 * 1024;
 std::optional<std::string> service_text(const std::filesystem::directory_entry& entry) {
   std::error_code ignored;
   if (entry.is_fifo(ignored)) return std::nullopt;  // opening it would block
-  std::ifstream stream(entry.path(), std::ios::binary);
-  std::string text(file_bytes_max + 1, '\0');
-  stream.read(text.data(), static_cast<std::streamsize>(text.size()));
-  text.resize(static_cast<std::size_t>(stream.gcount()));
-  return stream.eof() ? std::optional(std::move(text)) : std::nullopt;
+  auto file = posix::read_file(entry.path(), file_bytes_max + 1);
+  return file.error == 0 && file.bytes.size() <= file_bytes_max ? std::optional(std::move(file.bytes)) : std::nullopt;
 }
 
 }  // namespace

@@ -5,9 +5,8 @@
 
 #include <cstring>
 #include <filesystem>
-#include <fstream>
-#include <sstream>
 
+#include "conclave/posix/read_file.hpp"
 #include "conclave/program/atomic_file.hpp"
 #include "conclave/program/process.hpp"
 
@@ -43,11 +42,8 @@ std::string real_path(const std::string& path) {
 }
 
 bool has_text(const std::string& path, const std::string& text) {
-  std::ifstream file(path, std::ios::binary);
-  if (!file) return false;
-  std::ostringstream there;
-  there << file.rdbuf();
-  return there.str() == text;
+  const auto file = posix::read_file(path);
+  return file.opened && file.bytes == text;
 }
 
 Result<void> run_command(const std::string& command, std::map<std::string, std::string> variables,
