@@ -12,6 +12,8 @@
 #include <cstdio>
 #include <cstdlib>
 
+#include "conclave/posix/signals.hpp"
+
 namespace conclave::ctl {
 namespace {
 
@@ -26,12 +28,9 @@ bool was_ignored(int signal) {
 
 /// Does to this process what the signal does to one that does not know it.
 void suffer(int signal) {
-  sigset_t set;
-  sigemptyset(&set);
-  sigaddset(&set, signal);
   raise(signal);
-  pthread_sigmask(SIG_UNBLOCK, &set, nullptr);
-  pthread_sigmask(SIG_BLOCK, &set, nullptr);
+  posix::unblock_signals({signal});
+  posix::block_signals({signal});
 }
 
 }  // namespace

@@ -2,34 +2,15 @@
 
 #include <csignal>
 
+#include "conclave/posix/signals.hpp"
 #include "io_thread_state.hpp"
 
 namespace conclave {
-namespace {
-
-/// Blocks signals in the threads that are started while it lives: they belong to the program's own threads. Faults stay
-/// unblocked, or the program's crash handler would not run for them.
-class SignalsBlocked {
- public:
-  SignalsBlocked() {
-    sigset_t all;
-    sigfillset(&all);
-    for (const int fault : {SIGSEGV, SIGBUS, SIGFPE, SIGILL}) sigdelset(&all, fault);
-    pthread_sigmask(SIG_SETMASK, &all, &before_);
-  }
-  ~SignalsBlocked() { pthread_sigmask(SIG_SETMASK, &before_, nullptr); }
-  SignalsBlocked(const SignalsBlocked&) = delete;
-  SignalsBlocked& operator=(const SignalsBlocked&) = delete;
-
- private:
-  sigset_t before_{};
-};
-
-}  // namespace
 
 std::shared_ptr<IoThread> IoThread::start() {
   auto state = std::make_shared<State>();
-  const SignalsBlocked blocked;
+  // Signals belong to the program's own threads. Faults stay unblocked, or the program's crash handler would not run for them.
+  const posix::SignalsBlocked blocked({SIGSEGV, SIGBUS, SIGFPE, SIGILL});
   state->thread = std::thread([state] { state->run(); });
   return std::shared_ptr<IoThread>(new IoThread(std::move(state)));
 }

@@ -12,6 +12,8 @@
 #include <cstring>
 #include <string_view>
 
+#include "conclave/posix/signals.hpp"
+
 namespace conclave::testing {
 
 ReservedPort::ReservedPort() : socket_(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
@@ -46,10 +48,8 @@ Result<void> MemberProcess::spawn() {
   const ::pid_t parent = ::getpid();
   const ::pid_t child = ::fork();
   if (child == 0) {  // the parent has threads, so nothing here may allocate or lock
-    sigset_t none;
-    sigemptyset(&none);
     if (::prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || ::getppid() != parent) ::_exit(1);
-    ::sigprocmask(SIG_SETMASK, &none, nullptr);
+    posix::unblock_all_signals();
     ::dup2(output, STDOUT_FILENO);
     ::dup2(output, STDERR_FILENO);
     ::closefrom(STDERR_FILENO + 1);

@@ -8,6 +8,8 @@
 #include <cstdio>
 #include <cstring>
 
+#include "conclave/posix/signals.hpp"
+
 namespace conclave::command_line {
 namespace {
 
@@ -38,10 +40,7 @@ int finish_output(const std::string& program, int code) {
   if (flush_output()) return code;
   if (first_failure == EPIPE || (first_failure == 0 && !has_reader())) {
     signal(SIGPIPE, SIG_DFL);
-    sigset_t set;
-    sigemptyset(&set);
-    sigaddset(&set, SIGPIPE);
-    pthread_sigmask(SIG_UNBLOCK, &set, nullptr);
+    posix::unblock_signals({SIGPIPE});
     raise(SIGPIPE);
   }
   std::fprintf(stderr, "%s: cannot write to standard output%s%s\n", program.c_str(), first_failure == 0 ? "" : ": ",

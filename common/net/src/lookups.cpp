@@ -1,20 +1,20 @@
 #include "conclave/net/lookups.hpp"
 
 #include <netdb.h>
-#include <pthread.h>
 
 #include <algorithm>
 #include <asio/executor_work_guard.hpp>
 #include <asio/post.hpp>
 #include <cerrno>
 #include <chrono>
-#include <csignal>
 #include <map>
 #include <mutex>
 #include <optional>
 #include <system_error>
 #include <thread>
 #include <utility>
+
+#include "conclave/posix/signals.hpp"
 
 namespace conclave::net {
 namespace {
@@ -47,17 +47,8 @@ Addresses look_up(const std::string& host) {
 
 /// Signals belong to the program's own threads.
 void start_detached(const std::function<void()>& work) {
-  sigset_t all;
-  sigset_t before;
-  sigfillset(&all);
-  pthread_sigmask(SIG_SETMASK, &all, &before);
-  try {
-    std::thread(work).detach();
-  } catch (...) {
-    pthread_sigmask(SIG_SETMASK, &before, nullptr);
-    throw;
-  }
-  pthread_sigmask(SIG_SETMASK, &before, nullptr);
+  const posix::SignalsBlocked blocked;
+  std::thread(work).detach();
 }
 
 }  // namespace

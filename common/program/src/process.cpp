@@ -16,6 +16,7 @@
 
 #include "conclave/base/assert.hpp"
 #include "conclave/base/duration_text.hpp"
+#include "conclave/posix/signals.hpp"
 
 namespace conclave::program {
 namespace {
@@ -85,9 +86,7 @@ int execute(const SpawnOptions& options, char* const* arguments, char* const* en
     if (::sigaction(number, nullptr, &action) != 0 || action.sa_handler == SIG_DFL) continue;
     if (action.sa_handler != SIG_IGN || options.reset_ignored_signals) ::signal(number, SIG_DFL);
   }
-  ::sigset_t none;
-  ::sigemptyset(&none);
-  ::pthread_sigmask(SIG_SETMASK, &none, nullptr);
+  posix::unblock_all_signals();
   if (const int failure = options.before_exec ? options.before_exec() : 0; failure != 0) return failure;
   ::execvpe(arguments[0], arguments, environment);
   return errno;
@@ -135,12 +134,10 @@ Result<::pid_t> spawn(const SpawnOptions& options, int* error_number) {
   const std::vector<char*> arguments = pointers_to(options.command), environment = pointers_to(variables);
   Pipe failure;
   if (!failure.open()) return cannot_run(options, errno, error_number);
-  ::sigset_t all, before;
-  ::sigfillset(&all);
-  ::pthread_sigmask(SIG_SETMASK, &all, &before);
+  std::optional<posix::SignalsBlocked> blocked(std::in_place);
   const ::pid_t child = start_child(options, arguments.data(), environment.data(), failure.write_end);
   int number = errno;
-  ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
+  blocked.reset();
   if (child < 0) return cannot_run(options, number, error_number);
   ::close(std::exchange(failure.write_end, -1));
   ::ssize_t count = 0;

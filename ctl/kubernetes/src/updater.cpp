@@ -2,6 +2,7 @@
 #include <cstdio>
 #include <thread>
 
+#include "conclave/posix/signals.hpp"
 #include "conclave/program/member_probe.hpp"
 #include "conclave/rollout/next_restart.hpp"
 #include "verbs.hpp"
@@ -29,12 +30,9 @@ Result<void> probe_cluster(rollout::Observation& seen, const program::Connection
 /// An upgrade replaces the updater just as it begins to evict. The API server charges the budget before it deletes the pod, so a
 /// request that is cut off in between blocks all evictions for two minutes.
 Result<void> restart_uninterrupted(Resources& resources, const std::string& pod, bool force) {
-  sigset_t term;
-  sigemptyset(&term);
-  sigaddset(&term, SIGTERM);
-  pthread_sigmask(SIG_BLOCK, &term, nullptr);
+  posix::block_signals({SIGTERM});
   auto done = resources.restart(pod, force);
-  pthread_sigmask(SIG_UNBLOCK, &term, nullptr);
+  posix::unblock_signals({SIGTERM});
   return done;
 }
 

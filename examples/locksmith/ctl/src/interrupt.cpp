@@ -1,50 +1,34 @@
 #include "interrupt.hpp"
 
-#include <pthread.h>
 #include <unistd.h>
 
 #include <csignal>
+
+#include "conclave/posix/signals.hpp"
 
 namespace conclave::locksmith::ctl {
 namespace {
 
 constexpr int ended_signal = SIGUSR1;
-
-sigset_t watched() {
-  sigset_t set;
-  sigemptyset(&set);
-  for (const int number : {SIGINT, SIGTERM, ended_signal}) sigaddset(&set, number);
-  return set;
-}
-
-void unblock(int number) {
-  sigset_t set;
-  sigemptyset(&set);
-  sigaddset(&set, number);
-  pthread_sigmask(SIG_UNBLOCK, &set, nullptr);
-}
+constexpr posix::Signals watched_signals{SIGINT, SIGTERM, ended_signal};
 
 }  // namespace
 
 void hold_signals() {
   std::signal(SIGPIPE, SIG_IGN);
-  const sigset_t set = watched();
-  pthread_sigmask(SIG_BLOCK, &set, nullptr);
+  posix::block_signals(watched_signals);
 }
 
-void release_signals() {
-  for (const int number : {SIGINT, SIGTERM}) unblock(number);
-}
+void release_signals() { posix::unblock_signals({SIGINT, SIGTERM}); }
 
 /// A signal is kept pending until it is waited for, so none is missed whenever it comes.
 void await_end(const std::function<void()>& stop) {
-  const sigset_t set = watched();
   while (true) {
-    const int number = sigwaitinfo(&set, nullptr);
+    const auto number = posix::wait_for_signal(watched_signals);
     if (number == ended_signal) return;
-    if (number < 0) continue;
+    if (!number) continue;
     stop();
-    unblock(number);  // the second one ends the program as usual
+    posix::unblock_signals({*number});  // the second one ends the program as usual
   }
 }
 

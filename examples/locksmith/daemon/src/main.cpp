@@ -1,4 +1,3 @@
-#include <pthread.h>
 #include <signal.h>
 #include <systemd/sd-daemon.h>
 #include <unistd.h>
@@ -18,6 +17,7 @@
 #include "conclave/recipes/own/run.hpp"
 #include "conclave/command_line/parse.hpp"
 #include "conclave/locksmith_metrics/daemon_metrics.hpp"
+#include "conclave/posix/signals.hpp"
 #include "conclave/program/connection.hpp"
 #include "conclave/program/connection_events.hpp"
 #include "host.hpp"
@@ -37,21 +37,7 @@ int complain(const Error& error) {
 }
 
 /// Signals come to the main thread alone, which waits for them.
-sigset_t take_signals() {
-  sigset_t signals;
-  sigemptyset(&signals);
-  for (const int number : {SIGTERM, SIGINT, SIGHUP, SIGUSR1}) sigaddset(&signals, number);
-  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
-  signal(SIGPIPE, SIG_IGN);
-  return signals;
-}
-
-/// The next signal, or nothing after `pause`. Zero: waits for as long as it takes.
-std::optional<int> next_signal(const sigset_t& signals, std::chrono::microseconds pause) {
-  const timespec longest{pause.count() / 1'000'000, pause.count() % 1'000'000 * 1'000};
-  const int number = pause.count() == 0 ? sigwaitinfo(&signals, nullptr) : sigtimedwait(&signals, nullptr, &longest);
-  return number < 0 ? std::nullopt : std::optional(number);
-}
+constexpr posix::Signals awaited_signals{SIGTERM, SIGINT, SIGHUP, SIGUSR1};
 
 /// How often systemd wants to hear that this is alive; zero: never.
 std::chrono::microseconds watchdog_pause() {
@@ -61,10 +47,10 @@ std::chrono::microseconds watchdog_pause() {
 
 /// Ends with SIGTERM or SIGINT, or SIGUSR1, which the daemon sends itself when it cannot go on. SIGHUP: looks at its machine at
 /// once. That the daemon is alive is told by the thread that does its work.
-void serve(const sigset_t& signals, ClientLoop& loop, const std::shared_ptr<fleet::Agent>& agent) {
+void serve(ClientLoop& loop, const std::shared_ptr<fleet::Agent>& agent) {
   const auto pause = watchdog_pause();
   while (true) {
-    const auto number = next_signal(signals, pause);
+    const auto number = posix::wait_for_signal(awaited_signals, pause.count() > 0 ? std::optional(pause) : std::nullopt);
     if (number && *number != SIGHUP) return;
     if (number) loop.post([agent] { agent->look_now(); });
     if (pause.count() > 0) loop.post([] { (void)sd_notify(0, "WATCHDOG=1"); });
@@ -110,7 +96,8 @@ class ConnectionStatus {
 
 int run(Options options) {
   warn_of_empty_variables();
-  const sigset_t signals = take_signals();
+  posix::block_signals(awaited_signals);
+  signal(SIGPIPE, SIG_IGN);
   auto machine = this_machine(options.machine_files);
   if (!machine) return complain(machine.error());
   options.agent.machine = std::move(*machine);
@@ -149,7 +136,7 @@ int run(Options options) {
     agent->start(std::move(*journal));
   });
   (void)sd_notify(0, "READY=1");
-  serve(signals, *base.loop, agent);
+  serve(*base.loop, agent);
   (void)sd_notify(0, "STOPPING=1");
   std::promise<void> stopped;
   if (base.loop->post([&] {

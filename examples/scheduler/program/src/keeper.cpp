@@ -17,6 +17,7 @@
 #include <set>
 #include <sstream>
 
+#include "conclave/posix/signals.hpp"
 #include "conclave/program/process.hpp"
 #include "conclave/scheduler_core/lost_runs.hpp"
 #include "control_groups.hpp"
@@ -327,9 +328,7 @@ int keep(const std::vector<std::string>& words) {
   sigaction(SIGTERM, &action, nullptr);
   signal(SIGPIPE, SIG_IGN);
   signal(SIGCHLD, SIG_DFL);
-  sigset_t none;
-  sigemptyset(&none);
-  sigprocmask(SIG_SETMASK, &none, nullptr);
+  posix::unblock_all_signals();
   prctl(PR_SET_CHILD_SUBREAPER, 1);
   const auto fence = Fence::open(words[1]);
   const auto text = read_whole(files.order());

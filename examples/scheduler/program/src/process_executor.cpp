@@ -10,6 +10,7 @@
 #include <cstring>
 #include <thread>
 
+#include "conclave/posix/signals.hpp"
 #include "conclave/program/process.hpp"
 #include "conclave/scheduler_core/lost_runs.hpp"
 
@@ -149,10 +150,8 @@ Result<void> ProcessExecutor::prepare(const RunOrder& order, const RunFiles& fil
 
 Result<ProcessMark> ProcessExecutor::spawn(const RunFiles& files) const {
   const auto hold_sigterm = [] {  // until the keeper has installed its handler
-    sigset_t term;
-    sigemptyset(&term);
-    sigaddset(&term, SIGTERM);
-    return pthread_sigmask(SIG_BLOCK, &term, nullptr);
+    posix::block_signals({SIGTERM});
+    return 0;
   };
   const auto pid = program::spawn(
       {.command = {"/proc/self/exe", "keep", files.directory, state_ / "fence", std::to_string(options_.output_limit)},

@@ -4,6 +4,7 @@
 
 #include <future>
 
+#include "conclave/posix/signals.hpp"
 #include "conclave/recipes_core/place.hpp"
 
 namespace conclave::scheduler {
@@ -49,16 +50,10 @@ std::string denial_text(const Session& session, const Error& error) {
 
 }  // namespace
 
-Supervisor::Supervisor() {
-  sigemptyset(&signals_);
-  sigaddset(&signals_, SIGTERM);
-  sigaddset(&signals_, SIGINT);
-  pthread_sigmask(SIG_BLOCK, &signals_, nullptr);
-}
+Supervisor::Supervisor() { posix::block_signals({SIGTERM, SIGINT}); }
 
 std::optional<Supervisor::End> Supervisor::await_end(milliseconds patience) const {
-  const timespec span{patience.count() / 1000, patience.count() % 1000 * 1'000'000};
-  if (const int signal = sigtimedwait(&signals_, nullptr, &span); signal >= 0) return signal == SIGINT ? End::stop : End::restart;
+  if (const auto signal = posix::wait_for_signal({SIGTERM, SIGINT}, patience)) return *signal == SIGINT ? End::stop : End::restart;
   return std::nullopt;
 }
 

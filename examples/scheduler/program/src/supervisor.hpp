@@ -1,6 +1,5 @@
 #pragma once
 
-#include <csignal>
 #include <functional>
 
 #include "session.hpp"
@@ -24,8 +23,6 @@ class Supervisor {
  private:
   [[nodiscard]] std::optional<End> await_end(milliseconds patience) const;
   [[nodiscard]] std::optional<End> await_rights(const Session& session) const;
-
-  sigset_t signals_{};
 };
 
 }  // namespace conclave::scheduler
