@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
-#include <cstdio>
 
 #include "conclave/base/text.hpp"
+#include "conclave/base/utc_text.hpp"
 
 namespace conclave::terminal {
 namespace {
@@ -58,27 +58,10 @@ bool is_wide(char32_t point) {
 
 std::size_t columns_of(char32_t point) { return is_combining(point) ? 0 : is_wide(point) ? 2 : 1; }
 
-struct Civil {
-  std::int64_t year;
-  unsigned month, day, hour, minute, second;
-};
-
-std::optional<Civil> civil_of(std::int64_t millis) {
+bool has_four_digit_year(std::int64_t millis) {
   using namespace std::chrono;
   const sys_time<milliseconds> time{milliseconds(millis)};
-  if (time < sys_days(year(0) / 1 / 1) || time >= sys_days(year(10000) / 1 / 1)) return std::nullopt;
-  const year_month_day date(floor<days>(time));
-  const hh_mm_ss clock(time - floor<days>(time));
-  const auto number = [](auto value) { return static_cast<unsigned>(value); };
-  return Civil{static_cast<int>(date.year()), number(date.month()), number(date.day()), number(clock.hours().count()),
-               number(clock.minutes().count()), number(clock.seconds().count())};
-}
-
-std::string formatted(const Civil& civil, char between) {
-  std::array<char, 64> text{};
-  std::snprintf(text.data(), text.size(), "%04u-%02u-%02u%c%02u:%02u:%02uZ", static_cast<unsigned>(civil.year), civil.month,
-                civil.day, between, civil.hour, civil.minute, civil.second);
-  return text.data();
+  return time >= sys_days(year(0) / 1 / 1) && time < sys_days(year(10000) / 1 / 1);
 }
 
 std::string padded(std::int64_t number) { return (number < 10 ? "0" : "") + std::to_string(number); }
@@ -136,14 +119,12 @@ std::string span_text(std::int64_t millis) {
 }
 
 std::string time_text(std::int64_t millis_since_1970) {
-  const auto civil = civil_of(millis_since_1970);
-  return civil ? formatted(*civil, ' ') : "-";
+  return has_four_digit_year(millis_since_1970) ? utc_text(millis_since_1970, ' ') + "Z" : "-";
 }
 
 std::optional<std::string> rfc3339(std::int64_t millis_since_1970) {
-  const auto civil = civil_of(millis_since_1970);
-  if (!civil) return std::nullopt;
-  return formatted(*civil, 'T');
+  if (!has_four_digit_year(millis_since_1970)) return std::nullopt;
+  return utc_text(millis_since_1970) + "Z";
 }
 
 std::string count_text(std::uint64_t count, std::string_view singular, std::string_view plural) {

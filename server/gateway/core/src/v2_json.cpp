@@ -2,9 +2,9 @@
 
 #include <algorithm>
 #include <array>
-#include <chrono>
 #include <span>
 
+#include "conclave/base/utc_text.hpp"
 #include "conclave/gateway_core/json_writer.hpp"
 #include "conclave/gateway_core/v2_stats.hpp"
 #include "conclave/gateway_core/v2_tree.hpp"
@@ -67,14 +67,7 @@ bool shows_value(Action action) {
 }  // namespace
 
 std::string time_text(std::int64_t since_1970_ms) {
-  using namespace std::chrono;
-  const sys_time<milliseconds> time{milliseconds(since_1970_ms)};
-  const auto day = floor<days>(time);
-  const year_month_day date(day);
-  const hh_mm_ss clock(floor<milliseconds>(time - day));
-  std::string out =
-      absl::StrFormat("%04d-%02d-%02dT%02d:%02d:%02d.%03d", int{date.year()}, unsigned{date.month()}, unsigned{date.day()},
-                      clock.hours().count(), clock.minutes().count(), clock.seconds().count(), clock.subseconds().count());
+  std::string out = absl::StrFormat("%s.%03d", utc_text(since_1970_ms), (since_1970_ms % 1000 + 1000) % 1000);
   out.erase(out.find_last_not_of('0') + 1);
   if (out.back() == '.') out.pop_back();
   return out + "Z";

@@ -1,9 +1,9 @@
 #include "conclave/lifecycle_core/newest_copy.hpp"
 
 #include <algorithm>
-#include <chrono>
 #include <tuple>
 
+#include "conclave/base/utc_text.hpp"
 #include "mutants.hpp"
 
 namespace conclave::lifecycle {
@@ -72,17 +72,6 @@ bool is_preferred(const History& one, const History& other) {
   return one.newest->revision > other.newest->revision;  // each restore raises the revision by a margin
 }
 
-std::string utc_text(std::int64_t millis) {
-  const std::chrono::sys_seconds time{std::chrono::seconds(millis / 1000)};
-  const auto day = std::chrono::floor<std::chrono::days>(time);
-  const std::chrono::year_month_day date(day);
-  const std::chrono::hh_mm_ss of_day(time - day);
-  const auto two = [](auto number) { return (number < 10 ? "0" : "") + std::to_string(number); };
-  return std::to_string(static_cast<int>(date.year())) + "-" + two(static_cast<unsigned>(date.month())) + "-" +
-         two(static_cast<unsigned>(date.day())) + "T" + two(of_day.hours().count()) + ":" + two(of_day.minutes().count()) + ":" +
-         two(of_day.seconds().count()) + "Z";
-}
-
 StateCopy copy_of_older_program(const PeerAnswer& answer) {
   StateCopy copy{.cluster = answer.cluster, .timeline = answer.timeline, .parent = answer.parent_timeline};
   copy.term = answer.last.term;
@@ -148,7 +137,7 @@ std::string name_of(const StateCopy& copy) {
 std::string describe(const StateCopy& copy) {
   return name_of(copy) + " (" +
          (copy.revision.is_zero() ? "log entry " + to_string(copy.index) : "revision " + to_string(copy.revision)) +
-         (copy.millis == 0 ? "" : ", " + utc_text(copy.millis)) + ")";
+         (copy.millis == 0 ? "" : ", " + utc_text(copy.millis) + "Z") + ")";
 }
 
 std::string describe_loss(const StateCopy& chosen, const StateCopy& other) {
