@@ -1,53 +1,43 @@
 #include "conclave/recipes_core/item_record.hpp"
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
+
+#include "conclave/base/lenient_json.hpp"
 
 namespace conclave::recipes::core {
 namespace {
 
-using Json = nlohmann::json;
+using lenient::always;
+using lenient::Json;
+using lenient::unless_empty;
 
 constexpr std::size_t id_bytes_max = 128;
 
-std::string text_in(const Json& json, const char* name) {
-  const auto found = json.find(name);
-  return found != json.end() && found->is_string() ? found->get<std::string>() : std::string();
-}
-
-std::uint64_t number_in(const Json& json, const char* name, std::uint64_t otherwise) {
-  const auto found = json.find(name);
-  return found != json.end() && found->is_number_unsigned() ? found->get<std::uint64_t>() : otherwise;
-}
+constexpr std::tuple item_fields{
+    always("item", &ItemRecord::item),
+    always("attempts", &ItemRecord::attempts),
+    always("attempts_max", &ItemRecord::attempts_max),
+    always("at_ms", &ItemRecord::at_millis),
+    unless_empty("place", &ItemRecord::place),
+    unless_empty("owner", &ItemRecord::owner),
+    unless_empty("error", &ItemRecord::error),
+    unless_empty("claim", &ItemRecord::claim),
+};
 
 }  // namespace
 
 std::string to_json(const ItemRecord& record) {
-  Json json{
-      {"item", record.item}, {"attempts", record.attempts}, {"attempts_max", record.attempts_max}, {"at_ms", record.at_millis}};
+  Json json = lenient::object_of(record, item_fields);
   if (record.priority != 0) json["priority"] = record.priority;
-  if (!record.place.empty()) json["place"] = record.place;
-  if (!record.owner.empty()) json["owner"] = record.owner;
-  if (!record.error.empty()) json["error"] = record.error;
-  if (!record.claim.empty()) json["claim"] = record.claim;
-  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+  return lenient::text_of(json);
 }
 
 std::optional<ItemRecord> item_from_json(std::string_view text) {
-  const Json json = Json::parse(text, nullptr, false);
-  if (!json.is_object()) return std::nullopt;
-  ItemRecord record;
-  record.item = text_in(json, "item");
+  const auto json = lenient::object_from(text);
+  if (!json) return std::nullopt;
+  ItemRecord record = lenient::record_in(*json, item_fields);
   if (!check_item_id(record.item)) return std::nullopt;
-  record.priority = static_cast<unsigned>(std::min<std::uint64_t>(number_in(json, "priority", 0), priority_max));
-  record.attempts = number_in(json, "attempts", 0);
-  record.attempts_max = number_in(json, "attempts_max", record.attempts_max);
-  record.place = text_in(json, "place");
-  record.owner = text_in(json, "owner");
-  const auto at = json.find("at_ms");
-  if (at != json.end() && at->is_number_integer()) record.at_millis = at->get<std::int64_t>();
-  record.error = text_in(json, "error");
-  record.claim = text_in(json, "claim");
+  record.priority = static_cast<unsigned>(std::min<std::uint64_t>(lenient::get<std::uint64_t>(*json, "priority"), priority_max));
   return record;
 }
 

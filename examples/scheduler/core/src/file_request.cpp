@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "conclave/base/lenient_json.hpp"
 #include "conclave/scheduler_core/keys.hpp"
-#include "lenient.hpp"
 
 namespace conclave::scheduler {
 

@@ -3,9 +3,9 @@
 #include <set>
 #include <utility>
 
+#include "conclave/base/lenient_json.hpp"
 #include "conclave/scheduler_core/schedule_definition.hpp"
 #include "conclave/scheduler_core/spec.hpp"
-#include "lenient.hpp"
 
 namespace conclave::scheduler {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "lenient.hpp"
+#include "conclave/base/lenient_json.hpp"
 
 namespace conclave::scheduler {
 namespace {

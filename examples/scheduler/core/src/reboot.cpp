@@ -4,28 +4,21 @@
 
 #include <algorithm>
 
-#include "lenient.hpp"
+#include "conclave/base/lenient_json.hpp"
 
 namespace conclave::scheduler {
 
 bool announces_reboot(std::string_view status) {
   const auto json = lenient::object_from(status);
-  if (!json) return false;
-  bool is_needed = false;
-  std::string strategy;
-  lenient::read(*json, "needs_reboot", is_needed);
-  lenient::read(*json, "strategy", strategy);
-  return is_needed && strategy != "off";
+  return json && lenient::get<bool>(*json, "needs_reboot") && lenient::get<std::string>(*json, "strategy") != "off";
 }
 
 bool reports_unhealthy(std::string_view status) {
   const auto json = lenient::object_from(status);
   if (!json) return false;
   bool is_healthy = true;
-  bool has_regressed = false;
   lenient::read(*json, "healthy", is_healthy);
-  lenient::read(*json, "regressed", has_regressed);
-  return !is_healthy || has_regressed;
+  return !is_healthy || lenient::get<bool>(*json, "regressed");
 }
 
 std::string drain_wait_text(std::vector<std::string> jobs) {

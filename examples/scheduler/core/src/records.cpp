@@ -1,37 +1,71 @@
 #include "conclave/scheduler_core/records.hpp"
 
 #include "conclave/base/base64.hpp"
-#include "lenient.hpp"
+#include "resources_json.hpp"
 
 namespace conclave::scheduler {
 namespace {
 
+using lenient::always;
 using lenient::Json;
 using lenient::object_from;
+using lenient::object_of;
 using lenient::read;
 using lenient::text_of;
+using lenient::unless_empty;
 
 constexpr std::string_view stop_cancel = "cancel";
 constexpr std::string_view stop_give_back = "give back";
 
-std::optional<Phase> phase_in(const Json& json) {
-  std::string name;
-  read(json, "phase", name);
-  return phase_from(name);
-}
+constexpr std::tuple job_fields{
+    always("epoch", &JobRecord::epoch),
+    always("submitted_ms", &JobRecord::submitted_ms),
+    always("changed_ms", &JobRecord::changed_ms),
+    unless_empty("failures", &JobRecord::failures),
+    unless_empty("losses", &JobRecord::losses),
+    unless_empty("agent", &JobRecord::agent),
+    unless_empty("reason", &JobRecord::reason),
+    unless_empty("delay_ms", &JobRecord::delay_ms),
+    unless_empty("started_ms", &JobRecord::started_ms),
+    unless_empty("failed_on", &JobRecord::failed_on),
+};
+constexpr std::tuple agent_fields{
+    always("labels", &AgentRecord::labels),
+    always("incarnation", &AgentRecord::incarnation),
+    always("host", &AgentRecord::host),
+    always("since_ms", &AgentRecord::since_ms),
+    unless_empty("leaving", &AgentRecord::leaving),
+    unless_empty("answers", &AgentRecord::answers),
+    unless_empty("reboots", &AgentRecord::reboots),
+    unless_empty("needs_reboot", &AgentRecord::needs_reboot),
+    unless_empty("unhealthy", &AgentRecord::unhealthy),
+    unless_empty("last_resort", &AgentRecord::last_resort),
+};
+constexpr std::tuple run_fields{
+    always("agent", &RunRecord::agent),
+    always("started_ms", &RunRecord::started_ms),
+    unless_empty("exit_code", &RunRecord::exit_code),
+    unless_empty("signal", &RunRecord::signal),
+    unless_empty("reason", &RunRecord::reason),
+    unless_empty("ended_ms", &RunRecord::ended_ms),
+    unless_empty("output_bytes", &RunRecord::output_bytes),
+    unless_empty("never_started", &RunRecord::never_started),
+};
+constexpr std::tuple drain_fields{always("within_ms", &DrainRecord::within_ms), always("reason", &DrainRecord::reason)};
+constexpr std::tuple gone_fields{always("given_up", &GoneRecord::given_up), always("since_ms", &GoneRecord::since_ms)};
+constexpr std::tuple refused_fields{always("reports", &RefusedRecord::reports), always("last_ms", &RefusedRecord::last_ms)};
+constexpr std::tuple freeze_fields{
+    always("gone", &FreezeRecord::gone),
+    always("agents", &FreezeRecord::agents),
+    always("since_ms", &FreezeRecord::since_ms),
+};
+constexpr std::tuple submitted_fields{always("specs", &SubmittedRecord::specs), always("digest", &SubmittedRecord::digest)};
+
+std::optional<Phase> phase_in(const Json& json) { return phase_from(lenient::get<std::string>(json, "phase")); }
 
 Json json_of(const JobRecord& record) {
-  Json json{{"phase", name_of(record.phase)},
-            {"epoch", record.epoch},
-            {"submitted_ms", record.submitted_ms},
-            {"changed_ms", record.changed_ms}};
-  if (record.failures != 0) json["failures"] = record.failures;
-  if (record.losses != 0) json["losses"] = record.losses;
-  if (!record.agent.empty()) json["agent"] = record.agent;
-  if (!record.reason.empty()) json["reason"] = record.reason;
-  if (record.delay_ms != 0) json["delay_ms"] = record.delay_ms;
-  if (record.started_ms != 0) json["started_ms"] = record.started_ms;
-  if (!record.failed_on.empty()) json["failed_on"] = record.failed_on;
+  Json json = object_of(record, job_fields);
+  json["phase"] = name_of(record.phase);
   return json;
 }
 
@@ -63,18 +97,8 @@ void read_output(const Json& json, const std::string& name, std::string& into) {
 std::optional<JobRecord> job_from(const Json& json) {
   const auto phase = phase_in(json);
   if (!phase) return std::nullopt;
-  JobRecord record;
+  JobRecord record = lenient::record_in(json, job_fields);
   record.phase = *phase;
-  read(json, "epoch", record.epoch);
-  read(json, "failures", record.failures);
-  read(json, "losses", record.losses);
-  read(json, "agent", record.agent);
-  read(json, "reason", record.reason);
-  read(json, "delay_ms", record.delay_ms);
-  read(json, "submitted_ms", record.submitted_ms);
-  read(json, "changed_ms", record.changed_ms);
-  read(json, "started_ms", record.started_ms);
-  read(json, "failed_on", record.failed_on);
   return record;
 }
 
@@ -94,36 +118,17 @@ std::optional<JobRecord> job_from_json(std::string_view text) {
 }
 
 std::string to_json(const AgentRecord& record) {
-  Json json{{"capacity", lenient::json_of(record.capacity)},
-            {"labels", record.labels},
-            {"incarnation", record.incarnation},
-            {"host", record.host},
-            {"since_ms", record.since_ms}};
-  if (record.leaving) json["leaving"] = true;
-  if (record.answers) json["answers"] = true;
-  if (record.reboots) json["reboots"] = true;
-  if (record.needs_reboot) json["needs_reboot"] = true;
-  if (record.unhealthy) json["unhealthy"] = true;
-  if (record.last_resort) json["last_resort"] = true;
+  Json json = object_of(record, agent_fields);
+  json["capacity"] = object_of(record.capacity, resources_fields);
   return text_of(json);
 }
 
 std::optional<AgentRecord> agent_from_json(std::string_view text) {
   const auto json = object_from(text);
   if (!json) return std::nullopt;
-  AgentRecord record;
+  AgentRecord record = lenient::record_in(*json, agent_fields);
   record.capacity.slots = 0;
-  read(*json, "capacity", record.capacity);
-  read(*json, "labels", record.labels);
-  read(*json, "incarnation", record.incarnation);
-  read(*json, "host", record.host);
-  read(*json, "leaving", record.leaving);
-  read(*json, "answers", record.answers);
-  read(*json, "reboots", record.reboots);
-  read(*json, "needs_reboot", record.needs_reboot);
-  read(*json, "unhealthy", record.unhealthy);
-  read(*json, "last_resort", record.last_resort);
-  read(*json, "since_ms", record.since_ms);
+  read_resources(*json, "capacity", record.capacity);
   return record;
 }
 
@@ -142,8 +147,7 @@ std::optional<AssignRecord> assign_from_json(std::string_view text) {
   const auto job = job_from(*found);
   if (!job) return std::nullopt;
   AssignRecord record{*job, Stop::none, {}};
-  std::string stop;
-  read(*json, "stop", stop);
+  const auto stop = lenient::get<std::string>(*json, "stop");
   if (stop == stop_cancel) record.stop = Stop::cancel;
   if (stop == stop_give_back) record.stop = Stop::give_back;
   read(*json, "reason", record.reason);
@@ -151,15 +155,10 @@ std::optional<AssignRecord> assign_from_json(std::string_view text) {
 }
 
 std::string to_json(const RunRecord& record) {
-  Json json{{"agent", record.agent}, {"phase", name_of(record.phase)}, {"started_ms", record.started_ms}};
-  if (record.exit_code) json["exit_code"] = *record.exit_code;
-  if (record.signal) json["signal"] = *record.signal;
-  if (!record.reason.empty()) json["reason"] = record.reason;
-  if (record.ended_ms != 0) json["ended_ms"] = record.ended_ms;
+  Json json = object_of(record, run_fields);
+  json["phase"] = name_of(record.phase);
   put_output(json, "output", record.output);
   put_output(json, "output_head", record.output_head);
-  if (record.output_bytes != 0) json["output_bytes"] = record.output_bytes;
-  if (record.never_started) json["never_started"] = true;
   return text_of(json);
 }
 
@@ -167,77 +166,26 @@ std::optional<RunRecord> run_from_json(std::string_view text) {
   const auto json = object_from(text);
   const auto phase = json ? phase_in(*json) : std::nullopt;
   if (!phase) return std::nullopt;
-  RunRecord record;
+  RunRecord record = lenient::record_in(*json, run_fields);
   record.phase = *phase;
-  read(*json, "agent", record.agent);
-  read(*json, "exit_code", record.exit_code);
-  read(*json, "signal", record.signal);
-  read(*json, "reason", record.reason);
-  read(*json, "started_ms", record.started_ms);
-  read(*json, "ended_ms", record.ended_ms);
   read_output(*json, "output", record.output);
   read_output(*json, "output_head", record.output_head);
-  read(*json, "output_bytes", record.output_bytes);
-  read(*json, "never_started", record.never_started);
   return record;
 }
 
-std::string to_json(const DrainRecord& record) { return text_of({{"within_ms", record.within_ms}, {"reason", record.reason}}); }
+std::string to_json(const DrainRecord& record) { return text_of(object_of(record, drain_fields)); }
+std::optional<DrainRecord> drain_from_json(std::string_view text) { return lenient::record_from(text, drain_fields); }
 
-std::optional<DrainRecord> drain_from_json(std::string_view text) {
-  const auto json = object_from(text);
-  if (!json) return std::nullopt;
-  DrainRecord record;
-  read(*json, "within_ms", record.within_ms);
-  read(*json, "reason", record.reason);
-  return record;
-}
+std::string to_json(const GoneRecord& record) { return text_of(object_of(record, gone_fields)); }
+std::optional<GoneRecord> gone_from_json(std::string_view text) { return lenient::record_from(text, gone_fields); }
 
-std::string to_json(const GoneRecord& record) { return text_of({{"given_up", record.given_up}, {"since_ms", record.since_ms}}); }
+std::string to_json(const RefusedRecord& record) { return text_of(object_of(record, refused_fields)); }
+std::optional<RefusedRecord> refused_from_json(std::string_view text) { return lenient::record_from(text, refused_fields); }
 
-std::optional<GoneRecord> gone_from_json(std::string_view text) {
-  const auto json = object_from(text);
-  if (!json) return std::nullopt;
-  GoneRecord record;
-  read(*json, "given_up", record.given_up);
-  read(*json, "since_ms", record.since_ms);
-  return record;
-}
+std::string to_json(const FreezeRecord& record) { return text_of(object_of(record, freeze_fields)); }
+std::optional<FreezeRecord> freeze_from_json(std::string_view text) { return lenient::record_from(text, freeze_fields); }
 
-std::string to_json(const RefusedRecord& record) { return text_of({{"reports", record.reports}, {"last_ms", record.last_ms}}); }
-
-std::optional<RefusedRecord> refused_from_json(std::string_view text) {
-  const auto json = object_from(text);
-  if (!json) return std::nullopt;
-  RefusedRecord record;
-  read(*json, "reports", record.reports);
-  read(*json, "last_ms", record.last_ms);
-  return record;
-}
-
-std::string to_json(const FreezeRecord& record) {
-  return text_of({{"gone", record.gone}, {"agents", record.agents}, {"since_ms", record.since_ms}});
-}
-
-std::optional<FreezeRecord> freeze_from_json(std::string_view text) {
-  const auto json = object_from(text);
-  if (!json) return std::nullopt;
-  FreezeRecord record;
-  read(*json, "gone", record.gone);
-  read(*json, "agents", record.agents);
-  read(*json, "since_ms", record.since_ms);
-  return record;
-}
-
-std::string to_json(const SubmittedRecord& record) { return text_of({{"specs", record.specs}, {"digest", record.digest}}); }
-
-std::optional<SubmittedRecord> submitted_from_json(std::string_view text) {
-  const auto json = object_from(text);
-  if (!json) return std::nullopt;
-  SubmittedRecord record;
-  read(*json, "specs", record.specs);
-  read(*json, "digest", record.digest);
-  return record;
-}
+std::string to_json(const SubmittedRecord& record) { return text_of(object_of(record, submitted_fields)); }
+std::optional<SubmittedRecord> submitted_from_json(std::string_view text) { return lenient::record_from(text, submitted_fields); }
 
 }  // namespace conclave::scheduler

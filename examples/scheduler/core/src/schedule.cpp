@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <chrono>
 
-#include "lenient.hpp"
+#include "conclave/base/lenient_json.hpp"
 
 namespace conclave::scheduler {
 namespace {

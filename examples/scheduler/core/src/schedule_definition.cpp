@@ -5,8 +5,8 @@
 #include <algorithm>
 
 #include "conclave/base/assert.hpp"
+#include "conclave/base/lenient_json.hpp"
 #include "conclave/scheduler_core/keys.hpp"
-#include "lenient.hpp"
 
 namespace conclave::scheduler {
 namespace {

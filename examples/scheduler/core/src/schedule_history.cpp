@@ -2,47 +2,44 @@
 
 #include <algorithm>
 
-#include "lenient.hpp"
+#include "conclave/base/lenient_json.hpp"
 
 namespace conclave::scheduler {
 namespace {
 
+using lenient::always;
 using lenient::Json;
+using lenient::unless_empty;
 
 constexpr std::array<std::string_view, miss_causes.size()> miss_cause_names{"overlap",           "paused",   "no_scheduler",
                                                                             "unknown_time_zone", "no_agent", "dependency"};
 constexpr std::array<std::string_view, 6> run_result_names{"pending", "running", "succeeded", "failed", "cancelled", "not_started"};
 
+constexpr std::tuple schedule_run_fields{
+    always("job", &ScheduleRun::job),
+    always("due_ms", &ScheduleRun::due_ms),
+    unless_empty("by_hand", &ScheduleRun::by_hand),
+    unless_empty("started_ms", &ScheduleRun::started_ms),
+    unless_empty("ended_ms", &ScheduleRun::ended_ms),
+    unless_empty("reason", &ScheduleRun::reason),
+};
+
 Json json_of_run(const ScheduleRun& run) {
-  Json json{{"job", run.job}, {"due_ms", run.due_ms}, {"result", name_of(run.result)}};
-  if (run.by_hand) json["by_hand"] = true;
-  if (run.started_ms != 0) json["started_ms"] = run.started_ms;
-  if (run.ended_ms != 0) json["ended_ms"] = run.ended_ms;
-  if (!run.reason.empty()) json["reason"] = run.reason;
+  Json json = lenient::object_of(run, schedule_run_fields);
+  json["result"] = name_of(run.result);
   return json;
 }
 
 std::optional<ScheduleRun> schedule_run_from(const Json& json) {
-  std::string word;
-  lenient::read(json, "result", word);
+  const auto word = lenient::get<std::string>(json, "result");
   const auto* const result = std::find(run_result_names.begin(), run_result_names.end(), word);
   if (result == run_result_names.end()) return std::nullopt;
-  ScheduleRun run;
+  ScheduleRun run = lenient::record_in(json, schedule_run_fields);
   run.result = static_cast<RunResult>(result - run_result_names.begin());
-  lenient::read(json, "job", run.job);
-  lenient::read(json, "due_ms", run.due_ms);
-  lenient::read(json, "by_hand", run.by_hand);
-  lenient::read(json, "started_ms", run.started_ms);
-  lenient::read(json, "ended_ms", run.ended_ms);
-  lenient::read(json, "reason", run.reason);
   return run;
 }
 
-Revision revision_in(const Json& json, const char* name) {
-  std::uint64_t number = 0;
-  lenient::read(json, name, number);
-  return Revision(number);
-}
+Revision revision_in(const Json& json, const char* name) { return Revision(lenient::get<std::uint64_t>(json, name)); }
 
 }  // namespace
 
@@ -79,11 +76,8 @@ std::optional<ScheduleHistory> history_from_json(std::string_view text) {
     for (const Json& one : *runs)
       if (auto run = schedule_run_from(one)) history.runs.push_back(std::move(*run));
   if (const auto missed = json->find("missed"); missed != json->end())
-    for (const MissCause cause : miss_causes) {
-      std::uint64_t times = 0;
-      lenient::read(*missed, std::string(name_of(cause)).c_str(), times);
-      history.count_missed(cause, times);
-    }
+    for (const MissCause cause : miss_causes)
+      history.count_missed(cause, lenient::get<std::uint64_t>(*missed, std::string(name_of(cause)).c_str()));
   if (const auto zone = json->find("unknown_zone"); zone != json->end() && zone->is_object()) {
     ScheduleHistory::UnknownZone unknown{0, revision_in(*zone, "leader")};
     lenient::read(*zone, "since_ms", unknown.since_ms);

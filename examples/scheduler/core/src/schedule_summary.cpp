@@ -5,12 +5,12 @@
 #include <tuple>
 #include <utility>
 
+#include "conclave/base/lenient_json.hpp"
 #include "conclave/scheduler_core/overruns.hpp"
 #include "conclave/scheduler_core/placement.hpp"
 #include "conclave/scheduler_core/queue.hpp"
 #include "conclave/scheduler_core/schedule_runs.hpp"
 #include "due_times.hpp"
-#include "lenient.hpp"
 
 namespace conclave::scheduler {
 namespace {

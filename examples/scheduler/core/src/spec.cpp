@@ -3,35 +3,41 @@
 #include <algorithm>
 
 #include "conclave/scheduler_core/keys.hpp"
-#include "lenient.hpp"
+#include "resources_json.hpp"
 
 namespace conclave::scheduler {
 namespace {
 
+using lenient::always;
 using lenient::Json;
+using lenient::unless_empty;
+
+constexpr std::tuple spec_fields{
+    always("id", &Spec::id),
+    always("command", &Spec::command),
+    always("priority", &Spec::priority),
+    always("attempts_max", &Spec::attempts_max),
+    always("backoff_ms", &Spec::backoff_ms),
+    always("backoff_max_ms", &Spec::backoff_max_ms),
+    unless_empty("env", &Spec::env),
+    unless_empty("directory", &Spec::directory),
+    unless_empty("labels", &Spec::labels),
+    unless_empty("anti_affinity", &Spec::anti_affinity),
+    unless_empty("spread", &Spec::spread),
+    unless_empty("timeout_ms", &Spec::timeout_ms),
+    unless_empty("on_failure", &Spec::on_failure),
+    unless_empty("after", &Spec::after),
+    unless_empty("idempotency_key", &Spec::idempotency_key),
+};
 
 Json json_of(const Spec& spec) {
-  Json json{{"id", spec.id},
-            {"command", spec.command},
-            {"priority", spec.priority},
-            {"resources", lenient::json_of(spec.resources)},
-            {"attempts_max", spec.attempts_max},
-            {"backoff_ms", spec.backoff_ms},
-            {"backoff_max_ms", spec.backoff_max_ms}};
-  if (!spec.env.empty()) json["env"] = spec.env;
-  if (!spec.directory.empty()) json["directory"] = spec.directory;
-  if (!spec.labels.empty()) json["labels"] = spec.labels;
-  if (!spec.anti_affinity.empty()) json["anti_affinity"] = spec.anti_affinity;
-  if (!spec.spread.empty()) json["spread"] = spec.spread;
-  if (spec.timeout_ms != 0) json["timeout_ms"] = spec.timeout_ms;
+  Json json = lenient::object_of(spec, spec_fields);
+  json["resources"] = lenient::object_of(spec.resources, resources_fields);
   // Readers that know no "elements" see an array of those that were submitted with it.
   if (spec.count != 0) json["count"] = submitted_with(spec);
   if (submitted_with(spec) < spec.count) json["elements"] = spec.count;
   if (spec.grace_ms != Spec().grace_ms) json["grace_ms"] = spec.grace_ms;
-  if (!spec.on_failure.empty()) json["on_failure"] = spec.on_failure;
   if (spec.outlive_ms) json["outlive_ms"] = *spec.outlive_ms;
-  if (!spec.after.empty()) json["after"] = spec.after;
-  if (!spec.idempotency_key.empty()) json["idempotency_key"] = spec.idempotency_key;
   return json;
 }
 
@@ -71,27 +77,12 @@ std::string to_json(const Spec& spec) { return lenient::text_of(json_of(spec)); 
 Result<Spec> spec_from_json(std::string_view text) {
   const auto json = lenient::object_from(text);
   if (!json) return fail(Errc::malformed, "the stored job spec is not a JSON object");
-  Spec spec;
-  lenient::read(*json, "id", spec.id);
-  lenient::read(*json, "command", spec.command);
-  lenient::read(*json, "env", spec.env);
-  lenient::read(*json, "directory", spec.directory);
-  lenient::read(*json, "priority", spec.priority);
-  lenient::read(*json, "resources", spec.resources);
-  lenient::read(*json, "labels", spec.labels);
-  lenient::read(*json, "anti_affinity", spec.anti_affinity);
-  lenient::read(*json, "spread", spec.spread);
-  lenient::read(*json, "attempts_max", spec.attempts_max);
-  lenient::read(*json, "backoff_ms", spec.backoff_ms);
-  lenient::read(*json, "backoff_max_ms", spec.backoff_max_ms);
-  lenient::read(*json, "timeout_ms", spec.timeout_ms);
+  Spec spec = lenient::record_in(*json, spec_fields);
+  read_resources(*json, "resources", spec.resources);
   lenient::read(*json, "count", spec.count);
   lenient::read(*json, "elements", spec.count);
   lenient::read(*json, "grace_ms", spec.grace_ms);
-  lenient::read(*json, "on_failure", spec.on_failure);
   if (json->contains("outlive_ms")) lenient::read(*json, "outlive_ms", spec.outlive_ms.emplace());
-  lenient::read(*json, "after", spec.after);
-  lenient::read(*json, "idempotency_key", spec.idempotency_key);
   // Others may have written it: what is started from it must keep the rules all the same.
   const auto good = check(Submission{{spec}, {}});
   if (!good) return fail(good.error());

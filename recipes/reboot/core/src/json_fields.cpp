@@ -11,10 +11,6 @@ Result<Json> parse_object(std::string_view text, std::string_view what) {
   return json;
 }
 
-std::string text_of(const Json& json, bool pretty) {
-  return json.dump(pretty ? 2 : -1, ' ', false, Json::error_handler_t::replace);
-}
-
 Result<void> Fields::only(std::initializer_list<std::string_view> names) const {
   for (const auto& item : object_.items()) {
     if (std::find(names.begin(), names.end(), item.key()) != names.end()) continue;
@@ -59,19 +55,6 @@ Result<bool> Fields::flag(std::string_view name) const {
   if (!has(name)) return wrong(name, "is missing");
   if (!at(name).is_boolean()) return wrong(name, "must be true or false");
   return at(name).get<bool>();
-}
-
-std::string text_in(const Json& json, std::string_view name) {
-  const auto found = json.find(name);
-  return found != json.end() && found->is_string() ? found->get<std::string>() : std::string();
-}
-std::int64_t integer_in(const Json& json, std::string_view name) {
-  const auto found = json.find(name);
-  return found != json.end() && found->is_number_integer() ? found->get<std::int64_t>() : 0;
-}
-bool flag_in(const Json& json, std::string_view name, bool otherwise) {
-  const auto found = json.find(name);
-  return found != json.end() && found->is_boolean() ? found->get<bool>() : otherwise;
 }
 
 }  // namespace conclave::locksmith

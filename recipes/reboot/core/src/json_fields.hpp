@@ -1,21 +1,21 @@
 #pragma once
 
 #include <initializer_list>
-#include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
 #include <string_view>
 
+#include "conclave/base/lenient_json.hpp"
 #include "conclave/base/result.hpp"
 
-/// Reading JSON of others: strictly, with errors that say where, or leniently, where it is only shown to people.
+/// Strict reading of JSON that others wrote, with errors that say where.
 namespace conclave::locksmith {
 
-using Json = nlohmann::json;
+using lenient::Json;
+using lenient::text_of;
 
 /// What does not begin an object is an error that names `what`.
 [[nodiscard]] Result<Json> parse_object(std::string_view text, std::string_view what);
-[[nodiscard]] std::string text_of(const Json& json, bool pretty = false);
 
 /// The fields of one object, at `path` in the whole.
 class Fields {
@@ -39,10 +39,5 @@ class Fields {
   const Json& object_;
   std::string path_;
 };
-
-/// Empty, zero or false if the field is not there or of another type.
-[[nodiscard]] std::string text_in(const Json& json, std::string_view name);
-[[nodiscard]] std::int64_t integer_in(const Json& json, std::string_view name);
-[[nodiscard]] bool flag_in(const Json& json, std::string_view name, bool otherwise = false);
 
 }  // namespace conclave::locksmith

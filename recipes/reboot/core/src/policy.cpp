@@ -239,7 +239,7 @@ Policy salvage_policy(std::string_view text) {
   Policy policy;
   if (text.size() > policy_bytes_max) return policy;
   const auto json = parse_object(text, "the policy");
-  if (!json || !flag_in(*json, "paused")) return policy;
+  if (!json || !lenient::get<bool>(*json, "paused")) return policy;
   policy.paused = true;
   policy.paused_by = Fields(*json, "").text("paused_by").value_or("");
   return policy;

@@ -10,21 +10,55 @@
 namespace conclave::locksmith {
 namespace {
 
+using lenient::always;
+using lenient::unless_empty;
+
 constexpr std::array<std::string_view, 12> deed_names{"took",   "released", "returned", "unlocked", "evicted", "auto-released",
                                                       "paused", "resumed",  "changed",  "wished",   "forgot",  "accepted"};
 
-/// What was read of others' bytes, or an empty object.
-Json object_of(std::string_view text) {
-  Json json = Json::parse(text, nullptr, false);
-  return json.is_object() ? json : Json::object();
-}
-
-void set_unless_empty(Json& json, const char* name, const std::string& text) {
-  if (!text.empty()) json[name] = text;
-}
-void set_unless_zero(Json& json, const char* name, std::int64_t number) {
-  if (number != 0) json[name] = number;
-}
+constexpr std::tuple claim_fields{
+    always("machine", &Claim::machine),
+    always("at_ms", &Claim::at),
+    unless_empty("boot", &Claim::boot),
+    unless_empty("host", &Claim::host),
+    unless_empty("reason", &Claim::reason),
+    unless_empty("by", &Claim::by),
+    unless_empty("priority", &Claim::priority),
+    unless_empty("deadline_ms", &Claim::deadline),
+    unless_empty("taken_again", &Claim::taken_again),
+    unless_empty("auto_release", &Claim::auto_release),
+    unless_empty("members", &Claim::members),
+    unless_empty("failing", &Claim::failing),
+    unless_empty("regressed", &Claim::regressed),
+};
+constexpr std::tuple presence_fields{
+    always("host", &Presence::host),
+    always("boot", &Presence::boot),
+    always("state", &Presence::state),
+    always("healthy", &Presence::healthy),
+    unless_empty("detail", &Presence::detail),
+    unless_empty("since_ms", &Presence::since),
+    unless_empty("needs_person", &Presence::needs_person),
+    unless_empty("needed_since_ms", &Presence::needed_since),
+    unless_empty("blocked_by", &Presence::blocked_by),
+    unless_empty("failing", &Presence::failing),
+    unless_empty("regressed", &Presence::regressed),
+    unless_empty("on_probation", &Presence::on_probation),
+    unless_empty("accepts", &Presence::accepts),
+};
+constexpr std::tuple wish_fields{
+    always("reason", &Wish::reason),
+    always("by", &Wish::by),
+    always("at_ms", &Wish::at),
+    unless_empty("priority", &Wish::priority),
+};
+constexpr std::tuple entry_fields{
+    always("at_ms", &Entry::at),
+    unless_empty("machine", &Entry::machine),
+    unless_empty("host", &Entry::host),
+    unless_empty("detail", &Entry::detail),
+    unless_empty("by", &Entry::by),
+};
 
 }  // namespace
 
@@ -46,116 +80,55 @@ bool can_be_machine(std::string_view text) {
 }
 
 std::string to_json(const Claim& claim) {
-  Json json{{"machine", claim.machine}, {"at_ms", claim.at}};
-  set_unless_empty(json, "boot", claim.boot);
-  set_unless_empty(json, "host", claim.host);
-  set_unless_empty(json, "owner", claim.host);
-  set_unless_empty(json, "reason", claim.reason);
-  set_unless_empty(json, "note", claim.reason);
-  set_unless_empty(json, "by", claim.by);
-  set_unless_zero(json, "priority", claim.priority);
-  set_unless_zero(json, "deadline_ms", claim.deadline);
-  set_unless_zero(json, "taken_again", claim.taken_again);
-  if (claim.auto_release) json["auto_release"] = true;
-  if (!claim.members.empty()) json["members"] = claim.members;
-  set_unless_empty(json, "failing", claim.failing);
-  if (claim.regressed) json["regressed"] = true;
+  Json json = lenient::object_of(claim, claim_fields);
+  if (!claim.host.empty()) json["owner"] = claim.host;
+  if (!claim.reason.empty()) json["note"] = claim.reason;
   return text_of(json);
 }
 
 Claim claim_from_json(std::string_view text) {
-  const Json json = object_of(text);
-  Claim claim;
-  claim.machine = text_in(json, "machine");
-  claim.boot = text_in(json, "boot");
-  claim.host = text_in(json, json.contains("host") ? "host" : "owner");
-  claim.reason = text_in(json, json.contains("reason") ? "reason" : "note");
-  claim.by = text_in(json, "by");
-  claim.priority = integer_in(json, "priority");
-  claim.at = integer_in(json, "at_ms");
-  claim.deadline = integer_in(json, "deadline_ms");
-  claim.auto_release = flag_in(json, "auto_release");
-  claim.taken_again = integer_in(json, "taken_again");
-  if (const auto members = json.find("members"); members != json.end() && members->is_array())
-    for (const Json& name : *members)
-      if (name.is_string()) claim.members.push_back(name.get<std::string>());
-  claim.failing = text_in(json, "failing");
-  claim.regressed = flag_in(json, "regressed");
+  const Json json = lenient::object_from(text).value_or(Json::object());
+  Claim claim = lenient::record_in(json, claim_fields);
+  if (!json.contains("host")) lenient::read(json, "owner", claim.host);
+  if (!json.contains("reason")) lenient::read(json, "note", claim.reason);
   return claim;
 }
 
 std::string to_json(const Presence& presence) {
-  Json json{{"host", presence.host}, {"boot", presence.boot}, {"state", presence.state}, {"healthy", presence.healthy}};
-  set_unless_empty(json, "detail", presence.detail);
-  set_unless_zero(json, "since_ms", presence.since);
-  if (presence.needs_person) json["needs_person"] = true;
-  set_unless_zero(json, "needed_since_ms", presence.needed_since);
-  set_unless_empty(json, "blocked_by", presence.blocked_by);
-  set_unless_empty(json, "failing", presence.failing);
-  if (presence.regressed) json["regressed"] = true;
-  if (presence.on_probation) json["on_probation"] = true;
+  Json json = lenient::object_of(presence, presence_fields);
   if (!presence.cluster.is_zero()) json["cluster"] = std::to_string(presence.cluster.value());
-  if (presence.accepts) json["accepts"] = true;
   return text_of(json);
 }
 
 Presence presence_from_json(std::string_view text) {
-  const Json json = object_of(text);
-  Presence presence;
-  presence.host = text_in(json, "host");
-  presence.boot = text_in(json, "boot");
-  presence.state = text_in(json, "state");
-  presence.detail = text_in(json, "detail");
-  presence.healthy = flag_in(json, "healthy");
-  presence.since = integer_in(json, "since_ms");
-  presence.needs_person = flag_in(json, "needs_person", false);
-  presence.needed_since = integer_in(json, "needed_since_ms");
-  presence.blocked_by = text_in(json, "blocked_by");
-  presence.failing = text_in(json, "failing");
-  presence.regressed = flag_in(json, "regressed");
-  presence.on_probation = flag_in(json, "on_probation");
-  const std::string cluster = text_in(json, "cluster");
+  const Json json = lenient::object_from(text).value_or(Json::object());
+  Presence presence = lenient::record_in(json, presence_fields);
+  presence.healthy = lenient::get<bool>(json, "healthy");  // a machine is healthy only if its record says so
+  const auto cluster = lenient::get<std::string>(json, "cluster");
   std::uint64_t id = 0;
   std::from_chars(cluster.data(), cluster.data() + cluster.size(), id);
   presence.cluster = ClusterId(id);
-  presence.accepts = flag_in(json, "accepts");
   return presence;
 }
 
-std::string to_json(const Wish& wish) {
-  Json json{{"reason", wish.reason}, {"by", wish.by}, {"at_ms", wish.at}};
-  set_unless_zero(json, "priority", wish.priority);
-  return text_of(json);
-}
-
-Wish wish_from_json(std::string_view text) {
-  const Json json = object_of(text);
-  return {text_in(json, "reason"), text_in(json, "by"), integer_in(json, "priority"), integer_in(json, "at_ms")};
-}
+std::string to_json(const Wish& wish) { return text_of(lenient::object_of(wish, wish_fields)); }
+Wish wish_from_json(std::string_view text) { return lenient::record_from(text, wish_fields).value_or(Wish{}); }
 
 std::string_view name_of(Deed deed) { return deed_names[static_cast<std::size_t>(deed)]; }
 
 std::string to_json(const Entry& entry) {
-  Json json{{"at_ms", entry.at}, {"deed", std::string(name_of(entry.deed))}};
-  set_unless_empty(json, "machine", entry.machine);
-  set_unless_empty(json, "host", entry.host);
-  set_unless_empty(json, "detail", entry.detail);
-  set_unless_empty(json, "by", entry.by);
+  Json json = lenient::object_of(entry, entry_fields);
+  json["deed"] = name_of(entry.deed);
   return text_of(json);
 }
 
 std::optional<Entry> entry_from_json(std::string_view text) {
-  const Json json = object_of(text);
-  const std::string deed = text_in(json, "deed");
+  const Json json = lenient::object_from(text).value_or(Json::object());
+  const auto deed = lenient::get<std::string>(json, "deed");
   const auto found = std::find(deed_names.begin(), deed_names.end(), deed);
   if (found == deed_names.end()) return std::nullopt;
-  Entry entry;
+  Entry entry = lenient::record_in(json, entry_fields);
   entry.deed = static_cast<Deed>(found - deed_names.begin());
-  entry.at = integer_in(json, "at_ms");
-  entry.machine = text_in(json, "machine");
-  entry.host = text_in(json, "host");
-  entry.detail = text_in(json, "detail");
-  entry.by = text_in(json, "by");
   return entry;
 }
 

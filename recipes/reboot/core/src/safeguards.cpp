@@ -58,13 +58,13 @@ Result<Safeguards> decode_safeguards(std::string_view text) {
   if (!baseline || !accepted) return fail(Errc::corruption, "baseline and accepted must be lists of strings");
   if (!json->contains("baseline")) baseline.reset();
   return Safeguards{.cluster = ClusterId((*json)["cluster"].get<std::uint64_t>()),
-                    .on_probation = flag_in(*json, "on_probation"),
-                    .regression = text_in(*json, "regression"),
+                    .on_probation = lenient::get<bool>(*json, "on_probation"),
+                    .regression = lenient::get<std::string>(*json, "regression"),
                     .baseline = std::move(baseline),
                     .accepted = std::move(*accepted),
-                    .retries_drain = flag_in(*json, "retries_drain"),
-                    .watched_boot = text_in(*json, "watched_boot"),
-                    .crashes = integer_in(*json, "crashes")};
+                    .retries_drain = lenient::get<bool>(*json, "retries_drain"),
+                    .watched_boot = lenient::get<std::string>(*json, "watched_boot"),
+                    .crashes = lenient::get<std::int64_t>(*json, "crashes")};
 }
 
 Safeguards record_baseline(Safeguards state, const Checks& checks, bool keep) {
