@@ -5,7 +5,7 @@ import threading
 import time
 import urllib.error
 
-from harness import encode, hanging, main, wait_for
+from harness import Cluster, Network, TestCase, encode, hanging, main, wait_for
 from harness.fixtures import ClusterTest
 
 TTL = 8  # seconds
@@ -121,6 +121,30 @@ class OneFollower(HungDisks):
         wait_for("the follower is ready", lambda: follower.get("/readyz")[0] == 200)
         self.assertEqual(self.cluster.ctl("get", "k", endpoints=follower.endpoint).stdout, "k\n99\n")
         self.cluster.ctl("put", "k", "back", endpoints=follower.endpoint)
+
+
+class LeaderWithCutLink(TestCase):
+    def test_the_sound_quorum_elects_another_leader(self):
+        network = self.enterContext(Network())
+        cluster = self.own(Cluster(self.programs, ("first-member", "second-member", "third-member"), ["--preallocate-bytes", "4MiB"], slow_disks=True))
+        relays = ",".join(f"{member.name}={network.relay(member.name, member.peer)}" for member in cluster.members)
+        cluster.member_list = lambda: relays
+        cluster.start()
+        cluster.await_ready()
+        cluster.move_leader(0)
+        leader, linked, cut = cluster.members
+
+        def is_cut(connection, _):
+            return any(connection.member == callee.name and caller.name.encode() in connection.hello for caller, callee in ((leader, cut), (cut, leader)))
+
+        network.delay(is_cut)
+        wait_for("a follower loses its leader", lambda: not cluster.status(cut).get("leader"))
+        with hanging(leader.disk):
+            cluster.ctl("put", "k", "v", endpoints=linked.endpoint)
+            self.assertIn("the leader commits nothing", linked.output())
+            self.assertEqual(cluster.ctl("get", "k", endpoints=cut.endpoint).stdout, "k\nv\n")
+        network.heal(deliver=False)
+        wait_for("health passes", lambda: cluster.ctl("health", code=None).returncode == 0)
 
 
 if __name__ == "__main__":
