@@ -1,17 +1,8 @@
 #include "timeline_header.hpp"
 
-#include <charconv>
+#include "conclave/base/parse_number.hpp"
 
 namespace conclave::gateway {
-namespace {
-
-std::optional<std::uint64_t> parse_expected_id(std::string_view text) {
-  std::uint64_t id = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), id);
-  return error == std::errc() && end == text.data() + text.size() ? std::optional(id) : std::nullopt;
-}
-
-}  // namespace
 
 std::string timeline_header_value(const Lineage& own) {
   return to_string(own.cluster) + " " + to_string(own.timeline) + " " + to_string(own.ancestry.parent_cluster) + " " +
@@ -20,8 +11,8 @@ std::string timeline_header_value(const Lineage& own) {
 
 std::optional<ApiError> timeline_refusal(std::string_view expected, const Lineage& own) {
   const std::size_t space = expected.find(' ');
-  const auto cluster = parse_expected_id(expected.substr(0, space));
-  const auto timeline = parse_expected_id(space == std::string_view::npos ? "" : expected.substr(space + 1));
+  const auto cluster = parse_whole_number<std::uint64_t>(expected.substr(0, space));
+  const auto timeline = parse_whole_number<std::uint64_t>(space == std::string_view::npos ? "" : expected.substr(space + 1));
   if (!cluster || !timeline)
     return ApiError{Code::invalid_argument, "conclave: Conclave-Timeline must be a cluster id and a timeline id; 0 stands for any"};
   // The request would wait for a leader, and then be applied in whatever timeline that leader draws.

@@ -3,11 +3,6 @@
 namespace conclave::gateway::v2 {
 namespace {
 
-std::string parent_of(std::string_view path) {
-  const auto slash = path.rfind('/');
-  return slash == 0 ? "/" : std::string(path.substr(0, slash));
-}
-
 std::string in_brackets(const std::string& wanted, const std::string& found) { return "[" + wanted + " != " + found + "]"; }
 
 /// What does not compare equal, value before index; empty: everything does.
@@ -179,9 +174,14 @@ class Decision {
 
 }  // namespace
 
+std::string_view parent_of(std::string_view path) {
+  const auto slash = path.rfind('/');
+  return slash == 0 ? std::string_view("/") : path.substr(0, slash);
+}
+
 std::vector<std::string> paths_to(std::string_view path) {
   std::vector<std::string> paths;
-  for (std::string at(path); at != "/"; at = parent_of(at)) paths.insert(paths.begin(), at);
+  for (std::string_view at = path; at != "/"; at = parent_of(at)) paths.emplace(paths.begin(), at);
   return paths;
 }
 

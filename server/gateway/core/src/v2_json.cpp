@@ -36,11 +36,6 @@ OrderedJson node_json(const Node& node, bool with_value, std::int64_t now_ms, Or
   return json;
 }
 
-std::string_view directory_of(std::string_view path) {
-  const auto slash = path.rfind('/');
-  return slash == 0 ? std::string_view("/") : path.substr(0, slash);
-}
-
 /// What lies below a directory, out of nodes in the order of their paths.
 std::span<const Node> part_below(std::span<const Node> nodes, const std::string& dir) {
   const auto first = std::ranges::lower_bound(nodes, dir + "/", {}, &Node::path);
@@ -53,7 +48,7 @@ OrderedJson children_json(std::string_view dir, std::span<const Node> all, bool 
   OrderedJson children = OrderedJson::array();
   for (const Node& node : all) {
     const std::string_view path = node.path;
-    if (directory_of(path) != dir || path[path.rfind('/') + 1] == '_') continue;
+    if (parent_of(path) != dir || path[path.rfind('/') + 1] == '_') continue;
     OrderedJson below = node.dir && recursive ? children_json(path, part_below(all, node.path), true, now_ms) : OrderedJson();
     children.push_back(node_json(node, true, now_ms, std::move(below)));
   }

@@ -5,8 +5,8 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 
+#include "conclave/base/parse_number.hpp"
 #include "conclave/gateway_core/json_writer.hpp"
 
 namespace conclave::gateway::v2 {
@@ -63,12 +63,10 @@ class Reader {
   }
   [[nodiscard]] std::uint64_t number(std::string_view name, unsigned code) {
     const std::string* text = find(name);
-    std::uint64_t value = 0;
-    if (text == nullptr || failed(*text, value)) {
-      if (text != nullptr) fail(code, "invalid value for \"" + std::string(name) + "\"");
-      return 0;
-    }
-    return value;
+    if (text == nullptr) return 0;
+    const auto value = parse_whole_number<std::uint64_t>(*text);
+    if (!value) fail(code, "invalid value for \"" + std::string(name) + "\"");
+    return value.value_or(0);
   }
   [[nodiscard]] std::optional<bool> boolean(std::string_view name, bool quoted = true) {
     const std::string* text = find(name);
@@ -84,11 +82,6 @@ class Reader {
   [[nodiscard]] const std::optional<Failure>& failure() const { return failure_; }
 
  private:
-  static bool failed(const std::string& text, std::uint64_t& value) {
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-    return error != std::errc{} || end != text.data() + text.size() || text.empty();
-  }
-
   const Parameters& parameters_;
   std::optional<Failure> failure_;
 };

@@ -24,6 +24,8 @@ namespace conclave::gateway::v2 {
 
 /// The paths whose nodes must be known to decide a request, the ancestors before the node; the root is none of them.
 [[nodiscard]] std::vector<std::string> paths_to(std::string_view path);
+/// The directory that holds `path`: a view into it, or "/".
+[[nodiscard]] std::string_view parent_of(std::string_view path);
 
 /// The part of the tree that a request is decided on, all as of one revision.
 struct Snapshot {
