@@ -67,38 +67,33 @@ OptionSpec file(std::string name, std::string help, TlsPaths Options::*side, std
           }};
 }
 
+template <class Value, class Parsed>
+Setter range_setter(Value Options::*field, Result<Parsed> (*parse)(std::string_view), Value low, Value high) {
+  return [field, parse, low, high](Options& options, std::string_view value) -> Result<void> {
+    const auto parsed = parse(value);
+    if (!parsed.has_value() || *parsed < low || *parsed > high) return wrong();
+    options.*field = *parsed;
+    return {};
+  };
+}
+
 OptionSpec duration(std::string name, const std::string& help, Duration Options::*field, Duration low, Duration high) {
   const std::string range = "from " + duration_text(low) + " to " + duration_text(high);
   return {std::move(name), "DURATION", help + ", " + range, duration_text(Options{}.*field), "a duration " + range,
-          [field, low, high](Options& options, std::string_view value) -> Result<void> {
-            const auto parsed = parse_duration(value);
-            if (!parsed.has_value() || *parsed < low || *parsed > high) return wrong();
-            options.*field = *parsed;
-            return {};
-          }};
+          range_setter(field, parse_duration, low, high)};
 }
 
 OptionSpec bytes(std::string name, const std::string& help, std::uint64_t Options::*field, std::uint64_t low, std::uint64_t high) {
   const std::string range = "from " + bytes_text(low) + " to " + bytes_text(high);
   return {std::move(name), "SIZE", help + ", " + range, bytes_text(Options{}.*field),
           "a size " + range + ", in bytes or as a whole number of KiB, MiB, GiB or TiB",
-          [field, low, high](Options& options, std::string_view value) -> Result<void> {
-            const auto parsed = parse_bytes(value);
-            if (!parsed.has_value() || *parsed < low || *parsed > high) return wrong();
-            options.*field = *parsed;
-            return {};
-          }};
+          range_setter(field, parse_bytes, low, high)};
 }
 
 OptionSpec number(std::string name, const std::string& help, std::uint64_t Options::*field, std::uint64_t low, std::uint64_t high) {
   const std::string range = "from " + std::to_string(low) + " to " + std::to_string(high);
   return {std::move(name), "NUMBER", help + ", " + range, std::to_string(Options{}.*field), "a whole number " + range,
-          [field, low, high](Options& options, std::string_view value) -> Result<void> {
-            const auto parsed = parse_number(value);
-            if (!parsed.has_value() || *parsed < low || *parsed > high) return wrong();
-            options.*field = *parsed;
-            return {};
-          }};
+          range_setter(field, parse_number, low, high)};
 }
 
 /// For a default that is computed at the start.
