@@ -1,5 +1,7 @@
 #include "conclave/backup/archive_names.hpp"
 
+#include <absl/strings/str_cat.h>
+
 #include <algorithm>
 #include <charconv>
 
@@ -11,11 +13,7 @@ constexpr std::size_t digits = 16;
 constexpr std::uint64_t range_bit = std::uint64_t{1} << 63;
 constexpr std::uint64_t merged_bit = std::uint64_t{1} << 62;
 
-std::string hexadecimal(std::uint64_t number) {
-  std::string text(digits, '0');
-  for (std::size_t i = digits; i > 0; --i, number >>= 4) text[i - 1] = "0123456789abcdef"[number & 0xf];
-  return text;
-}
+std::string hexadecimal(std::uint64_t number) { return absl::StrCat(absl::Hex(number, absl::kZeroPad16)); }
 
 /// Removes `word` from the front. Returns false if the text does not start with it.
 bool take_word(std::string_view& text, std::string_view word) {

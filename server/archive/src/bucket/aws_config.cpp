@@ -1,5 +1,6 @@
 #include "aws_config.hpp"
 
+#include <absl/strings/ascii.h>
 #include <pwd.h>
 #include <unistd.h>
 
@@ -22,11 +23,6 @@ namespace {
 std::string value_in(const IniSection& section, const std::string& name) {
   const auto found = section.find(name);
   return found == section.end() ? "" : found->second;
-}
-
-std::string upper_case(std::string text) {
-  for (char& character : text) character = static_cast<char>(std::toupper(static_cast<unsigned char>(character)));
-  return text;
 }
 
 /// A system service often has no HOME.
@@ -124,9 +120,10 @@ std::string AwsConfig::variable_or_setting(const std::string& name, const std::s
 std::string AwsConfig::ca_bundle() const { return expand_home(variable_or_setting("AWS_CA_BUNDLE", "ca_bundle")); }
 
 Result<std::string> AwsConfig::endpoint(const std::string& service) const {
-  if (upper_case(variable_or_setting("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS", "ignore_configured_endpoint_urls")) == "TRUE")
+  if (absl::AsciiStrToUpper(variable_or_setting("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS", "ignore_configured_endpoint_urls")) ==
+      "TRUE")
     return "";
-  for (const std::string& name : {"AWS_ENDPOINT_URL_" + upper_case(service), std::string("AWS_ENDPOINT_URL")})
+  for (const std::string& name : {"AWS_ENDPOINT_URL_" + absl::AsciiStrToUpper(service), std::string("AWS_ENDPOINT_URL")})
     if (const std::string url = variable(name); !url.empty()) return checked_endpoint(url, name);
   if (const std::string name = profile_.get("services"); !name.empty()) {
     const auto section = services_.find(name);

@@ -1,7 +1,8 @@
 #include "aws_ini.hpp"
 
+#include <absl/strings/ascii.h>
+
 #include <algorithm>
-#include <cctype>
 
 #include "conclave/base/text.hpp"
 
@@ -10,11 +11,7 @@ namespace {
 
 constexpr std::string_view ini_blanks = " \t\r\n";
 
-std::string lower_case(std::string_view text) {
-  std::string lower(text);
-  for (char& character : lower) character = static_cast<char>(std::tolower(static_cast<unsigned char>(character)));
-  return lower;
-}
+std::string lower_case(std::string_view text) { return absl::AsciiStrToLower(std::string(text)); }
 
 class IniParser {
  public:

@@ -4,10 +4,10 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <nlohmann/json.hpp>
 #include <pugixml.hpp>
 
+#include "conclave/base/parse_number.hpp"
 #include "conclave/base/text.hpp"
 
 namespace conclave::archive {
@@ -116,10 +116,9 @@ Result<ListPage> parse_list_page(std::string_view body) {
   for (const pugi::xml_node object : result.children("Contents")) {
     FileInfo file{object.child_value("Key"), 0, object.child_value("ETag")};
     if (file.version.empty()) file.version = object.child_value("LastModified");
-    const std::string_view size = object.child_value("Size");
-    const auto [end, code] = std::from_chars(size.data(), size.data() + size.size(), file.bytes);
-    if (file.name.empty() || code != std::errc() || end != size.data() + size.size())
-      return not_a_listing("an object has no Key or no Size");
+    const auto size = parse_whole_number<std::uint64_t>(object.child_value("Size"));
+    if (file.name.empty() || !size) return not_a_listing("an object has no Key or no Size");
+    file.bytes = *size;
     page.last_key = std::max(page.last_key, file.name);
     page.objects.push_back(std::move(file));
   }
