@@ -7,6 +7,8 @@
 #include <mutex>
 #include <optional>
 
+#include "conclave/base/alarms.hpp"
+
 namespace conclave::ctl {
 namespace {
 
@@ -80,7 +82,7 @@ bool has_suspect_clock(Client& member, const std::vector<RevisionTime>& times) {
   if (std::ranges::adjacent_find(times, goes_back) != times.end()) return true;
   if (times.back().time > backup::time_now() + tolerance) return true;
   const auto status = member.status();
-  return status && std::ranges::count(status->alarms, "clock-skew") != 0;
+  return status && is_raised(AlarmId::clock_skew, status->alarms);
 }
 
 }  // namespace

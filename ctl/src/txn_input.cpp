@@ -2,10 +2,10 @@
 
 #include <absl/strings/ascii.h>
 
-#include <charconv>
 #include <map>
 
 #include "conclave/base/hex.hpp"
+#include "conclave/base/parse_number.hpp"
 
 namespace conclave::ctl {
 namespace {
@@ -94,10 +94,8 @@ Keys select_keys(const std::string& key, const std::string& range_end, bool pref
 }
 
 Result<std::uint64_t> parse_number(const std::string& text, const std::string& what) {
-  std::uint64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size()) return bad(what + ": '" + text + "' is not a whole number");
-  return number;
+  if (const auto number = parse_whole_number<std::uint64_t>(text)) return *number;
+  return bad(what + ": '" + text + "' is not a whole number");
 }
 
 Result<std::vector<std::string>> split_words(const std::string& line) {

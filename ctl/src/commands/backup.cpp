@@ -4,6 +4,7 @@
 
 #include "commands.hpp"
 #include "conclave/backup/times.hpp"
+#include "conclave/base/alarms.hpp"
 #include "print.hpp"
 
 namespace conclave::ctl {
@@ -41,7 +42,7 @@ Json backup_time_json(std::int64_t millis) { return millis == 0 ? Json() : Json(
 
 /// Empty if the backup is healthy.
 std::string backup_problem(const Status& leader) {
-  const bool alarm = std::ranges::count(leader.alarms, "backup-behind") != 0;
+  const bool alarm = is_raised(AlarmId::backup_behind, leader.alarms);
   if (!leader.backup) {
     return "the leader " + leader.name +
            " reports no backup: backup-to is not set, the leader runs an older version, or the user lacks the root role";
@@ -84,7 +85,7 @@ void print_backup_text(const Status& leader, const std::string& problem) {
   };
   line("place:", backup.place);
   line("leader:", leader.name);
-  if (std::ranges::count(leader.alarms, "backup-missing") != 0) return;
+  if (is_raised(AlarmId::backup_missing, leader.alarms)) return;
   line("restorable:", backup.first_millis == 0 ? "not confirmed"
                                                : moment(backup.first_millis, backup.first_revision) + " to " +
                                                      moment(backup.last_millis, backup.last_revision));

@@ -7,6 +7,7 @@
 #include <memory>
 
 #include "commands.hpp"
+#include "conclave/base/alarms.hpp"
 #include "members.hpp"
 #include "print.hpp"
 #include "txn_input.hpp"
@@ -146,15 +147,15 @@ std::vector<std::string> status_notes(const StatusReport& all, const std::string
   std::vector<std::string> notes;
   for (const auto& [endpoint, status] : all.answers) {
     if (!status.step.empty()) notes.push_back(status.step);
-    for (const std::string alarm : {"split-cluster", "data-lost"}) {
-      const std::string note = alarm + ": run `conclavectl doctor`";
-      if (std::ranges::count(status.alarms, alarm) != 0 && std::ranges::count(notes, note) == 0) notes.push_back(note);
+    for (const AlarmId alarm : {AlarmId::split_cluster, AlarmId::data_lost}) {
+      const std::string note = std::string(conclave::name_of(alarm)) + ": run `conclavectl doctor`";
+      if (is_raised(alarm, status.alarms) && std::ranges::count(notes, note) == 0) notes.push_back(note);
     }
     if (status.backup && status.backup->failing) notes.push_back("backup fails: " + status.backup->error);
     if (status.backup && !status.backup->warning.empty()) notes.push_back("backup warning: " + status.backup->warning);
-    if (!status.backup && std::ranges::count(status.alarms, "backup-missing") != 0)
+    if (!status.backup && is_raised(AlarmId::backup_missing, status.alarms))
       notes.emplace_back("backup-missing: the cluster had a backup, and its leader keeps none; run `conclavectl backup status` as root");
-    if (std::ranges::count(status.alarms, "zone-at-risk") != 0)
+    if (is_raised(AlarmId::zone_at_risk, status.alarms))
       notes.emplace_back("zone-at-risk: the cluster would not survive the loss of a zone; run voters or spares in three zones");
   }
   const std::string page = "docs/operate/alarms.md";

@@ -1,8 +1,8 @@
-#include <charconv>
 #include <cstdio>
 #include <memory>
 
 #include "commands.hpp"
+#include "conclave/base/parse_number.hpp"
 #include "print.hpp"
 #include "txn_input.hpp"
 
@@ -25,11 +25,9 @@ struct GrantFlags {
 
 /// Leases may live longer than other durations, which clocks have to bear.
 Result<std::chrono::milliseconds> ttl_of(const std::string& text) {
-  std::int64_t seconds = 0;
-  const auto [end, wrong] = std::from_chars(text.data(), text.data() + text.size(), seconds);
   constexpr std::int64_t seconds_max = 9'000'000'000;
-  const bool is_plain = wrong == std::errc() && end == text.data() + text.size() && seconds >= 0 && seconds <= seconds_max;
-  if (is_plain) return std::chrono::seconds(seconds);
+  const auto seconds = parse_whole_number<std::int64_t>(text);
+  if (seconds && *seconds >= 0 && *seconds <= seconds_max) return std::chrono::seconds(*seconds);
   return parse_duration(text);
 }
 
