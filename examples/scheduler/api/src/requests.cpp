@@ -3,9 +3,9 @@
 #include <absl/strings/str_split.h>
 
 #include <algorithm>
-#include <charconv>
 #include <nlohmann/json.hpp>
 
+#include "conclave/base/parse_number.hpp"
 #include "conclave/http_core/response.hpp"
 #include "conclave/scheduler_core/keys.hpp"
 
@@ -31,7 +31,7 @@ std::optional<Trouble> read_phases(std::string_view text, std::vector<Phase>& ph
 
 std::optional<Trouble> read_limit(const http::Parameters& given, std::size_t& into) {
   if (!given.has("limit")) return std::nullopt;
-  const auto limit = number_in(given.get("limit"));
+  const auto limit = parse_whole_number<std::uint64_t>(given.get("limit"));
   if (!limit || *limit < 1 || *limit > list_limit_max)
     return wrong("limit", "'" + std::string(given.get("limit")) + "' is not between 1 and " + std::to_string(list_limit_max));
   into = static_cast<std::size_t>(*limit);
@@ -100,13 +100,6 @@ std::string_view authority_of(std::string_view origin) {
 }
 
 }  // namespace
-
-std::optional<std::uint64_t> number_in(std::string_view text) {
-  std::uint64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (text.empty() || error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return number;
-}
 
 Trouble trouble_of_caller(const Error& error) {
   if (error.code == Errc::unauthenticated) return {401, "unauthenticated", {}, error.message(), false};
@@ -178,7 +171,7 @@ std::string page_of(const Place& place) { return std::to_string(place.created.va
 std::optional<Place> place_of(std::string_view page) {
   const auto dash = page.find('-');
   if (dash == std::string_view::npos) return std::nullopt;
-  const auto created = number_in(page.substr(0, dash));
+  const auto created = parse_whole_number<std::uint64_t>(page.substr(0, dash));
   const std::string_view job = page.substr(dash + 1);
   if (!created || !check_word("job", job)) return std::nullopt;
   return Place{Revision(*created), std::string(job)};
@@ -220,12 +213,12 @@ Parsed<LogQuery> log_query_of(const http::RequestHead& head) {
   if (follow != "true" && follow != "false") return wrong("follow", "'" + std::string(follow) + "' is neither true nor false");
   query.follow = follow == "true";
   if (head.parameters.has("last")) {
-    const auto last = number_in(head.parameters.get("last"));
+    const auto last = parse_whole_number<std::uint64_t>(head.parameters.get("last"));
     if (!last || *last == 0) return wrong("last", "must be a positive number of bytes");
     query.last = *last;
   }
   if (!head.parameters.has("epoch")) return query;
-  const auto epoch = number_in(head.parameters.get("epoch"));
+  const auto epoch = parse_whole_number<std::uint64_t>(head.parameters.get("epoch"));
   if (!epoch || *epoch == 0) return wrong("epoch", "must be a positive integer");
   if (query.follow) return wrong("epoch", "only the latest attempt can be followed");
   query.epoch = *epoch;

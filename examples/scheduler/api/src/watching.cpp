@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "conclave/base/parse_number.hpp"
 #include "conclave/scheduler_http/answers.hpp"
 #include "files.hpp"
 #include "parts.hpp"
@@ -37,7 +38,7 @@ void Service::Parts::events(const AskPtr& ask) {
                   {503, "overloaded", {}, "too many event streams; the limit is " + std::to_string(Streams::streams_max), false});
   count(*ask, 200);
   ask->exchange->add_fields({{"X-Content-Type-Options", "nosniff"}, {"Cross-Origin-Resource-Policy", "same-origin"}});
-  const auto seen = number_in(http::last_event_id(ask->exchange->request()));
+  const auto seen = parse_whole_number<std::uint64_t>(http::last_event_id(ask->exchange->request()));
   streams->add(ask->exchange, seen ? std::optional(Revision(*seen)) : std::nullopt);
 }
 

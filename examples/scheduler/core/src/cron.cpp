@@ -7,10 +7,11 @@
 #include <absl/strings/str_split.h>
 
 #include <algorithm>
-#include <charconv>
 #include <chrono>
 #include <span>
 #include <vector>
+
+#include "conclave/base/parse_number.hpp"
 
 namespace conclave::scheduler {
 namespace {
@@ -38,10 +39,8 @@ constexpr FieldRule field_rules[] = {{"the minute", 0, 59, 60, {}},
                                      {"the day of the week", 0, sunday_as_last, 7, weekday_names, true}};
 
 std::optional<int> number_between(std::string_view text, int least, int most) {
-  int number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (text.empty() || text.front() == '-' || error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return number >= least && number <= most ? std::optional(number) : std::nullopt;
+  const auto number = text.starts_with('-') ? std::nullopt : parse_whole_number<int>(text);
+  return number && *number >= least && *number <= most ? number : std::nullopt;
 }
 
 /// Reads a number, or at least three letters of a name.

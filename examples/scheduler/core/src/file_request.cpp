@@ -6,24 +6,25 @@
 #include "conclave/scheduler_core/keys.hpp"
 
 namespace conclave::scheduler {
+namespace {
 
-std::string to_json(const FileRequest& request) {
-  return lenient::text_of(
-      {{"job", request.job}, {"epoch", request.epoch}, {"file", request.file}, {"from", request.from}, {"most", request.most}});
-}
+using lenient::always;
+
+constexpr std::tuple file_request_fields{
+    always("job", &FileRequest::job),   always("epoch", &FileRequest::epoch), always("file", &FileRequest::file),
+    always("from", &FileRequest::from), always("most", &FileRequest::most),
+};
+
+}  // namespace
+
+std::string to_json(const FileRequest& request) { return lenient::text_of(lenient::object_of(request, file_request_fields)); }
 
 std::optional<FileRequest> file_request_from_json(std::string_view text) {
-  const auto json = lenient::object_from(text);
-  if (!json) return std::nullopt;
-  FileRequest request;
-  lenient::read(*json, "job", request.job);
-  lenient::read(*json, "epoch", request.epoch);
-  lenient::read(*json, "file", request.file);
-  lenient::read(*json, "from", request.from);
-  lenient::read(*json, "most", request.most);
-  request.most = std::min(request.most, file_chunk_bytes_max);
+  auto request = lenient::record_from(text, file_request_fields);
+  if (!request) return std::nullopt;
+  request->most = std::min(request->most, file_chunk_bytes_max);
   // The agent builds a path from both names.
-  if (!check_word("job", request.job) || request.file.find('\0') != std::string::npos) return std::nullopt;
+  if (!check_word("job", request->job) || request->file.find('\0') != std::string::npos) return std::nullopt;
   return request;
 }
 
@@ -36,8 +37,7 @@ Result<OutputPiece> decode_file_response(std::string_view text) {
   const auto line = text.find('\n');
   const auto json = lenient::object_from(text.substr(0, line));
   if (!json || line == std::string_view::npos) return fail(Errc::malformed, "malformed response from the agent");
-  std::string error;
-  lenient::read(*json, "error", error);
+  const auto error = lenient::get<std::string>(*json, "error");
   if (!error.empty()) return fail(Errc::key_not_found, error);
   OutputPiece piece;
   lenient::read(*json, "from", piece.from);

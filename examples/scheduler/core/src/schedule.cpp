@@ -29,8 +29,7 @@ ScheduleRecord::Note note_from(const Json& json) {
   note.last_ms = note.at_ms;
   lenient::read(json, "last_ms", note.last_ms);
   lenient::read(json, "count", note.count);
-  std::string cause;
-  lenient::read(json, "cause", cause);
+  const auto cause = lenient::get<std::string>(json, "cause");
   // Older programs write only the time and the text, also when they rewrite a newer note.
   const auto says = [&](std::string_view words) { return note.what.find(words) != std::string::npos; };
   const MissCause in_text = says("no scheduler ")      ? MissCause::no_scheduler

@@ -78,11 +78,9 @@ std::optional<ScheduleHistory> history_from_json(std::string_view text) {
   if (const auto missed = json->find("missed"); missed != json->end())
     for (const MissCause cause : miss_causes)
       history.count_missed(cause, lenient::get<std::uint64_t>(*missed, std::string(name_of(cause)).c_str()));
-  if (const auto zone = json->find("unknown_zone"); zone != json->end() && zone->is_object()) {
-    ScheduleHistory::UnknownZone unknown{0, revision_in(*zone, "leader")};
-    lenient::read(*zone, "since_ms", unknown.since_ms);
-    history.unknown_zone = unknown;
-  }
+  if (const auto zone = json->find("unknown_zone"); zone != json->end() && zone->is_object())
+    history.unknown_zone =
+        ScheduleHistory::UnknownZone{lenient::get<std::int64_t>(*zone, "since_ms"), revision_in(*zone, "leader")};
   return history;
 }
 

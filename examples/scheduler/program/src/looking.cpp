@@ -6,6 +6,7 @@
 #include <thread>
 #include <tuple>
 
+#include "conclave/base/lenient_json.hpp"
 #include "conclave/command_line/output.hpp"
 #include "conclave/command_line/text.hpp"
 #include "conclave/scheduler_core/agents.hpp"
@@ -17,8 +18,6 @@ namespace {
 
 using nlohmann::json;
 using recipes::core::Call;
-
-std::string text_of(const json& object) { return object.dump(-1, ' ', false, json::error_handler_t::replace); }
 
 json parsed(const std::string& text) { return json::parse(text, nullptr, false); }
 
@@ -122,7 +121,7 @@ int agents(const Session& session, bool as_json) {
     out["schedulers"] = picture->schedulers.size();
     out["leader"] = picture->leader() == nullptr ? json() : json(picture->leader()->owner);
     if (picture->freeze) out["freeze"] = parsed(to_json(*picture->freeze));
-    std::printf("%s\n", text_of(out).c_str());
+    std::printf("%s\n", lenient::text_of(out).c_str());
   }
   return exit_ok;
 }
@@ -150,7 +149,7 @@ int show(const Session& session, bool as_json, const std::string& name, bool as_
       for (const auto& [epoch, run] : runs->second) one["runs"][std::to_string(epoch)] = parsed(to_json(run));
     out["jobs"][job] = std::move(one);
   }
-  std::printf("%s\n", out.dump(as_json ? -1 : 2, ' ', false, json::error_handler_t::replace).c_str());
+  std::printf("%s\n", lenient::text_of(out, !as_json).c_str());
   return exit_ok;
 }
 

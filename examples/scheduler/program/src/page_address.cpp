@@ -1,7 +1,6 @@
 #include "page_address.hpp"
 
-#include <nlohmann/json.hpp>
-
+#include "conclave/base/lenient_json.hpp"
 #include "conclave/program/process.hpp"
 #include "conclave/recipes_core/hub.hpp"
 
@@ -41,7 +40,7 @@ void publish_page_address(const Session& session, const std::string& host, std::
   const std::string url = (has_tls ? "https://" : "http://") + host_in_url(host) + port_suffix + "/";
   PutOp put;
   put.key = session.keys().page(machine + port_suffix);
-  put.value = nlohmann::json{{"host", machine}, {"url", url}}.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  put.value = lenient::text_of({{"host", machine}, {"url", url}});
   session.base().loop->post([hub = session.base().hub, put] { keep_page_key(hub, put); });
 }
 

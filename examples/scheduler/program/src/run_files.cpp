@@ -1,24 +1,14 @@
 #include "run_files.hpp"
 
-#include <charconv>
 #include <nlohmann/json.hpp>
 #include <sstream>
 
+#include "conclave/base/lenient_json.hpp"
+#include "conclave/base/parse_number.hpp"
 #include "conclave/posix/read_file.hpp"
 #include "conclave/program/atomic_file.hpp"
 
 namespace conclave::scheduler {
-namespace {
-
-template <class T>
-std::optional<T> number_in(const std::string& text) {
-  T number{};
-  const auto parsed = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (parsed.ec != std::errc() || parsed.ptr != text.data() + text.size()) return std::nullopt;
-  return number;
-}
-
-}  // namespace
 
 std::optional<ProcessMark> mark_of(pid_t pid) {
   const auto stat = read_whole("/proc/" + std::to_string(pid) + "/stat");
@@ -29,7 +19,7 @@ std::optional<ProcessMark> mark_of(pid_t pid) {
   std::string field;
   for (int number = 3; number <= 22 && rest >> field; ++number)
     if (number == 3 && (field == "Z" || field == "X")) return std::nullopt;
-  const auto started = number_in<std::uint64_t>(field);
+  const auto started = parse_whole_number<std::uint64_t>(field);
   if (!rest || !started) return std::nullopt;
   return ProcessMark{pid, *started};
 }
@@ -39,7 +29,7 @@ std::string directory_name(const RunId& run) { return run.job + "@" + std::to_st
 std::optional<RunId> run_of(const std::string& directory_name) {
   const auto at = directory_name.rfind('@');
   if (at == std::string::npos || at == 0) return std::nullopt;
-  const auto epoch = number_in<std::uint64_t>(directory_name.substr(at + 1));
+  const auto epoch = parse_whole_number<std::uint64_t>(directory_name.substr(at + 1));
   if (!epoch) return std::nullopt;
   return RunId{directory_name.substr(0, at), *epoch};
 }
@@ -80,7 +70,7 @@ std::optional<ProcessMark> read_mark(const std::filesystem::path& path) {
 
 std::string to_json(const RunOrder& order) {
   const nlohmann::json json{{"job", order.id.job}, {"epoch", order.id.epoch}, {"spec", to_json(order.spec)}, {"env", order.env}};
-  return json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  return lenient::text_of(json);
 }
 
 std::optional<RunOrder> order_from_json(const std::string& text) {
@@ -92,8 +82,7 @@ std::optional<RunOrder> order_from_json(const std::string& text) {
   auto spec = spec_from_json(json["spec"].get<std::string>());
   if (!spec) return std::nullopt;
   RunOrder order{{json["job"].get<std::string>(), json["epoch"].get<std::uint64_t>()}, std::move(*spec), {}};
-  for (const auto& [name, value] : json["env"].items())
-    if (value.is_string()) order.env[name] = value.get<std::string>();
+  lenient::read(json, "env", order.env);
   return order;
 }
 

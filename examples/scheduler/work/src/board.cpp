@@ -1,7 +1,6 @@
 #include "conclave/scheduler/board.hpp"
 
-#include <charconv>
-
+#include "conclave/base/parse_number.hpp"
 #include "conclave/recipes_core/place.hpp"
 #include "reads.hpp"
 
@@ -112,11 +111,9 @@ Task<Result<Board::Shown>> Board::show(HubPtr hub, Keys keys, std::string name, 
   for (const KeyValue& kv : *runs) {
     const std::string_view path = std::string_view(kv.key).substr(keys.runs().size());
     const auto slash = path.find('/');
-    std::uint64_t epoch = 0;
-    const auto parsed = std::from_chars(path.data() + slash + 1, path.data() + path.size(), epoch);
+    const auto epoch = parse_whole_number<std::uint64_t>(path.substr(slash + 1));
     const auto run = run_from_json(kv.value);
-    if (run && slash != std::string_view::npos && parsed.ec == std::errc() && parsed.ptr == path.data() + path.size())
-      shown.runs[std::string(path.substr(0, slash))][epoch] = *run;
+    if (run && slash != std::string_view::npos && epoch) shown.runs[std::string(path.substr(0, slash))][*epoch] = *run;
   }
   if (shown.jobs.empty()) co_return fail(Errc::key_not_found, "job '" + name + "' not found");
   co_return shown;

@@ -51,8 +51,6 @@ struct Doors {
 template <class T>
 using Parsed = std::variant<T, Trouble>;
 
-/// A decimal number, and nothing else.
-[[nodiscard]] std::optional<std::uint64_t> number_in(std::string_view text);
 /// A body is JSON, or there is none.
 [[nodiscard]] std::optional<Trouble> check_content_type(const http::RequestHead& head, std::string_view body);
 /// Parameters of the query beside those that are known.
