@@ -12,6 +12,7 @@
 
 #include "agent/records.hpp"
 #include "command_line.hpp"
+#include "conclave/base/lenient_json.hpp"
 #include "conclave/command_line/output.hpp"
 #include "conclave/discovery_core/maintenance.hpp"
 #include "conclave/discovery_core/services.hpp"
@@ -127,9 +128,7 @@ std::string joined(const std::vector<std::string>& words) {
   return all.empty() ? "-" : all;
 }
 
-void print_json(const json& object) {
-  command_line::write_output(object.dump(-1, ' ', false, json::error_handler_t::replace) + "\n");
-}
+void print_json(const json& object) { command_line::write_output(lenient::text_of(object) + "\n"); }
 
 struct Counts {
   std::size_t up = 0, draining = 0, unhealthy = 0, never_passed = 0, id_clashes = 0, restarting = 0, weight_zero = 0,

@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "conclave/base/lenient_json.hpp"
 #include "conclave/command_line/text.hpp"
 
 namespace conclave::discovery {
@@ -42,14 +43,10 @@ HealthReport report_in(const recipes::core::ServiceRecord& record) {
   return {is_healthy, text(failing_field), text(failed_field), is_healthy ? std::string() : text(never_passed_field)};
 }
 
-std::string maintenance_request(std::string_view reason) {
-  return nlohmann::json{{"reason", reason}}.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
-}
+std::string maintenance_request(std::string_view reason) { return lenient::text_of(nlohmann::json{{"reason", reason}}); }
 
 std::string reason_in_request(std::string_view request) {
-  const auto parsed = nlohmann::json::parse(request, nullptr, false);
-  const auto found = parsed.find("reason");
-  return found != parsed.end() && found->is_string() ? published_reason(found->get<std::string>()) : std::string();
+  return published_reason(lenient::get<std::string>(nlohmann::json::parse(request, nullptr, false), "reason"));
 }
 
 std::string published_reason(std::string_view reason) { return terminal::shorten(terminal::clean(reason), reason_columns_max); }
@@ -62,9 +59,7 @@ std::string restarting_json(recipes::core::ServiceRecord record) {
 }
 
 bool is_restarting(std::string_view json) {
-  const auto parsed = nlohmann::json::parse(json, nullptr, false);
-  const auto found = parsed.find(restarting_field);
-  return found != parsed.end() && *found == true;
+  return lenient::get<bool>(nlohmann::json::parse(json, nullptr, false), restarting_field);
 }
 
 }  // namespace conclave::discovery

@@ -4,6 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "conclave/base/lenient_json.hpp"
 #include "conclave/program/atomic_file.hpp"
 #include "conclave/program/input.hpp"
 
@@ -13,10 +14,6 @@ namespace {
 constexpr const char* reboot_state_file = "reboot.json";
 constexpr const char* regressed_file = "regressed.json";
 constexpr std::size_t reboot_state_bytes_max = std::size_t{16} << 20U;
-
-std::string lenient_dump(const nlohmann::json& object) {
-  return object.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
-}
 
 nlohmann::json instance_object(const std::string& file, const InstanceName& name) {
   return {{"file", file}, {"service", name.service}, {"id", name.id}};
@@ -74,7 +71,7 @@ Result<void> write_state_file(const std::filesystem::path& path, const nlohmann:
   auto file = program::AtomicFile::create(path, {.suffix = {}});
   if (!file) return fail(file.error());
   if (::fchmod(file->descriptor(), 0644) != 0) return fail(Errc::io_error, "cannot make " + path.string() + " readable");
-  if (auto written = file->append(lenient_dump(content) + "\n"); !written) return written;
+  if (auto written = file->append(lenient::text_of(content) + "\n"); !written) return written;
   return file->commit();
 }
 
@@ -114,12 +111,12 @@ std::string agent_status_json(const AgentStatus& status) {
     one["endpoint"] = instance.endpoint;
     instances.push_back(std::move(one));
   }
-  return lenient_dump({{"started", status.has_started},
-                       {"drains_for_reboot", status.drains_for_reboot},
-                       {"drain_time_ms", status.drain_time.count()},
-                       {"instances", instances},
-                       {"drained", names_array(status.drained)},
-                       {"invalid_files", status.invalid_files}});
+  return lenient::text_of({{"started", status.has_started},
+                           {"drains_for_reboot", status.drains_for_reboot},
+                           {"drain_time_ms", status.drain_time.count()},
+                           {"instances", instances},
+                           {"drained", names_array(status.drained)},
+                           {"invalid_files", status.invalid_files}});
 }
 
 Result<AgentStatus> agent_status_from(std::string_view text) {
