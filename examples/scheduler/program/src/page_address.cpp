@@ -38,9 +38,7 @@ void publish_page_address(const Session& session, const std::string& host, std::
   const std::string machine = program::host_name("localhost");
   const std::string port_suffix = ":" + std::to_string(port);
   const std::string url = (has_tls ? "https://" : "http://") + host_in_url(host) + port_suffix + "/";
-  PutOp put;
-  put.key = session.keys().page(machine + port_suffix);
-  put.value = lenient::text_of({{"host", machine}, {"url", url}});
+  const PutOp put{session.keys().page(machine + port_suffix), lenient::text_of({{"host", machine}, {"url", url}})};
   session.base().loop->post([hub = session.base().hub, put] { keep_page_key(hub, put); });
 }
 

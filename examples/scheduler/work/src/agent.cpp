@@ -385,10 +385,7 @@ Detached Agent::serve_file(Self self, KeyValue stored) {
   const std::string prefix = self->keys_.asks(self->options_.name);
   Result<OutputPiece> piece = fail(Errc::malformed, "the agent received a malformed file request");
   if (request) piece = self->executor_.read({request->job, request->epoch}, request->file, request->from, request->most);
-  PutOp put;
-  put.key = self->keys_.answer(stored.key.substr(prefix.size()));
-  put.value = encode_file_response(piece);
-  put.lease = stored.lease;
+  PutOp put{self->keys_.answer(stored.key.substr(prefix.size())), encode_file_response(piece), stored.lease};
   Txn txn;
   txn.when(Compare::create_revision_is(stored.key, stored.create_revision));
   txn.then(std::move(put)).then(DeleteOp{conclave::Keys::one(stored.key), false});

@@ -169,9 +169,7 @@ Task<Result<bool>> Board::discard(HubPtr hub, Keys keys, std::string spec, Call 
 }
 
 Task<Result<bool>> Board::put(HubPtr hub, std::string key, std::string value, Call call) {
-  PutOp put;
-  put.key = std::move(key);
-  put.value = std::move(value);
+  PutOp put{std::move(key), std::move(value)};
   auto writing = execute(hub->store(), Write{std::move(put), {}}, std::move(call));
   Result<Reply> reply = co_await std::move(writing);
   if (!reply) co_return fail(std::move(reply.error()));
@@ -179,8 +177,7 @@ Task<Result<bool>> Board::put(HubPtr hub, std::string key, std::string value, Ca
 }
 
 Task<Result<bool>> Board::erase(HubPtr hub, std::string key, Call call) {
-  DeleteOp erase;
-  erase.keys = conclave::Keys::one(std::move(key));
+  DeleteOp erase{conclave::Keys::one(std::move(key))};
   auto writing = execute(hub->store(), Write{std::move(erase), {}}, std::move(call));
   Result<Reply> reply = co_await std::move(writing);
   if (!reply) co_return fail(std::move(reply.error()));
@@ -241,15 +238,10 @@ Task<Result<std::uint64_t>> Board::unfreeze(HubPtr hub, Keys keys, Call call) {
   constexpr std::uint64_t agents_max = 100;  // in one transaction
   for (const auto& [agent, record] : picture->gone) {
     if (record.given_up || picture->agents.contains(agent) || agents == agents_max) continue;
-    PutOp put;
-    put.key = keys.gone(agent);
-    put.value = to_json(GoneRecord{true, record.since_ms});
-    txn.then(std::move(put));
+    txn.then(PutOp{keys.gone(agent), to_json(GoneRecord{true, record.since_ms})});
     ++agents;
   }
-  DeleteOp erase;
-  erase.keys = conclave::Keys::one(keys.freeze());
-  txn.then(std::move(erase));
+  txn.then(DeleteOp{conclave::Keys::one(keys.freeze())});
   auto writing = execute(hub->store(), Write{std::move(txn), {}}, call);
   Result<Reply> reply = co_await std::move(writing);
   if (!reply) co_return fail(std::move(reply.error()));

@@ -32,10 +32,7 @@ Task<Result<OutputPiece>> Board::read_file(HubPtr hub, Keys keys, std::string ag
   Result<KeptLeasePtr> lease = co_await std::move(granting);
   if (!lease) co_return fail(std::move(lease.error()));
   const std::string id = (*lease)->unique_name();
-  PutOp request_put;
-  request_put.key = keys.asks(agent) + id;
-  request_put.value = to_json(request);
-  request_put.lease = (*lease)->id();
+  PutOp request_put{keys.asks(agent) + id, to_json(request), (*lease)->id()};
   auto putting = execute(store, Write{std::move(request_put), {}}, call);
   Result<Reply> put = co_await std::move(putting);
   if (!put) co_return fail(std::move(put.error()));

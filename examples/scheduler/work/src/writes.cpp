@@ -2,26 +2,19 @@
 
 #include <algorithm>
 
+#include "conclave/recipes_core/place.hpp"
 #include "mutants.hpp"
 
 namespace conclave::scheduler {
 namespace {
 
+using recipes::core::row_of;
+
 constexpr std::size_t job_name_kept = 40;  // of 64 bytes that names may have
 
-PutOp put_of(std::string key, std::string value) {
-  PutOp put;
-  put.key = std::move(key);
-  put.value = std::move(value);
-  return put;
-}
+PutOp put_of(std::string key, std::string value) { return PutOp{std::move(key), std::move(value)}; }
 DeleteOp erase_of(std::string key) { return DeleteOp{conclave::Keys::one(std::move(key)), false}; }
 DeleteOp erase_under(std::string prefix) { return DeleteOp{conclave::Keys::prefix(std::move(prefix)), false}; }
-RangeOp row_of(std::string key) {
-  RangeOp range;
-  range.keys = conclave::Keys::one(std::move(key));
-  return range;
-}
 Compare hangs_on(std::string key, LeaseId lease) {
   return {conclave::Keys::one(std::move(key)), Compare::Target::lease, Compare::Relation::equal, lease.value(), {}};
 }
