@@ -1,14 +1,13 @@
 #include "listing.hpp"
 
 #include "conclave/base/assert.hpp"
+#include "conclave/recipes_core/cached_view.hpp"
 
 namespace conclave::discovery {
 
 recipes::core::Task<Result<PrefixListing>> list_prefix(client::Store& store, std::string prefix, Revision at,
                                                        recipes::core::Call call) {
   CONCLAVE_ASSERT(prefix.ends_with('/'));
-  std::string end = prefix;
-  ++end.back();
   PrefixListing listing{at};
   Keys rest = Keys::prefix(prefix);
   while (true) {
@@ -21,7 +20,7 @@ recipes::core::Task<Result<PrefixListing>> list_prefix(client::Store& store, std
       listing.rows.push_back(std::move(row));
     }
     if (!page->more) co_return listing;
-    rest = Keys::range(page->next_key, end);
+    rest = recipes::core::rest_of_prefix(page->next_key, prefix);
   }
 }
 
