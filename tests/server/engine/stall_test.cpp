@@ -226,7 +226,6 @@ TEST_CASE_METHOD(HeldLease, "a leader stays and keeps the leases if no quorum wo
   SECTION("its disk hangs, and a member is dead") { bench[leader].disk_stopped = bench[third].cut_off = true; }
   SECTION("a link is cut, and both other disks hang") { bench[leader].disk_stopped = bench[follower].disk_stopped = true; }
   SECTION("a link is cut, and the follower's disk hangs") { bench[follower].disk_stopped = true; }
-  SECTION("only a link is cut") {}
   bench[leader].cut_from = {third};
   for (int second = 0; second < 20; ++second) REQUIRE(age_at(follower));
   CHECK(bench.leader() == leader);
