@@ -37,6 +37,12 @@ if(CONCLAVE_SANITIZE)
   set(python_library "${conclave_SOURCE_DIR}/build/lib/libconclave.so")
 endif()
 
+# The slow tests start members so often that WiredTiger's calibration of its clock took a third of their processor time on some machines.
+# They load a copy with a shorter one. The quick suite, and the tests of the packages and of ./dev, load the original.
+set(quick_wiredtiger "${conclave_BINARY_DIR}/quick-wiredtiger")
+execute_process(COMMAND "${conclave_SOURCE_DIR}/tests/support/quick_wiredtiger.py" "${WIREDTIGER}" "${quick_wiredtiger}")
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${WIREDTIGER}")
+
 # ctest begins with the longest tests. It learns their times by itself, but a fresh clone has only this table.
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS durations.txt)
 file(STRINGS durations.txt durations REGEX "^[^#]")
@@ -85,6 +91,9 @@ function(conclave_command_test name)
   if(T_PYTHON_PACKAGE)
     string(PREPEND python_path "${conclave_SOURCE_DIR}/clients/python/src:")
     list(APPEND environment "CONCLAVE_LIBRARY=${python_library}")
+  endif()
+  if(NOT (T_UNIT OR T_SMOKE OR T_IDLE OR name MATCHES "^(packaging|dev)_|^upgrade_.*programs$"))
+    list(APPEND environment "LD_LIBRARY_PATH=${quick_wiredtiger}")
   endif()
   if(files_in_memory AND NOT (T_DISK OR T_ALONE))
     list(APPEND environment TMPDIR=/dev/shm)
