@@ -113,6 +113,7 @@ void Engine::Parts::handle(Event& event) {
                  [&](CopiesRead& read) { context.ports.peers.send(read.peer, std::move(read.answer)); },
                  [&](ShutdownAsked&) {
                    departure.begin();
+                   reporter.broadcast();  // or a successor could hand the leadership straight back
                    reads.refuse_all(Errc::shutting_down);
                    watches.end_all(Errc::shutting_down);
                  },

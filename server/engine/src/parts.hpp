@@ -10,6 +10,7 @@
 #include "context.hpp"
 #include "health/reporter.hpp"
 #include "health/stall_detector.hpp"
+#include "leadership/departure.hpp"
 #include "leadership/leadership.hpp"
 #include "leases/lease_keeper.hpp"
 #include "leases/renewals.hpp"
@@ -104,7 +105,7 @@ struct Engine::Parts {
   Reporter reporter{context, checkpoint_turns};
   LeaderLatency latency{context};
   Departure departure{context, proposals};
-  Leadership leadership{context, proposals, latency, departure};
+  Leadership leadership{context, proposals, latency};
   MemberRecords records{context, backup_record};
   VersionRaiser version{context, proposals};
   MembershipKeeper members{context, proposals, leadership};

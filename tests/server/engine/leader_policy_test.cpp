@@ -92,7 +92,7 @@ LeaderFacts facts_of(const PolicyRow& row) {
   bool others_ahead = false;
   const std::map<std::string, bool*> flags{{"follows", &follows},
                                            {"others-ahead", &others_ahead},
-                                           {"stopping", &facts.shutting_down},
+                                           {"stopping", &facts.health.shutting_down},
                                            {"short-of-space", &facts.health.disk_space.low},
                                            {"damaged", &facts.health.needs_rejoin},
                                            {"stalled", &facts.health.disk_stalled},

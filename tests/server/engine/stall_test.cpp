@@ -203,6 +203,24 @@ TEST_CASE_METHOD(HeldLease, "a leader that alone is slow hands over, but not aga
   CHECK(throttle(bench.leader()) == 0);
 }
 
+TEST_CASE("a voter that never leads does not hand the leadership back to a member that shuts down") {
+  Bench bench(3, [](Config& config) {
+    config.never_lead = config.name == "n3";
+    config.client_address = config.name + ":7400";  // the leader records a member's options only with its address
+  });
+  const std::size_t leader = bench.elect();
+  REQUIRE(leader != 2);
+  bench[1 - leader].engine->deliver(DiskSpace{.low = true});
+  bench.run(seconds(3));
+  const RequestId move = bench.ask(leader, MoveLeaderRequest{});
+  CHECK(bench.refusal(leader, move) == Errc::invalid_argument);
+  const Term term = bench[leader].engine->core().term();
+  bench[leader].engine->deliver(ShutdownAsked{});
+  bench.run(seconds(1));
+  CHECK(bench.leader() == 2);
+  CHECK(bench[2].engine->core().term() == term.next());
+}
+
 TEST_CASE("a quorum replaces a leader whose disk hangs and that cannot reach all of it") {
   const std::size_t size = GENERATE(3U, 5U);
   Bench bench(size);

@@ -38,10 +38,11 @@ struct Health {
   bool commit_stalled = false;    ///< it leads, and nothing has committed for two election timeouts
   bool leader_stalled = false;    ///< its leader reports that
 
+  bool shutting_down = false;
   bool clock_skewed = false;
   bool has_rival = false;  ///< another cluster claims the same history
 
-  [[nodiscard]] bool is_unfit_to_lead() const { return disk_space.low || disk_stalled_lately || needs_rejoin; }
+  [[nodiscard]] bool is_unfit_to_lead() const { return disk_space.low || disk_stalled_lately || needs_rejoin || shutting_down; }
 };
 
 /// Without the alarms that concern the whole cluster, such as quota and member-down.

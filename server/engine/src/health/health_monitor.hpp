@@ -27,6 +27,7 @@ class HealthMonitor {
   void on_memory_space(const MemorySpace& space);
   void on_scrub(const ScrubStatus& status) { scrub_ = status; }
   void on_rival(bool seen) { known_.has_rival = seen; }
+  void on_shutdown() { known_.shutting_down = true; }
   void on_log_lost() { known_.log_lost = true; }
   /// A part of the snapshot that ends at `last` has arrived.
   void on_snapshot_chunk(Index last);

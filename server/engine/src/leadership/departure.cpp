@@ -5,6 +5,7 @@ namespace conclave::engine {
 void Departure::begin() {
   if (since_) return;
   since_ = context_.now;
+  context_.health.on_shutdown();
   proposals_.shut_down();
 }
 

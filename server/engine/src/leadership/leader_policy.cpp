@@ -23,7 +23,7 @@ std::tuple<bool, bool, bool> rank_of(const ClusterSeen& cluster, const MemberSee
 
 /// Why this leader cannot go on, whoever succeeds it; null if it can.
 const char* why_leader_must_go(const LeaderFacts& facts) {
-  if (facts.shutting_down) return "this member is shutting down";
+  if (facts.health.shutting_down) return "this member is shutting down";
   if (facts.health.disk_space.low) return "disk space is low";
   if (facts.health.needs_rejoin) return "the database is damaged";
   // Members that share a disk stall together, and do not recover at the same moment, so the successor must have been ahead for a
@@ -67,9 +67,10 @@ LeaderDecision decide_as_leader(const LeaderFacts& facts) {
   const MemberSeen* const successor = best_successor(cluster);
   if (const char* const why = why_leader_must_go(facts); why != nullptr && successor != nullptr) {
     if (facts.since_last_attempt < facts.election_timeout) return Stay{};
-    return Transfer{successor->id, why, !facts.shutting_down};
+    return Transfer{successor->id, why, !facts.health.shutting_down};
   }
-  if (facts.shutting_down || leader == cluster.members.end()) return Stay{};  // Raft ends a leadership once its removal commits
+  if (facts.health.shutting_down || leader == cluster.members.end())
+    return Stay{};  // Raft ends a leadership once its removal commits
 
   // The leadership would come straight back from a member that the operator has ranked lower.
   if (is_slow_alone(facts) && successor != nullptr && rank_of(cluster, *successor) <= rank_of(cluster, *leader)) {

@@ -43,7 +43,6 @@ LeaderFacts Leadership::gather_facts() {
   const raft::Status status = context_.core.status();
   facts.cluster = cluster();
   facts.membership_step = membership_step_;
-  facts.shutting_down = departure_.has_begun();
   facts.is_reported_slow = latency_.is_reported();
   facts.was_flooded = context_.now < flooded_until_;
   facts.all_committed = status.committed == status.last;
@@ -97,7 +96,7 @@ void Leadership::move_leader(ConnectionId connection, RequestId request, MemberI
     return context_.refuse(connection, request, Errc::not_leader, "only the leader can transfer leadership");
   if (to == context_.config.self) return context_.reply(connection, request, Acknowledged{});
   const ClusterSeen seen = cluster();
-  if (const MemberSeen* const best = best_successor(seen); to.is_zero() && best != nullptr) to = best->id;
+  if (const MemberSeen* const best = best_successor(seen); to.is_zero() && best != nullptr && !best->never_leads) to = best->id;
   if (to.is_zero())
     return context_.refuse(connection, request, Errc::invalid_argument, "no other voter is available to become leader");
   const auto target = std::ranges::find(seen.members, to, &MemberSeen::id);

@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "context.hpp"
-#include "departure.hpp"
 #include "leader_latency.hpp"
 #include "leader_policy.hpp"
 #include "requests/proposals.hpp"
@@ -16,8 +15,8 @@ namespace conclave::engine {
 /// leadership or deposes a leader, and this one logs the reason each time.
 class Leadership {
  public:
-  Leadership(Context& context, const Proposals& proposals, LeaderLatency& latency, const Departure& departure)
-      : context_(context), proposals_(proposals), latency_(latency), departure_(departure) {}
+  Leadership(Context& context, const Proposals& proposals, LeaderLatency& latency)
+      : context_(context), proposals_(proposals), latency_(latency) {}
 
   void tick();
   void on_leader_changed();
@@ -48,7 +47,6 @@ class Leadership {
   Context& context_;
   const Proposals& proposals_;
   LeaderLatency& latency_;
-  const Departure& departure_;
   NextStep membership_step_;
   std::string note_;
   std::vector<MoveRequest> requests_;
