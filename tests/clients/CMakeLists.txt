@@ -52,4 +52,6 @@ foreach(name workload moments operations recovery)
   conclave_script_test(scenarios_${name} scenarios/${name}_test.py TIMEOUT 900 PYTHON_PACKAGE SHARDS 2 AFTER go_unit ARGS "${bin}")
 endforeach()
 conclave_test_program(cpp_driver scenarios/cpp_driver.cpp LIBS conclave_recipes nlohmann_json::nlohmann_json)
-conclave_script_test(scenarios_drill scenarios/drill_test.py TIMEOUT 900 PYTHON_PACKAGE BUSY AFTER go_unit ARGS "${bin}")
+# A member must load its snapshot within the seven seconds that etcd's client waits there.
+conclave_script_test(scenarios_drill scenarios/drill_test.py TIMEOUT 900 PYTHON_PACKAGE BUSY AFTER go_unit ALONE_CASES snapshot_that_loads
+  ARGS "${bin}")
