@@ -2,6 +2,7 @@
 
 #include <CLI/CLI.hpp>
 #include <functional>
+#include <memory>
 
 #include "session.hpp"
 
@@ -10,6 +11,15 @@ namespace conclave::ctl {
 
 /// What the parsed command line asks for; gives the exit code.
 using Run = std::function<int(Session&)>;
+
+/// Adds a verb that, when selected, sets `run` to call `work` with `flags`.
+template <class Flags>
+CLI::App* add_verb(CLI::App& app, Run& run, const char* name, const char* text, const std::shared_ptr<Flags>& flags,
+                   int (*work)(Session&, const Flags&)) {
+  CLI::App* verb = app.add_subcommand(name, text);
+  verb->callback([flags, work, &run] { run = [flags, work](Session& session) { return work(session, *flags); }; });
+  return verb;
+}
 
 void add_put(CLI::App& app, Run& run);
 void add_get(CLI::App& app, Run& run);

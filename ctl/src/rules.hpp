@@ -1,6 +1,5 @@
 #pragma once
 
-#include <memory>
 #include <string>
 
 #include "commands.hpp"
@@ -24,14 +23,5 @@ int with_rules(Session& session, Use use) {
 [[nodiscard]] Json to_json(const AccessRole& role);
 /// One table row for each grant of the role.
 [[nodiscard]] std::vector<std::vector<std::string>> grant_rows(const AccessRole& role);
-
-/// Adds a verb that, when selected, sets `run` to call `work` with `flags`.
-template <class Flags>
-CLI::App* add_rules_verb(CLI::App& app, Run& run, const char* name, const char* text, const std::shared_ptr<Flags>& flags,
-                         int (*work)(Session&, const Flags&)) {
-  CLI::App* verb = app.add_subcommand(name, text);
-  verb->callback([flags, work, &run] { run = [flags, work](Session& session) { return work(session, *flags); }; });
-  return verb;
-}
 
 }  // namespace conclave::ctl

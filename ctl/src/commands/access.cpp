@@ -103,7 +103,7 @@ void add_quota(CLI::App& app, Run& run) {
   quota->require_subcommand(1);
   const auto flags = std::make_shared<QuotaFlags>();
   const auto with_prefix = [&](const char* verb, const char* text, int (*work)(Session&, const QuotaFlags&)) {
-    CLI::App* added = add_rules_verb(*quota, run, verb, text, flags, work);
+    CLI::App* added = add_verb(*quota, run, verb, text, flags, work);
     added->add_option("PREFIX", flags->limit.prefix, "Key prefix, including the user's namespace prefix if there is one")
         ->required();
     return added;
@@ -118,7 +118,7 @@ void add_quota(CLI::App& app, Run& run) {
   set->add_option("--watches", flags->limit.watches, "Maximum number of watches on each member; 0 means no limit")
       ->capture_default_str();
   with_prefix("remove", "Remove the quota of a prefix", run_quota_remove);
-  add_rules_verb(*quota, run, "list", "List all quotas and their current usage", flags, run_quota_list);
+  add_verb(*quota, run, "list", "List all quotas and their current usage", flags, run_quota_list);
 }
 
 }  // namespace conclave::ctl

@@ -74,7 +74,7 @@ void add_role(CLI::App& app, Run& run) {
   role->require_subcommand(1);
   const auto flags = std::make_shared<RoleFlags>();
   const auto named = [&](const char* verb, const char* text, int (*work)(Session&, const RoleFlags&)) {
-    CLI::App* added = add_rules_verb(*role, run, verb, text, flags, work);
+    CLI::App* added = add_verb(*role, run, verb, text, flags, work);
     added->add_option("ROLE", flags->role, "Role name")->required();
     return added;
   };
@@ -89,7 +89,7 @@ void add_role(CLI::App& app, Run& run) {
   add_granted_keys(*grant, *flags);
   add_granted_keys(*named("revoke", "Revoke a permission; name the keys exactly as they were granted", run_role_revoke), *flags);
   named("show", "Show the permissions of a role", run_role_show);
-  add_rules_verb(*role, run, "list", "List all roles and their permissions", flags, run_role_list);
+  add_verb(*role, run, "list", "List all roles and their permissions", flags, run_role_list);
 }
 
 }  // namespace conclave::ctl

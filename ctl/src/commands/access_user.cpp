@@ -116,7 +116,7 @@ void add_user(CLI::App& app, Run& run) {
   user->require_subcommand(1);
   const auto flags = std::make_shared<UserFlags>();
   const auto named = [&](const char* verb, const char* text, int (*work)(Session&, const UserFlags&)) {
-    CLI::App* added = add_rules_verb(*user, run, verb, text, flags, work);
+    CLI::App* added = add_verb(*user, run, verb, text, flags, work);
     added->add_option("USER", flags->user, "User name")->required();
     return added;
   };
@@ -143,7 +143,7 @@ void add_user(CLI::App& app, Run& run) {
       ->add_option("--rate", flags->rate, "Maximum requests per second on each member; 0 means no limit")
       ->required();
   named("show", "Show a user's roles, permissions, namespace and rate limit", run_user_show);
-  add_rules_verb(*user, run, "list", "List all users", flags, run_user_list);
+  add_verb(*user, run, "list", "List all users", flags, run_user_list);
 }
 
 }  // namespace conclave::ctl

@@ -69,7 +69,8 @@ int run_double(Session& session, const DoubleFlags& flags) {
 
 void add_double(CLI::App& app, Run& run) {
   auto flags = std::make_shared<DoubleFlags>();
-  CLI::App* both = app.add_subcommand("double-barrier", "Start and finish a command together with other processes");
+  CLI::App* both =
+      add_verb(app, run, "double-barrier", "Start and finish a command together with other processes", flags, run_double);
   add_take_flags(*both, flags->take, false);
   both->remove_option(both->get_option("--note"));  // nobody sees it
   both->add_option("PARTIES", flags->parties,
@@ -82,7 +83,6 @@ void add_double(CLI::App& app, Run& run) {
       "Command to run, after --, once all participants have arrived. Its environment has CONCLAVE_NAME, CONCLAVE_TOKEN and "
       "CONCLAVE_GUARD. conclavectl exits with the command's exit code once all have finished. Without a command it stays in the "
       "barrier until interrupted");
-  both->callback([flags, &run] { run = [flags](Session& session) { return run_double(session, *flags); }; });
 }
 
 }  // namespace

@@ -91,13 +91,12 @@ int run_log(Session& session, const LogFlags& flags) {
 
 void add_history(CLI::App& app, Run& run) {
   auto flags = std::make_shared<LogFlags>();
-  CLI::App* log = app.add_subcommand("log", "Print the history of key changes with their time, revision and user");
+  CLI::App* log = add_verb(app, run, "log", "Print the history of key changes with their time, revision and user", flags, run_log);
   log->add_option("PREFIX", flags->prefix, "Print only keys that start with this prefix (default: all keys)");
   log->add_option("--since", flags->since, "Start of the period: an age such as 10m, or a time such as 2026-03-01T12:30:05Z")
       ->capture_default_str();
   log->add_option("--until", flags->until, "End of the period, in the same formats as --since (default: now)");
   log->add_flag("--values", flags->values, "Also print the new values");
-  log->callback([flags, &run] { run = [flags](Session& session) { return run_log(session, *flags); }; });
 }
 
 }  // namespace conclave::ctl

@@ -244,7 +244,7 @@ Result<Guard> parse_guard(const std::string& text) {
 
 void add_put(CLI::App& app, Run& run) {
   auto flags = std::make_shared<PutFlags>();
-  CLI::App* put = app.add_subcommand("put", "Set the value of a key");
+  CLI::App* put = add_verb(app, run, "put", "Set the value of a key", flags, run_put);
   put->add_option("KEY", flags->key, "Key to set")->required();
   put->add_option("VALUE", flags->value, "New value (default: read from standard input)");
   put->add_option("--lease", flags->lease, "Attach the key to the lease with this ID");
@@ -253,12 +253,11 @@ void add_put(CLI::App& app, Run& run) {
   put->add_flag("--ignore-lease", flags->ignore_lease, "Keep the key's current lease");
   put->add_flag("--sequence", flags->sequence, "Append a unique, increasing suffix to KEY and print the resulting key");
   add_conditions(*put, flags->conditions, true);
-  put->callback([flags, &run] { run = [flags](Session& session) { return run_put(session, *flags); }; });
 }
 
 void add_get(CLI::App& app, Run& run) {
   auto flags = std::make_shared<GetFlags>();
-  CLI::App* get = app.add_subcommand("get", "Print a key or a range of keys");
+  CLI::App* get = add_verb(app, run, "get", "Print a key or a range of keys", flags, run_get);
   get->add_option("KEY", flags->key, "Key, or start of the key range")->required();
   get->add_option("END,--range-end", flags->range_end, "End of the key range (exclusive); may be given as --range-end END");
   get->add_flag("--prefix", flags->prefix, "Select all keys that start with KEY");
@@ -284,12 +283,11 @@ void add_get(CLI::App& app, Run& run) {
   get->add_option("--max-mod-rev", flags->max_mod, "Print only keys last modified at this revision or earlier");
   get->add_option("--min-create-rev", flags->min_create, "Print only keys created at this revision or later");
   get->add_option("--max-create-rev", flags->max_create, "Print only keys created at this revision or earlier");
-  get->callback([flags, &run] { run = [flags](Session& session) { return run_get(session, *flags); }; });
 }
 
 void add_del(CLI::App& app, Run& run) {
   auto flags = std::make_shared<DelFlags>();
-  CLI::App* del = app.add_subcommand("del", "Delete a key or a range of keys and print the number deleted");
+  CLI::App* del = add_verb(app, run, "del", "Delete a key or a range of keys and print the number deleted", flags, run_del);
   del->add_option("KEY", flags->key, "Key, or start of the key range")->required();
   del->add_option("END,--range-end", flags->range_end, "End of the key range (exclusive); may be given as --range-end END");
   del->add_flag("--prefix", flags->prefix,
@@ -297,12 +295,11 @@ void add_del(CLI::App& app, Run& run) {
   del->add_flag("--from-key", flags->from_key, "Select all keys greater than or equal to KEY");
   del->add_flag("--prev-kv", flags->previous, "Also print the deleted keys and values");
   add_conditions(*del, flags->conditions, false);
-  del->callback([flags, &run] { run = [flags](Session& session) { return run_del(session, *flags); }; });
 }
 
 void add_txn(CLI::App& app, Run& run) {
   auto guards = std::make_shared<std::vector<std::string>>();
-  CLI::App* txn = app.add_subcommand("txn", "Run a transaction read from standard input");
+  CLI::App* txn = add_verb(app, run, "txn", "Run a transaction read from standard input", guards, run_txn);
   txn->footer(
       "Input: comparisons, a blank line, operations to run if all are true, a blank line, operations to run otherwise.\n"
       "  comparisons: mod(\"k\") = \"3\"   also create, version, value, lease, exists; =, !=, <, >\n"
@@ -313,7 +310,6 @@ void add_txn(CLI::App& app, Run& run) {
                   "the value of CONCLAVE_GUARD, unchanged. May be repeated")
       ->expected(1)
       ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
-  txn->callback([guards, &run] { run = [guards](Session& session) { return run_txn(session, *guards); }; });
 }
 
 }  // namespace conclave::ctl

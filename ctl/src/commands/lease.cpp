@@ -121,12 +121,11 @@ void add_lease(CLI::App& app, Run& run) {
   lease->require_subcommand(1);
 
   auto grant = std::make_shared<GrantFlags>();
-  CLI::App* grant_verb = lease->add_subcommand("grant", "Create a lease and print its ID");
+  CLI::App* grant_verb = add_verb(*lease, run, "grant", "Create a lease and print its ID", grant, run_grant);
   grant_verb->add_option("TTL", grant->ttl, "Time to live: 2 to 9000000000 seconds, or a duration such as 1h30m")->required();
   grant_verb->add_option("--id", grant->id, "Lease ID (default: chosen by the server)");
   grant_verb->add_option("--owner", grant->options.owner, "Owner name shown in 'lease list'");
   grant_verb->add_option("--note", grant->options.note, "Free-form note shown in 'lease list'");
-  grant_verb->callback([grant, &run] { run = [grant](Session& session) { return run_grant(session, *grant); }; });
 
   auto revoked = std::make_shared<std::uint64_t>(0);
   CLI::App* revoke = lease->add_subcommand("revoke", "Revoke a lease and delete the keys attached to it");
@@ -134,9 +133,9 @@ void add_lease(CLI::App& app, Run& run) {
   revoke->callback([revoked, &run] { run = [revoked](Session& session) { return run_revoke(session, *revoked); }; });
 
   auto renewed = std::make_shared<std::vector<std::uint64_t>>();
-  CLI::App* renew = lease->add_subcommand("renew", "Renew leases once, which resets their remaining time to the TTL");
+  CLI::App* renew =
+      add_verb(*lease, run, "renew", "Renew leases once, which resets their remaining time to the TTL", renewed, run_renew);
   renew->add_option("ID", *renewed, "Lease IDs, in decimal")->required();
-  renew->callback([renewed, &run] { run = [renewed](Session& session) { return run_renew(session, *renewed); }; });
 
   auto shown = std::make_shared<std::pair<std::uint64_t, bool>>();
   CLI::App* ttl = lease->add_subcommand("timetolive", "Show the TTL, remaining time and owner of a lease");

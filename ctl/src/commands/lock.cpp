@@ -220,7 +220,7 @@ constexpr const char* command_help =
 
 void add_lock(CLI::App& app, Run& run) {
   auto flags = std::make_shared<LockFlags>();
-  CLI::App* lock = app.add_subcommand("lock", "Run a command while holding an exclusive lock");
+  CLI::App* lock = add_verb(app, run, "lock", "Run a command while holding an exclusive lock", flags, run_lock);
   add_take_flags(*lock, flags->take, true);
   add_duration(*lock, "--lock-delay", flags->delay,
                "How long the lock stays unavailable after it is lost without a release, so that the holder's pending writes "
@@ -232,15 +232,13 @@ void add_lock(CLI::App& app, Run& run) {
                    ->allow_extra_args(false);
   lock->add_flag("--show", flags->take.show, "Print the holders and waiters, and exit")->excludes(also);
   lock->add_option("COMMAND", flags->take.command, command_help);
-  lock->callback([flags, &run] { run = [flags](Session& session) { return run_lock(session, *flags); }; });
 
   auto rw = std::make_shared<RwFlags>();
-  CLI::App* rw_lock = app.add_subcommand("rwlock", "Run a command while holding a read-write lock");
+  CLI::App* rw_lock = add_verb(app, run, "rwlock", "Run a command while holding a read-write lock", rw, run_rw_lock);
   add_take_flags(*rw_lock, rw->take, true);
   rw_lock->add_flag("--shared", rw->shared, "Acquire a shared (read) lock instead of an exclusive (write) lock");
   rw_lock->add_flag("--show", rw->take.show, "Print the holders and waiters, and exit");
   rw_lock->add_option("COMMAND", rw->take.command, command_help);
-  rw_lock->callback([rw, &run] { run = [rw](Session& session) { return run_rw_lock(session, *rw); }; });
 
   auto slots = std::make_shared<SemaphoreFlags>();
   CLI::App* semaphore = app.add_subcommand("semaphore", "Run a command while holding slots of a counting semaphore");

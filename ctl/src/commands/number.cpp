@@ -68,9 +68,8 @@ int run_latch_wait(Session& session, const LatchFlags& flags) {
 
 CLI::App* add_latch_verb(CLI::App& latch, Run& run, const char* name, const char* text, const LatchPtr& flags,
                          int (*work)(Session&, const LatchFlags&)) {
-  CLI::App* verb = latch.add_subcommand(name, text);
+  CLI::App* verb = add_verb(latch, run, name, text, flags, work);
   verb->add_option("NAME", flags->name, "Latch name")->required();
-  verb->callback([flags, work, &run] { run = [flags, work](Session& session) { return work(session, *flags); }; });
   return verb;
 }
 void add_count(CLI::App& verb, LatchFlags& flags) {

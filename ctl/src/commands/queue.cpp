@@ -347,7 +347,8 @@ void add_push(CLI::App& queue, Run& run) {
 
 void add_pop(CLI::App& queue, Run& run) {
   auto flags = std::make_shared<PopFlags>();
-  CLI::App* pop = queue.add_subcommand("pop", "Claim an item and run a command on it, or print its handle and body");
+  CLI::App* pop =
+      add_verb(queue, run, "pop", "Claim an item and run a command on it, or print its handle and body", flags, run_pop);
   add_take_flags(*pop, flags->take, true);
   pop->remove_option(pop->get_option("--note"));  // nobody sees it
   add_duration(*pop, "--hold-for", flags->hold_for,
@@ -360,7 +361,6 @@ void add_pop(CLI::App& queue, Run& run) {
                   "Command to run, after --, with the item's body on its standard input. Its environment has CONCLAVE_ITEM, "
                   "CONCLAVE_ATTEMPT, CONCLAVE_ATTEMPTS_MAX, CONCLAVE_TOKEN and CONCLAVE_GUARD. Exit code 0 acknowledges the item; "
                   "any other rejects it");
-  pop->callback([flags, &run] { run = [flags](Session& session) { return run_pop(session, *flags); }; });
 }
 
 void add_settle(CLI::App& queue, Run& run, bool good) {
@@ -389,9 +389,8 @@ void add_lists(CLI::App& queue, Run& run) {
   });
 
   auto counted = std::make_shared<std::string>();
-  CLI::App* counts = queue.add_subcommand("count", "Count the items in each state");
+  CLI::App* counts = add_verb(queue, run, "count", "Count the items in each state", counted, run_counts);
   counts->add_option("NAME", *counted, "Queue name")->required();
-  counts->callback([counted, &run] { run = [counted](Session& session) { return run_counts(session, *counted); }; });
 
   auto flags = std::make_shared<DeadFlags>();
   CLI::App* dead = queue.add_subcommand("dead",

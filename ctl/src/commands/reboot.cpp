@@ -138,11 +138,10 @@ int run_groups(Session& session) {
 
 using Flags = std::shared_ptr<RebootFlags>;
 
-CLI::App* add_verb(CLI::App& reboot, Run& run, const char* name, const char* text, const Flags& flags,
-                   int (*work)(Session&, const RebootFlags&)) {
-  CLI::App* verb = reboot.add_subcommand(name, text);
+CLI::App* add_group_verb(CLI::App& reboot, Run& run, const char* name, const char* text, const Flags& flags,
+                         int (*work)(Session&, const RebootFlags&)) {
+  CLI::App* verb = add_verb(reboot, run, name, text, flags, work);
   verb->add_option("GROUP", flags->group, "Name of the group of machines that share the reboot slots, such as racks/a")->required();
-  verb->callback([flags, work, &run] { run = [flags, work](Session& session) { return work(session, *flags); }; });
   return verb;
 }
 
@@ -153,7 +152,7 @@ void add_machine_flags(CLI::App& verb, RebootFlags& flags) {
 
 void add_take(CLI::App& reboot, Run& run, const Flags& flags) {
   CLI::App* take =
-      add_verb(reboot, run, "take",
+      add_group_verb(reboot, run, "take",
                "Acquire a reboot slot for this machine and print its guard; the slot is held across the reboot",
                flags, run_take);
   take->add_option("--reason", flags->reason, "Reason for the reboot, shown in 'reboot status'");
@@ -205,17 +204,18 @@ void add_reboot(CLI::App& app, Run& run) {
   reboot->require_subcommand(1);
   const auto flags = std::make_shared<RebootFlags>();
   add_take(*reboot, run, flags);
-  add_machine_flags(*add_verb(*reboot, run, "release",
+  add_machine_flags(*add_group_verb(*reboot, run, "release",
                               "Release this machine's slot, if it holds one; exit with code 3 if it has not rebooted yet",
                               flags, run_release),
                     *flags);
-  add_verb(*reboot, run, "status", "Show the machines that hold a slot or wait for one", flags, run_status);
-  add_verb(*reboot, run, "evict", "Force the release of a machine's slot; exit with code 3 if it holds none", flags, run_evict)
+  add_group_verb(*reboot, run, "status", "Show the machines that hold a slot or wait for one", flags, run_status);
+  add_group_verb(*reboot, run, "evict", "Force the release of a machine's slot; exit with code 3 if it holds none", flags,
+                 run_evict)
       ->add_option("MACHINE", flags->evicted, "Machine ID, as shown by 'reboot status'")
       ->required();
-  add_verb(*reboot, run, "pause", "Stop granting slots; current holders keep theirs", flags, run_pause);
-  add_verb(*reboot, run, "resume", "Resume granting slots after a pause", flags, run_resume);
-  add_verb(*reboot, run, "budget", "Change how many machines may reboot at a time", flags, run_budget)
+  add_group_verb(*reboot, run, "pause", "Stop granting slots; current holders keep theirs", flags, run_pause);
+  add_group_verb(*reboot, run, "resume", "Resume granting slots after a pause", flags, run_resume);
+  add_group_verb(*reboot, run, "budget", "Change how many machines may reboot at a time", flags, run_budget)
       ->add_option("SLOTS", flags->budget, "New number of slots, 0 to 1000")
       ->required();
   reboot->add_subcommand("groups", "List all reboot groups")->callback([&run] { run = run_groups; });

@@ -229,7 +229,7 @@ int run_discover(Session& session, const DiscoverFlags& flags) {
 
 void add_service(CLI::App& app, Run& run) {
   auto flags = std::make_shared<RegisterFlags>();
-  CLI::App* verb = app.add_subcommand("register", "Register a service instance until interrupted");
+  CLI::App* verb = add_verb(app, run, "register", "Register a service instance until interrupted", flags, run_register);
   verb->add_option("NAME", flags->service, "Service name")->required();
   verb->add_option("INSTANCE", flags->instance.id, "Instance ID, unique within the service")->required();
   verb->add_option("--address", flags->address, "Address at which clients reach the instance")->required();
@@ -247,14 +247,12 @@ void add_service(CLI::App& app, Run& run) {
                "When interrupted, mark the instance as draining for this long before deregistering it");
   add_duration(*verb, "--every", flags->every, "Interval between runs of the health check COMMAND");
   verb->add_option("COMMAND", flags->health, "Health check to run, after --; exit code 0 means healthy (default: always healthy)");
-  verb->callback([flags, &run] { run = [flags](Session& session) { return run_register(session, *flags); }; });
 
   auto found = std::make_shared<DiscoverFlags>();
-  CLI::App* discover = app.add_subcommand("discover", "List the instances of a service");
+  CLI::App* discover = add_verb(app, run, "discover", "List the instances of a service", found, run_discover);
   discover->add_option("NAME", found->service, "Service name")->required();
   discover->add_option("--tag", found->tag, "List only instances with this tag");
   discover->add_flag("--watch", found->watch, "Print the list again after each change, until interrupted");
-  discover->callback([found, &run] { run = [found](Session& session) { return run_discover(session, *found); }; });
 }
 
 }  // namespace conclave::ctl

@@ -238,14 +238,14 @@ void add_snapshot(CLI::App& app, Run& run) {
   snapshot->require_subcommand(1);
 
   auto flags = std::make_shared<SaveFlags>();
-  CLI::App* save = snapshot->add_subcommand("save", "Save a snapshot of all keys, leases, sessions and history to a file");
+  CLI::App* save =
+      add_verb(*snapshot, run, "save", "Save a snapshot of all keys, leases, sessions and history to a file", flags, run_save);
   save->add_option("FILE", flags->file, "Output file; it is created only once the snapshot is complete")->required();
   save->add_option("--consistency", flags->consistency,
                    "Read consistency: linearizable (default), or serializable, which needs no quorum but may be stale")
       ->check(CLI::IsMember({"linearizable", "serializable"}));
   save->add_option("--key-file", flags->key_file,
                    "Encrypt the snapshot with the key in this file (64 hex digits, from `openssl rand -hex 32`)");
-  save->callback([flags, &run] { run = [flags](Session& session) { return run_save(session, *flags); }; });
 
   auto file = std::make_shared<std::string>();
   CLI::App* status = snapshot->add_subcommand("status", "Print the revision and key count of a snapshot file without verifying it");

@@ -108,13 +108,12 @@ int run_undo(Session& session, const UndoFlags& flags) {
 
 void add_undo(CLI::App& app, Run& run) {
   auto flags = std::make_shared<UndoFlags>();
-  CLI::App* undo = app.add_subcommand("undo", "Revert the key changes of a revision or a range of revisions");
+  CLI::App* undo = add_verb(app, run, "undo", "Revert the key changes of a revision or a range of revisions", flags, run_undo);
   undo->footer("Up to 128 keys are reverted atomically, more in batches. If undo is interrupted, run it again.");
   undo->add_option("REVISION", flags->revisions, "Revision as printed by 'conclavectl log', or a range FIRST..LAST")->required();
   undo->add_option("--prefix", flags->prefix, "Revert only keys that start with this prefix");
   undo->add_flag("--dry-run", flags->dry_run, "List the keys that would be reverted, without changing them");
   undo->add_flag("--skip-changed", flags->skip_changed, "Skip keys that were modified later, instead of exiting with code 3");
-  undo->callback([flags, &run] { run = [flags](Session& session) { return run_undo(session, *flags); }; });
 }
 
 }  // namespace conclave::ctl

@@ -149,8 +149,8 @@ int run_watch(Session& session, const WatchFlags& flags) {
 
 void add_watch(CLI::App& app, Run& run) {
   auto flags = std::make_shared<WatchFlags>();
-  CLI::App* watch = app.add_subcommand(
-      "watch", "Watch a key or range, and print each change or run a command for it");
+  CLI::App* watch =
+      add_verb(app, run, "watch", "Watch a key or range, and print each change or run a command for it", flags, run_watch);
   watch->add_option("KEY", flags->key, "Key, or start of the key range")->required();
   watch->add_option("--range-end", flags->range_end, "End of the key range (exclusive)");
   watch->add_flag("--prefix", flags->prefix, "Select all keys that start with KEY");
@@ -165,7 +165,6 @@ void add_watch(CLI::App& app, Run& run) {
       "Command to run, after --, once for each event, with the value (with -w json, the whole event) on its standard input. Its "
       "environment has CONCLAVE_WATCH_REVISION, _EVENT_TYPE, _KEY, _VALUE and, with --prev-kv, _PREV_VALUE; a variable of 128 KiB "
       "or more, or with a zero byte, is omitted");
-  watch->callback([flags, &run] { run = [flags](Session& session) { return run_watch(session, *flags); }; });
 }
 
 }  // namespace conclave::ctl
