@@ -33,4 +33,8 @@ FileContents read_descriptor(int descriptor, std::size_t count) {
   return contents;
 }
 
+Unexpected file_error(const char* action, const std::filesystem::path& path, int code) {
+  return fail(Errc::io_error, std::string("cannot ") + action + " " + path.string() + ": " + std::generic_category().message(code));
+}
+
 }  // namespace conclave::posix

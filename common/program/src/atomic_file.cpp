@@ -11,18 +11,15 @@
 #include <system_error>
 #include <utility>
 
+#include "conclave/posix/read_file.hpp"
+
 namespace conclave::program {
 namespace {
-
-Unexpected file_error(const char* action, const std::filesystem::path& path, int number = errno) {
-  return fail(Errc::io_error,
-              std::string("cannot ") + action + " " + path.string() + ": " + std::generic_category().message(number));
-}
 
 /// Opens and empties a file under a lock, so that what a dead writer left is used again and a living writer is not disturbed.
 Result<int> open_alone(const std::string& name, ::mode_t mode) {
   const int descriptor = ::open(name.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, mode);
-  if (const int number = errno; descriptor < 0) return file_error("create", name, number);
+  if (const int number = errno; descriptor < 0) return posix::file_error("create", name, number);
   struct ::stat opened {};
   struct ::stat named {};
   // Other errors mean that the file system has no locks. The lock is also free if its holder has just renamed the file.
@@ -32,12 +29,12 @@ Result<int> open_alone(const std::string& name, ::mode_t mode) {
   const int number = errno;
   ::close(descriptor);
   return is_busy ? fail(Errc::io_error, "cannot create " + name + ": another process is writing it")
-                 : file_error("truncate", name, number);
+                 : posix::file_error("truncate", name, number);
 }
 
 Result<int> open_unique(std::string& name, std::size_t suffix_bytes) {
   const int descriptor = ::mkostemps(name.data(), static_cast<int>(suffix_bytes), O_CLOEXEC);
-  if (const int number = errno; descriptor < 0) return file_error("create", name, number);
+  if (const int number = errno; descriptor < 0) return posix::file_error("create", name, number);
   return descriptor;
 }
 
@@ -78,7 +75,7 @@ Result<void> AtomicFile::append(std::string_view bytes) {
   while (!bytes.empty()) {
     const ::ssize_t count = ::write(descriptor_, bytes.data(), bytes.size());
     if (count < 0 && errno == EINTR) continue;
-    if (count < 0) return file_error("write", temporary_);
+    if (count < 0) return posix::file_error("write", temporary_);
     bytes.remove_prefix(static_cast<std::size_t>(count));
   }
   if (!durable_) return {};
@@ -91,21 +88,21 @@ Result<void> AtomicFile::append(std::string_view bytes) {
 }
 
 Result<void> AtomicFile::truncate() {
-  if (::ftruncate(descriptor_, 0) != 0 || ::lseek(descriptor_, 0, SEEK_SET) != 0) return file_error("truncate", temporary_);
+  if (::ftruncate(descriptor_, 0) != 0 || ::lseek(descriptor_, 0, SEEK_SET) != 0) return posix::file_error("truncate", temporary_);
   return {};
 }
 
 /// Crash argument: the bytes are flushed before the rename, so a reader that finds the new name finds all of them.
 Result<void> AtomicFile::commit() {
-  if (durable_ && ::fsync(descriptor_) != 0) return file_error("flush", temporary_);
-  if (::rename(temporary_.c_str(), path_.c_str()) != 0) return file_error("replace", path_);
+  if (durable_ && ::fsync(descriptor_) != 0) return posix::file_error("flush", temporary_);
+  if (::rename(temporary_.c_str(), path_.c_str()) != 0) return posix::file_error("replace", path_);
   ::close(std::exchange(descriptor_, -1));
   if (!durable_) return {};
   const std::filesystem::path parent = path_.has_parent_path() ? path_.parent_path() : ".";
   const int directory = ::open(parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   const int failure = directory < 0 || ::fsync(directory) != 0 ? errno : 0;
   if (directory >= 0) ::close(directory);
-  return failure == 0 ? Result<void>() : file_error("flush", parent, failure);
+  return failure == 0 ? Result<void>() : posix::file_error("flush", parent, failure);
 }
 
 Result<void> write_atomically(const std::filesystem::path& path, std::string_view bytes, const FileOptions& options) {

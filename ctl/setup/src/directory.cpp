@@ -6,6 +6,7 @@
 
 #include "conclave/base/crc32c.hpp"
 #include "conclave/credentials.hpp"
+#include "conclave/posix/read_file.hpp"
 #include "settings.hpp"
 
 namespace conclave::setup {
@@ -32,7 +33,7 @@ Result<Directory> Directory::open(const Path& path) {
 Result<Directory> Directory::open_or_create(const Path& path, const Inventory& initial) {
   if (const auto made = make_directories(path, 0700); !made) return fail(made.error());
   ::DIR* const handle = ::opendir(path.c_str());
-  if (handle == nullptr) return cannot("open", path);
+  if (handle == nullptr) return posix::file_error("open", path);
   Directory directory(path);
   directory.lock_.reset(handle, [](::DIR* opened) { ::closedir(opened); });
   // Waits for other commands, which Ansible runs in parallel. An error means that the file system has no locks.
@@ -172,7 +173,8 @@ Result<void> Directory::set_aside_revoked() const {
     for (const Path& folder : {path_ / "machines" / issued.holder, path_ / "users" / issued.holder}) {
       if (!is_present(folder)) continue;
       if (auto made = make_directories(path_ / "revoked", 0700); !made) return made;
-      if (std::rename(folder.c_str(), numbered(path_ / "revoked" / issued.holder).c_str()) != 0) return cannot("move", folder);
+      if (std::rename(folder.c_str(), numbered(path_ / "revoked" / issued.holder).c_str()) != 0)
+        return posix::file_error("move", folder);
     }
   }
   return {};

@@ -4,17 +4,12 @@
 #include <unistd.h>
 
 #include <cerrno>
-#include <cstring>
 
+#include "conclave/posix/read_file.hpp"
 #include "conclave/program/atomic_file.hpp"
 #include "conclave/program/input.hpp"
 
 namespace conclave::setup {
-
-Unexpected cannot(const char* action, const Path& path) {
-  const std::string cause = std::strerror(errno);
-  return fail(Errc::io_error, std::string("cannot ") + action + " " + path.string() + ": " + cause);
-}
 
 bool is_present(const Path& path) {
   struct ::stat status {};
@@ -37,7 +32,8 @@ Result<void> make_directories(const Path& path, unsigned mode) {
   Path made;
   for (const Path& part : path) {
     made /= part;
-    if (!is_present(made) && (::mkdir(made.c_str(), mode) != 0 || ::chmod(made.c_str(), mode) != 0)) return cannot("create", made);
+    if (!is_present(made) && (::mkdir(made.c_str(), mode) != 0 || ::chmod(made.c_str(), mode) != 0))
+      return posix::file_error("create", made);
   }
   return {};
 }
@@ -48,7 +44,7 @@ Result<void> write_file(const Path& path, const std::string& content, Permission
   auto file = program::AtomicFile::create(path, {.suffix = ".part", .mode = 0600});
   if (!file) return fail(file.error());
   if (::fchown(file->descriptor(), ~0U, permissions.group) != 0 || ::fchmod(file->descriptor(), permissions.mode) != 0)
-    return cannot("set the permissions of", path);
+    return posix::file_error("set the permissions of", path);
   if (auto written = file->append(content); !written) return written;
   return file->commit();
 }

@@ -31,7 +31,5 @@ struct Permissions {
 [[nodiscard]] Path numbered(const Path& path);
 
 [[nodiscard]] inline Unexpected invalid(std::string why) { return fail(Errc::invalid_argument, std::move(why)); }
-/// For the errno of the call that has just failed.
-[[nodiscard]] Unexpected cannot(const char* action, const Path& path);
 
 }  // namespace conclave::setup

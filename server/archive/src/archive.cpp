@@ -12,6 +12,7 @@
 
 #include "conclave/archive/share_call.hpp"
 #include "conclave/backup/read_file.hpp"
+#include "conclave/posix/read_file.hpp"
 #include "conclave/program/atomic_file.hpp"
 
 namespace conclave::archive {
@@ -20,10 +21,6 @@ namespace {
 struct CloseDirectory {
   void operator()(DIR* directory) const { ::closedir(directory); }
 };
-
-Unexpected directory_error(const char* action, const std::filesystem::path& path, int code) {
-  return fail(Errc::io_error, std::string("cannot ") + action + " " + path.string() + ": " + std::generic_category().message(code));
-}
 
 std::vector<std::string> names_of(std::vector<FileInfo> files) {
   std::vector<std::string> names;
@@ -43,12 +40,12 @@ class Directory {
     std::vector<FileInfo> files;
     const std::unique_ptr<DIR, CloseDirectory> directory(::opendir(path_.c_str()));
     if (!directory && errno == ENOENT) return files;
-    if (!directory) return directory_error("list", path_, errno);
+    if (!directory) return posix::file_error("list", path_, errno);
     for (;;) {
       progress = true;
       errno = 0;
       const ::dirent* const entry = ::readdir(directory.get());
-      if (entry == nullptr && errno != 0) return directory_error("list", path_, errno);
+      if (entry == nullptr && errno != 0) return posix::file_error("list", path_, errno);
       if (entry == nullptr) break;
       // Filter by name first: on a network share each stat is a round trip.
       const std::string_view name = entry->d_name;
@@ -57,7 +54,7 @@ class Directory {
       if (::fstatat(::dirfd(directory.get()), entry->d_name, &status, 0) != 0) {
         const int code = errno;
         if (code == ENOENT) continue;  // retention removed it meanwhile
-        return directory_error("read", path_of(name), code);
+        return posix::file_error("read", path_of(name), code);
       }
       if ((status.st_mode & S_IFMT) != type) continue;
       const std::string changed = std::to_string(status.st_ctim.tv_sec) + "." + std::to_string(status.st_ctim.tv_nsec);
@@ -87,7 +84,7 @@ class Directory {
   Result<void> remove(const std::string& name) const {
     std::error_code code;
     std::filesystem::remove(path_of(name), code);
-    if (code) return directory_error("remove", path_of(name), code.value());
+    if (code) return posix::file_error("remove", path_of(name), code.value());
     return {};
   }
 
@@ -99,12 +96,12 @@ class Directory {
     const std::filesystem::path parent = path.has_parent_path() ? path.parent_path() : ".";
     if (auto created = parent == path ? Result<void>() : create_durably(parent); !created) return created;
     std::filesystem::create_directory(path, code);
-    if (code) return directory_error("create the directory", path, code.value());
+    if (code) return posix::file_error("create the directory", path, code.value());
     const int descriptor = ::open(parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (descriptor < 0) return {};  // a drop box may be unreadable
     const int failure = ::fsync(descriptor) == 0 ? 0 : errno;
     ::close(descriptor);
-    if (failure != 0) return directory_error("flush", parent, failure);
+    if (failure != 0) return posix::file_error("flush", parent, failure);
     return {};
   }
 

@@ -16,10 +16,6 @@ namespace {
 
 constexpr std::size_t piece_bytes = std::size_t{1} << 20;
 
-Unexpected file_error(const char* action, const std::filesystem::path& path, int code) {
-  return fail(Errc::io_error, std::string("cannot ") + action + " " + path.string() + ": " + std::generic_category().message(code));
-}
-
 /// Closes the descriptor on destruction.
 struct OpenFile {
   explicit OpenFile(const std::filesystem::path& path, int flags) : fd(::open(path.c_str(), flags | O_CLOEXEC)) {}
@@ -37,7 +33,7 @@ Result<std::size_t> read_some(const OpenFile& file, const std::filesystem::path&
   while (got < to.size()) {
     const ::ssize_t count = ::pread(file.fd, to.data() + got, to.size() - got, static_cast<::off_t>(offset + got));
     if (count < 0 && errno == EINTR) continue;
-    if (count < 0) return file_error("read", path, errno);
+    if (count < 0) return posix::file_error("read", path, errno);
     if (count == 0) break;
     got += static_cast<std::size_t>(count);
   }
@@ -49,7 +45,7 @@ constexpr int read_regular = O_RDONLY | O_NONBLOCK;
 
 Result<std::uint64_t> size_of_regular(const OpenFile& file, const std::filesystem::path& path) {
   struct ::stat status {};
-  if (::fstat(file.fd, &status) != 0) return file_error("stat", path, errno);
+  if (::fstat(file.fd, &status) != 0) return posix::file_error("stat", path, errno);
   if (S_ISDIR(status.st_mode)) return fail(Errc::invalid_argument, path.string() + " is a directory, not a file");
   if (!S_ISREG(status.st_mode))
     return fail(Errc::invalid_argument,
@@ -61,7 +57,7 @@ Result<std::uint64_t> size_of_regular(const OpenFile& file, const std::filesyste
 
 Result<void> read_pieces(const std::filesystem::path& path, const std::function<Result<void>(ByteView)>& on_piece) {
   const OpenFile file(path, read_regular);
-  if (file.fd < 0) return file_error("open", path, errno);
+  if (file.fd < 0) return posix::file_error("open", path, errno);
   if (const auto size = size_of_regular(file, path); !size) return fail(size.error());
   std::string piece(piece_bytes, '\0');
   for (std::uint64_t offset = 0;;) {
@@ -75,13 +71,13 @@ Result<void> read_pieces(const std::filesystem::path& path, const std::function<
 
 Result<std::string> read_start(const std::filesystem::path& path, std::size_t count) {
   auto file = posix::read_file(path, count);
-  if (file.error != 0) return file_error(file.opened ? "read" : "open", path, file.error);
+  if (file.error != 0) return posix::file_error(file.opened ? "read" : "open", path, file.error);
   return std::move(file.bytes);
 }
 
 Result<FileTail> read_tail(const std::filesystem::path& path, std::size_t count) {
   const OpenFile file(path, read_regular);
-  if (file.fd < 0) return file_error("open", path, errno);
+  if (file.fd < 0) return posix::file_error("open", path, errno);
   const auto size = size_of_regular(file, path);
   if (!size) return fail(size.error());
   FileTail tail{{}, *size};

@@ -1,7 +1,11 @@
 #pragma once
 
+#include <cerrno>
 #include <cstddef>
+#include <filesystem>
 #include <string>
+
+#include "conclave/base/result.hpp"
 
 /// Reading of files into memory. The callers word the errors, because only they know what the file is for.
 namespace conclave::posix {
@@ -20,5 +24,8 @@ struct FileContents {
 [[nodiscard]] FileContents read_file(const std::string& path, std::size_t count = std::string::npos, int open_flags = 0);
 /// The same for a descriptor, which stays open.
 [[nodiscard]] FileContents read_descriptor(int descriptor, std::size_t count);
+
+/// The io_error "cannot ACTION PATH: REASON", for callers that have nothing more to say.
+[[nodiscard]] Unexpected file_error(const char* action, const std::filesystem::path& path, int code = errno);
 
 }  // namespace conclave::posix
