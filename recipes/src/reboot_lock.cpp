@@ -9,6 +9,7 @@
 #include "conclave/recipes_core/names.hpp"
 #include "conclave/recipes_core/reboot_lock.hpp"
 #include "hold_access.hpp"
+#include "work_item.hpp"
 
 namespace conclave::recipes {
 namespace {
@@ -37,18 +38,14 @@ Result<void> check(const core::Machine& machine) {
   return {};
 }
 
-std::chrono::system_clock::time_point at(std::int64_t millis) {
-  return std::chrono::system_clock::time_point(std::chrono::milliseconds(millis));
-}
-
 RebootSlot slot_of(const core::RebootHolding& holding, const core::Machine& self) {
   RebootSlot slot;
   slot.machine = holding.record.machine;
   slot.boot = holding.record.boot;
   slot.host = holding.record.host;
   slot.reason = holding.record.reason;
-  slot.since = at(holding.record.at_millis);
-  if (holding.record.deadline_millis != 0) slot.deadline = at(holding.record.deadline_millis);
+  slot.since = people_time(holding.record.at_millis);
+  if (holding.record.deadline_millis != 0) slot.deadline = people_time(holding.record.deadline_millis);
   slot.guard = holding.guard;
   slot.is_overdue = slot.deadline && *slot.deadline < std::chrono::system_clock::now();
   slot.has_rebooted = slot.machine == self.id && slot.boot != self.boot;

@@ -123,11 +123,6 @@ Offset<wire::Status> AnswerWriter::table(const engine::StatusReply& status) {
   return out.Finish();
 }
 
-template <class Table>
-WrittenBody written(Offset<Table> offset) {
-  return {wire::ReplyBodyTraits<Table>::enum_value, offset.Union()};
-}
-
 /// Bytes that a body takes at least; only what can be large is counted.
 std::size_t bytes_of_body(const engine::ReplyBody& body) {
   if (const auto* response = std::get_if<mvcc::ResponsePtr>(&body)) return mvcc::size_of(**response);
@@ -169,7 +164,7 @@ struct ClientEncoder::Parts {
           } else if constexpr (std::is_same_v<Alternative, mvcc::ResponsePtr>) {
             return write_response(builder, alternative->body, Values::as_asked);
           } else {
-            return written(writer.table(alternative));
+            return written_outcome(writer.table(alternative));
           }
         },
         body);

@@ -8,11 +8,6 @@ using flatbuffers::Offset;
 
 std::uint64_t millis(milliseconds duration) { return static_cast<std::uint64_t>(duration.count()); }
 
-template <class Table>
-WrittenBody written_outcome(Offset<Table> offset) {
-  return {wire::ReplyBodyTraits<Table>::enum_value, offset.Union()};
-}
-
 /// Writes each alternative of a response as its own table.
 class Writer {
  public:

@@ -19,6 +19,11 @@ struct WrittenBody {
   flatbuffers::Offset<void> offset = 0;
 };
 
+template <class Table>
+WrittenBody written_outcome(flatbuffers::Offset<Table> offset) {
+  return {wire::ReplyBodyTraits<Table>::enum_value, offset.Union()};
+}
+
 [[nodiscard]] WrittenBody write_response(Builder& builder, const mvcc::ResponseBody& body, Values values);
 [[nodiscard]] flatbuffers::Offset<wire::KeyValue> write_key_value(Builder& builder, const mvcc::KeyValue& kv, bool with_value);
 [[nodiscard]] flatbuffers::Offset<flatbuffers::Vector<flatbuffers::Offset<wire::KeyValue>>> write_key_values(

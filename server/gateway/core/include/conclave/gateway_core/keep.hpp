@@ -15,6 +15,5 @@ struct Keep {
   Arena arena;
   [[nodiscard]] ByteView text(std::string text) { return strings.emplace_back(std::move(text)); }
 };
-using KeepPtr = std::shared_ptr<Keep>;
 
 }  // namespace conclave::gateway
