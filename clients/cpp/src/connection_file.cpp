@@ -16,10 +16,7 @@ namespace {
 constexpr std::size_t connection_file_bytes_max = 65536;
 using ConnectionSettings = std::map<std::string, std::string>;
 
-std::string_view strip_blanks(std::string_view text) {
-  text.remove_prefix(std::min(text.size(), text.find_first_not_of(" \t")));
-  return text.substr(0, text.find_last_not_of(" \t") + 1);
-}
+std::string_view strip_blanks(std::string_view text) { return trimmed(text, " \t"); }
 
 bool is_blank_or_comment(std::string_view text) { return strip_blanks(text).empty() || strip_blanks(text).starts_with('#'); }
 

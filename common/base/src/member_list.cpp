@@ -3,22 +3,13 @@
 #include <algorithm>
 
 #include "conclave/base/address.hpp"
+#include "conclave/base/text.hpp"
 
 namespace conclave {
 
-namespace {
+bool is_name(std::string_view text) { return !text.empty() && text.size() <= 64 && is_alphanumeric_or(text, "-_."); }
 
-bool is_name_character(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' || c == '_' || c == '.';
-}
-
-}  // namespace
-
-bool is_name(std::string_view text) { return !text.empty() && text.size() <= 64 && std::ranges::all_of(text, is_name_character); }
-
-bool is_member_name(std::string_view text) {
-  return !text.empty() && text.size() <= 253 && std::ranges::all_of(text, [](char c) { return c == ':' || is_name_character(c); });
-}
+bool is_member_name(std::string_view text) { return !text.empty() && text.size() <= 253 && is_alphanumeric_or(text, "-_.:"); }
 
 Result<std::vector<ListedMember>> parse_member_list(std::string_view text) {
   constexpr std::size_t listed_max = 9;

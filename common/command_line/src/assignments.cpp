@@ -6,23 +6,14 @@
 #include <utility>
 
 #include "conclave/base/assert.hpp"
+#include "conclave/base/text.hpp"
 
 namespace conclave::command_line {
 namespace {
 
 bool is_blank(char c) { return c == ' ' || c == '\t'; }
 
-std::string_view trimmed(std::string_view text) {
-  while (!text.empty() && is_blank(text.front())) text.remove_prefix(1);
-  while (!text.empty() && is_blank(text.back())) text.remove_suffix(1);
-  return text;
-}
-
-bool is_name(std::string_view text) {
-  return !text.empty() && std::all_of(text.begin(), text.end(), [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' || c == '-' || c == '.';
-  });
-}
+bool is_name(std::string_view text) { return !text.empty() && is_alphanumeric_or(text, "_-."); }
 
 bool is_quote_mark(char c) { return c == '"' || c == '\''; }
 
@@ -108,7 +99,7 @@ class ValueReader {
     }
     std::string rest;
     while (!at_line_end()) rest += take();
-    assignment_.rest = trimmed(rest);
+    assignment_.rest = trimmed(rest, " \t");
     return true;
   }
 
@@ -150,18 +141,18 @@ class ValueReader {
 
 Result<Assignment> take_assignment(std::string_view& text, bool is_environment_file) {
   const std::size_t equals = text.substr(0, text.find('\n')).find('=');
-  std::string_view name = trimmed(text.substr(0, equals));
+  std::string_view name = trimmed(text.substr(0, equals), " \t");
   if (equals == std::string_view::npos || name.empty()) return fail(Errc::invalid_argument, "expected NAME=VALUE");
   Assignment assignment;
   assignment.is_exported = name.starts_with("export ") || name.starts_with("export\t");
-  if (assignment.is_exported) name = trimmed(name.substr(7));
+  if (assignment.is_exported) name = trimmed(name.substr(7), " \t");
   assignment.name = name;
   if (!is_name(name)) return fail(Errc::invalid_argument, "invalid setting name '" + assignment.name + "'");
   // Programs look up only upper-case names in the environment.
   assignment.is_read_by_systemd = is_environment_file && !assignment.is_exported &&
                                   std::ranges::none_of(name, [](char c) { return (c >= 'a' && c <= 'z') || c == '-'; });
   text.remove_prefix(equals + 1);
-  assignment.written = trimmed(text.substr(0, text.find('\n')));
+  assignment.written = trimmed(text.substr(0, text.find('\n')), " \t");
   if (!ValueReader(text, assignment).read())
     return fail(Errc::invalid_argument, assignment.name + ": the closing quote is missing");
   return assignment;
@@ -193,7 +184,7 @@ Result<std::vector<Assignment>> parse_assignments(std::string_view text, const s
   std::vector<Assignment> assignments;
   for (std::size_t number = 1; !text.empty();) {
     const std::string_view before = text;
-    const std::string_view line = trimmed(text.substr(0, text.find('\n')));
+    const std::string_view line = trimmed(text.substr(0, text.find('\n')), " \t");
     if (std::string command = harmless_builtin(line, assignments); !command.empty()) {
       Assignment& builtin = assignments.emplace_back();
       builtin.name = std::move(command);

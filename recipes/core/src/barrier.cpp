@@ -1,7 +1,6 @@
 #include "conclave/recipes_core/barrier.hpp"
 
-#include <charconv>
-
+#include "conclave/base/parse_number.hpp"
 #include "mutants.hpp"
 
 namespace conclave::recipes::core {
@@ -19,13 +18,6 @@ WatchOptions changes_of(Keys keys, Revision seen) {
   options.keys = std::move(keys);
   options.from = seen.next();
   return options;
-}
-
-std::optional<std::int64_t> number_in(const std::string& text) {
-  std::int64_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return value;
 }
 
 /// A write after which the key is as it should be, whether a compare held or not.
@@ -109,7 +101,7 @@ Task<Result<Number::Seen>> Number::look(Number self, Call call) {
   seen.value = self.initial_;
   seen.revision = row->header.revision;
   if (row->kvs.empty()) co_return seen;
-  const auto value = number_in(row->kvs.front().value);
+  const auto value = parse_whole_number<std::int64_t>(row->kvs.front().value);
   if (!value) co_return fail(Errc::malformed, "the value of " + self.key_ + " is not a number");
   seen.value = *value;
   seen.mod = row->kvs.front().mod_revision;
@@ -159,7 +151,7 @@ Task<Result<bool>> Number::await(Number self, std::int64_t value, Call call) {
     if (!seen) co_return fail(std::move(seen.error()));
     if (seen->value <= value) co_return true;
     const auto reached = [value, initial = self.initial_](const Event& event) {
-      const auto now = event.kind == EventKind::put ? number_in(event.kv.value) : std::optional(initial);
+      const auto now = event.kind == EventKind::put ? parse_whole_number<std::int64_t>(event.kv.value) : std::optional(initial);
       return now && *now <= value;
     };
     auto waiting = await_event(store, changes_of(Keys::one(self.key_), seen->revision), reached, nullptr, call);

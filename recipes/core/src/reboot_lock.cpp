@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <functional>
 
+#include "conclave/base/text.hpp"
 #include "waiter.hpp"
 
 namespace conclave::recipes::core {
@@ -47,10 +48,7 @@ Task<Result<std::uint64_t>> reboot_turns(RebootSlots slots, Call call) {
 }  // namespace
 
 Result<void> check_machine_id(const std::string& id) {
-  const auto allowed = [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' || c == '-' || c == '_';
-  };
-  if (id.empty() || id.size() > 128 || !std::all_of(id.begin(), id.end(), allowed))
+  if (id.empty() || id.size() > 128 || !is_alphanumeric_or(id, ".-_"))
     return fail(Errc::invalid_argument, "the machine id '" + id + "' must consist of 1 to 128 letters, digits, '.', '-' and '_'");
   return {};
 }

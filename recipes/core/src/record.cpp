@@ -33,15 +33,6 @@ std::uint64_t count_in(const Json& json, const char* name) {
   return static_cast<std::uint64_t>(std::max<std::int64_t>(0, lenient::get<std::int64_t>(json, name)));
 }
 
-bool is_utf8(std::string_view bytes) {
-  while (!bytes.empty()) {
-    const Utf8Character next = first_character(bytes);
-    if (!next.valid) return false;
-    bytes.remove_prefix(next.bytes);
-  }
-  return true;
-}
-
 }  // namespace
 
 std::string to_json(const Record& record) {

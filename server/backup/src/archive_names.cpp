@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <charconv>
 
+#include "conclave/base/text.hpp"
+
 namespace conclave::backup {
 namespace {
 
@@ -14,13 +16,6 @@ constexpr std::uint64_t range_bit = std::uint64_t{1} << 63;
 constexpr std::uint64_t merged_bit = std::uint64_t{1} << 62;
 
 std::string hexadecimal(std::uint64_t number) { return absl::StrCat(absl::Hex(number, absl::kZeroPad16)); }
-
-/// Removes `word` from the front. Returns false if the text does not start with it.
-bool take_word(std::string_view& text, std::string_view word) {
-  if (!text.starts_with(word)) return false;
-  text.remove_prefix(word.size());
-  return true;
-}
 
 bool take_hexadecimal(std::string_view& text, std::uint64_t& number) {
   if (text.size() < digits) return false;
@@ -59,8 +54,8 @@ std::string text_of(const SnapshotPartName& name) {
 std::optional<SegmentName> parse_segment_name(std::string_view text) {
   std::uint64_t first = 0, term = 0;
   const bool good =
-      take_word(text, segment_prefix) && take_hexadecimal(text, first) && take_word(text, "-") && take_hexadecimal(text, term);
-  const bool starts_chain = take_word(text, "-anew");
+      take_prefix(text, segment_prefix) && take_hexadecimal(text, first) && take_prefix(text, "-") && take_hexadecimal(text, term);
+  const bool starts_chain = take_prefix(text, "-anew");
   if (!good || !text.empty()) return std::nullopt;
   if ((term & range_bit) == 0) return SegmentName{Index(first), Term(term), starts_chain};
   const Index last(term & ~(range_bit | merged_bit));
@@ -70,20 +65,21 @@ std::optional<SegmentName> parse_segment_name(std::string_view text) {
 
 std::optional<History> parse_claim_name(std::string_view text) {
   std::uint64_t cluster = 0, timeline = 0;
-  const bool good =
-      take_word(text, claim_prefix) && take_hexadecimal(text, cluster) && take_word(text, "-") && take_hexadecimal(text, timeline);
+  const bool good = take_prefix(text, claim_prefix) && take_hexadecimal(text, cluster) && take_prefix(text, "-") &&
+                    take_hexadecimal(text, timeline);
   if (!good || !text.empty()) return std::nullopt;
   return History{ClusterId(cluster), TimelineId(timeline)};
 }
 
 std::optional<SnapshotPartName> parse_snapshot_part_name(std::string_view text) {
   std::uint64_t index = 0, part = 0, revision = 0, made = 0;
-  if (!take_word(text, snapshot_prefix) || !take_hexadecimal(text, index) || !take_word(text, "-") || !take_hexadecimal(text, part))
+  if (!take_prefix(text, snapshot_prefix) || !take_hexadecimal(text, index) || !take_prefix(text, "-") ||
+      !take_hexadecimal(text, part))
     return std::nullopt;
   SnapshotPartName name{Index(index), part};
   if (text.empty()) return name;
-  if (!take_word(text, "-end-") || !take_hexadecimal(text, revision) || !take_word(text, "-") || !take_hexadecimal(text, made) ||
-      !text.empty())
+  if (!take_prefix(text, "-end-") || !take_hexadecimal(text, revision) || !take_prefix(text, "-") ||
+      !take_hexadecimal(text, made) || !text.empty())
     return std::nullopt;
   name.end = SnapshotPartName::End{Revision(revision), static_cast<std::int64_t>(made)};
   return name;

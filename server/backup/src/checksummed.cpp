@@ -1,12 +1,12 @@
 #include "conclave/backup/checksummed.hpp"
 
 #include <algorithm>
-#include <charconv>
 
 #include "conclave/base/assert.hpp"
 #include "conclave/base/crc32c.hpp"
 #include "conclave/base/hex.hpp"
 #include "conclave/base/little_endian.hpp"
+#include "conclave/base/parse_number.hpp"
 
 namespace conclave::backup {
 namespace {
@@ -78,9 +78,7 @@ Result<Labels> end_labels(ByteView payload) {
 
 std::uint64_t number_in(const Labels& labels, std::string_view name) {
   const auto found = labels.find(name);
-  std::uint64_t number = 0;
-  if (found != labels.end()) std::from_chars(found->second.data(), found->second.data() + found->second.size(), number);
-  return number;
+  return found == labels.end() ? 0 : leading_number(found->second);
 }
 
 void ChecksummedWriter::block(std::uint32_t kind, ByteView payload, std::string& out) {

@@ -3,6 +3,8 @@
 #include <string_view>
 #include <variant>
 
+#include "conclave/base/text.hpp"
+
 namespace conclave::raft {
 namespace {
 
@@ -22,9 +24,7 @@ std::string flag(bool set, std::string_view name) { return set ? " " + std::stri
 std::string stamp_text(Stamp stamp) { return stamp.is_zero() ? std::string() : named("stamp", stamp); }
 
 std::string id_list(const std::vector<MemberId>& ids) {
-  std::string text = "(";
-  for (const auto& id : ids) text += (text.size() > 1 ? " " : "") + to_string(id);
-  return text + ")";
+  return "(" + joined(ids, " ", [](MemberId id) { return to_string(id); }) + ")";
 }
 
 std::string member_or_none(const std::optional<MemberId>& id) { return id ? to_string(*id) : "none"; }
@@ -129,12 +129,6 @@ std::string peer_text(const PeerStatus& peer) {
          (peer.inflight_messages > 0 ? ",inflight=" + std::to_string(peer.inflight_messages) : "");
 }
 
-std::string peers_text(const std::vector<PeerStatus>& peers) {
-  std::string text;
-  for (const auto& peer : peers) text += (text.empty() ? "" : " ") + peer_text(peer);
-  return text;
-}
-
 }  // namespace
 
 std::string describe(const EntryId& id) { return to_string(id.term) + "/" + to_string(id.index); }
@@ -180,7 +174,7 @@ std::string describe(const Status& status) {
                      named("applied", status.applied) + named("durable", status.durable) +
                      flag(status.term_committed, "term-committed");
   if (status.transferring) text += named("transferring", *status.transferring);
-  if (!status.peers.empty()) text += " [" + peers_text(status.peers) + "]";
+  if (!status.peers.empty()) text += " [" + joined(status.peers, " ", peer_text) + "]";
   return text;
 }
 

@@ -1,13 +1,13 @@
 #include "identity.hpp"
 
 #include <bit>
-#include <charconv>
 #include <optional>
 #include <random>
 #include <system_error>
 
 #include "conclave/base/crc32c.hpp"
 #include "conclave/base/hex.hpp"
+#include "conclave/base/parse_number.hpp"
 #include "conclave/storage/damage.hpp"
 #include "conclave/storage/replacement.hpp"
 #include "conclave/storage/storage.hpp"
@@ -19,13 +19,6 @@ constexpr std::string_view title = "conclave data directory\n";
 
 void line(std::string& text, std::string_view name, std::string_view value) {
   text.append(name).append(" ").append(value).append("\n");
-}
-
-std::optional<std::uint64_t> number(ByteView text) {
-  std::uint64_t value = 0;
-  const auto [end, code] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (code != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return value;
 }
 
 /// Takes lines "name value" off a text, in the order they were written.
@@ -42,7 +35,7 @@ class Lines {
   }
   std::optional<std::uint64_t> count(std::string_view name) {
     const auto text = value(name);
-    return text ? number(*text) : std::nullopt;
+    return text ? parse_whole_number<std::uint64_t>(*text) : std::nullopt;
   }
   [[nodiscard]] bool empty() const { return rest_.empty(); }
 

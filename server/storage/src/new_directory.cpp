@@ -1,8 +1,8 @@
 #include "new_directory.hpp"
 
-#include <charconv>
 #include <vector>
 
+#include "conclave/base/parse_number.hpp"
 #include "conclave/storage/storage.hpp"
 #include "durable_mark.hpp"
 #include "identity.hpp"
@@ -58,9 +58,7 @@ Result<Incarnation> reserved_incarnation(const std::filesystem::path& path) {
   if (!*there) return Incarnation();
   const auto text = read_file(path);
   if (!text) return fail(text.error());
-  std::uint64_t value = 0;
-  std::from_chars(text->data(), text->data() + text->size(), value);
-  return Incarnation(value);
+  return Incarnation(leading_number(*text));
 }
 
 }  // namespace

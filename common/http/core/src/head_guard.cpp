@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "conclave/base/text.hpp"
+
 namespace conclave::http {
 namespace {
 
@@ -10,16 +12,11 @@ constexpr unsigned char tls_handshake_record = 0x16;
 
 bool is_control(char c) { return static_cast<unsigned char>(c) < 0x20 || c == 0x7f; }
 
-bool is_token_char(char c) {
-  constexpr std::string_view signs = "!#$%&'*+-.^_`|~";
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || signs.find(c) != std::string_view::npos;
-}
-
 bool is_version(std::string_view text) { return text.starts_with("HTTP/"); }
 
 }  // namespace
 
-bool is_token(std::string_view text) { return !text.empty() && std::all_of(text.begin(), text.end(), is_token_char); }
+bool is_token(std::string_view text) { return !text.empty() && is_alphanumeric_or(text, "!#$%&'*+-.^_`|~"); }
 
 std::string shown(std::string_view text) {
   std::string quoted = "'";
@@ -51,7 +48,7 @@ void HeadGuard::check_start() {
   if (static_cast<unsigned char>(text_.front()) == tls_handshake_record) {
     return refuse(400, "tls_on_plain_port", "received a TLS handshake on a plain HTTP port; use http:// instead of https://");
   }
-  if (!is_token_char(text_.front())) refuse(400, "bad_request_line", "invalid request line: expected an HTTP method");
+  if (!is_token(text_.substr(0, 1))) refuse(400, "bad_request_line", "invalid request line: expected an HTTP method");
 }
 
 void HeadGuard::check_size() {

@@ -1,7 +1,6 @@
 #include "head_rules.hpp"
 
-#include <charconv>
-
+#include "conclave/base/parse_number.hpp"
 #include "conclave/http_core/target.hpp"
 #include "head_guard.hpp"
 
@@ -20,12 +19,11 @@ Verdict check_length(RequestHead& head) {
     return bad("conflicting_length", "the request has both Content-Length and Transfer-Encoding; send only one");
   }
   const std::string_view digits = head.fields.get("content-length");
-  std::uint64_t length = 0;
-  const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), length);
-  if (digits.empty() || error != std::errc() || end != digits.data() + digits.size()) {
+  const auto length = parse_whole_number<std::uint64_t>(digits);
+  if (!length) {
     return bad("bad_length", "the Content-Length " + shown(digits) + " is not a number");
   }
-  head.content_length = length;
+  head.content_length = *length;
   return {};
 }
 

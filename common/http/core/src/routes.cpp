@@ -3,8 +3,10 @@
 #include <absl/strings/str_split.h>
 
 #include <algorithm>
+#include <span>
 
 #include "conclave/base/assert.hpp"
+#include "conclave/base/text.hpp"
 
 namespace conclave::http {
 namespace {
@@ -22,20 +24,8 @@ std::vector<std::string_view> split(std::string_view path) {
 bool is_named(std::string_view part) { return part.size() > 2 && part.front() == '{' && part.back() == '}'; }
 std::string_view name_in(std::string_view part) { return part.substr(1, part.size() - 2); }
 
-std::string join(const std::vector<std::string_view>& parts, std::size_t from) {
-  std::string joined;
-  for (std::size_t i = from; i < parts.size(); ++i) joined.append(i == from ? "" : "/").append(parts[i]);
-  return joined;
-}
-
 void note(std::vector<std::string_view>& methods, std::string_view method) {
   if (std::find(methods.begin(), methods.end(), method) == methods.end()) methods.push_back(method);
-}
-
-std::string list(const std::vector<std::string_view>& methods) {
-  std::string text;
-  for (const std::string_view method : methods) text.append(text.empty() ? "" : ", ").append(method);
-  return text;
 }
 
 }  // namespace
@@ -67,7 +57,7 @@ bool RouteTable::fits(const Route& route, const std::vector<std::string_view>& p
       return false;
     }
   }
-  if (route.has_rest) named.add(route.rest, join(path, route.parts.size()));
+  if (route.has_rest) named.add(route.rest, joined(std::span(path).subspan(route.parts.size()), "/"));
   return true;
 }
 
@@ -102,7 +92,7 @@ RouteTable::Match RouteTable::match(std::string_view method, std::string_view pa
   }
   if (best.outcome == Outcome::found || allowed.empty()) return best;
   best.outcome = Outcome::wrong_method;
-  best.allow = list(allowed);
+  best.allow = joined(allowed, ", ");
   return best;
 }
 

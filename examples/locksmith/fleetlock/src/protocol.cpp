@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "conclave/base/text.hpp"
 #include "conclave/http_core/response.hpp"
 #include "conclave/locksmith_core/records.hpp"
 
@@ -25,9 +26,7 @@ const Json* member(const Json& object, const char* name) {
 }  // namespace
 
 bool is_group(std::string_view text) {
-  return !text.empty() && text.size() <= group_bytes_max && std::all_of(text.begin(), text.end(), [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' || c == '-';
-  });
+  return !text.empty() && text.size() <= group_bytes_max && is_alphanumeric_or(text, ".-");
 }
 
 std::variant<ClientParams, Refusal> parse_request(std::string_view body) {

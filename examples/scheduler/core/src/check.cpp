@@ -3,6 +3,7 @@
 #include <map>
 #include <set>
 
+#include "conclave/base/text.hpp"
 #include "conclave/scheduler_core/keys.hpp"
 #include "conclave/scheduler_core/spec.hpp"
 
@@ -43,11 +44,8 @@ Result<void> check_command(const std::string& where, const std::vector<std::stri
 Result<void> check_env(const std::string& where, const Spec& spec) {
   if (spec.env.size() > pairs_max)
     return refuse(where + "env", "must not have more than " + std::to_string(pairs_max) + " variables");
-  const auto is_name_char = [](char c) {
-    return (c >= 'A' && c <= 'Z') || (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '_';
-  };
   for (const auto& [name, value] : spec.env) {
-    if (name.empty() || (name.front() >= '0' && name.front() <= '9') || !std::all_of(name.begin(), name.end(), is_name_char))
+    if (name.empty() || (name.front() >= '0' && name.front() <= '9') || !is_alphanumeric_or(name, "_"))
       return refuse(where + "env", "'" + name + "' is not a valid variable name; use letters, digits and '_', and no digit first");
     if (has_nul(value)) return refuse(where + "env." + name, "must not contain a NUL byte");
   }

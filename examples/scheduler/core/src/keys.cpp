@@ -2,14 +2,12 @@
 
 #include <algorithm>
 
+#include "conclave/base/text.hpp"
+
 namespace conclave::scheduler {
 namespace {
 
 constexpr std::size_t word_bytes_max = 64;
-
-bool is_word_char(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' || c == '-' || c == '.';
-}
 
 constexpr const char* words_rule = "may contain only letters, digits, '_', '-' and '.'";
 constexpr const char* ids_rule = "may contain only letters, digits, '_' and '-'";
@@ -20,14 +18,8 @@ Result<void> check_named(std::string_view what, std::string_view word, const cha
   if (word.size() > word_bytes_max)
     return refuse("is " + std::to_string(word.size()) + " bytes long; the limit is " + std::to_string(word_bytes_max));
   if (word.front() == '.') return refuse("must not begin with a dot");
-  if (!std::all_of(word.begin(), word.end(), is_word_char)) return refuse(rule);
+  if (!is_alphanumeric_or(word, "_-.")) return refuse(rule);
   return {};
-}
-
-bool take(std::string_view& text, std::string_view beginning) {
-  if (!text.starts_with(beginning)) return false;
-  text.remove_prefix(beginning.size());
-  return true;
 }
 
 }  // namespace
@@ -44,19 +36,19 @@ Keys::Keys(std::string_view name)
     : directory_("/conclave/scheduler/" + std::string(name) + "//"), runs_("/conclave/scheduler-run/" + std::string(name) + "//") {}
 
 AnyKey Keys::parse(std::string_view key) const {
-  if (!take(key, directory_)) return OtherKey{};
-  if (take(key, "spec/")) return SpecKey{std::string(key)};
-  if (take(key, "job/")) return JobKey{std::string(key)};
-  if (take(key, "agent/")) return AgentKey{std::string(key)};
-  if (take(key, "drain/")) return DrainKey{std::string(key)};
-  if (take(key, "gone/")) return GoneKey{std::string(key)};
-  if (take(key, "reboot/")) return RebootKey{std::string(key)};
-  if (take(key, "refused/")) return RefusedKey{std::string(key)};
-  if (take(key, "schedule/")) return ScheduleKey{std::string(key)};
-  if (take(key, "history/")) return HistoryKey{std::string(key)};
-  if (take(key, "leader/")) return LeaderKey{std::string(key)};
+  if (!take_prefix(key, directory_)) return OtherKey{};
+  if (take_prefix(key, "spec/")) return SpecKey{std::string(key)};
+  if (take_prefix(key, "job/")) return JobKey{std::string(key)};
+  if (take_prefix(key, "agent/")) return AgentKey{std::string(key)};
+  if (take_prefix(key, "drain/")) return DrainKey{std::string(key)};
+  if (take_prefix(key, "gone/")) return GoneKey{std::string(key)};
+  if (take_prefix(key, "reboot/")) return RebootKey{std::string(key)};
+  if (take_prefix(key, "refused/")) return RefusedKey{std::string(key)};
+  if (take_prefix(key, "schedule/")) return ScheduleKey{std::string(key)};
+  if (take_prefix(key, "history/")) return HistoryKey{std::string(key)};
+  if (take_prefix(key, "leader/")) return LeaderKey{std::string(key)};
   if (key == "freeze") return FreezeKey{};
-  if (!take(key, "assign/")) return OtherKey{};
+  if (!take_prefix(key, "assign/")) return OtherKey{};
   const auto slash = key.find('/');
   if (slash == std::string_view::npos) return OtherKey{};
   return AssignKey{std::string(key.substr(0, slash)), std::string(key.substr(slash + 1))};

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "conclave/base/text.hpp"
 #include "conclave/scheduler_core/keys.hpp"
 #include "resources_json.hpp"
 
@@ -41,18 +42,13 @@ Json json_of(const Spec& spec) {
   return json;
 }
 
-bool is_plain(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-         std::string_view("_-./:=,+@%^").find(c) != std::string_view::npos;
-}
-
 }  // namespace
 
 std::string shell_text(const std::vector<std::string>& command) {
   std::string text;
   for (const std::string& word : command) {
     text += text.empty() ? "" : " ";
-    if (!word.empty() && std::all_of(word.begin(), word.end(), is_plain)) {
+    if (!word.empty() && is_alphanumeric_or(word, "_-./:=,+@%^")) {
       text += word;
       continue;
     }

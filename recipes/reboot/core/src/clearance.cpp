@@ -4,8 +4,8 @@
 #include <array>
 
 #include "conclave/base/assert.hpp"
+#include "conclave/base/text.hpp"
 #include "mutants.hpp"
-#include "strings.hpp"
 
 namespace conclave::locksmith {
 namespace {

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "conclave/base/text.hpp"
+
 namespace conclave::locksmith {
 
 Result<Json> parse_object(std::string_view text, std::string_view what) {
@@ -14,9 +16,7 @@ Result<Json> parse_object(std::string_view text, std::string_view what) {
 Result<void> Fields::only(std::initializer_list<std::string_view> names) const {
   for (const auto& item : object_.items()) {
     if (std::find(names.begin(), names.end(), item.key()) != names.end()) continue;
-    std::string known;
-    for (const std::string_view name : names) known += (known.empty() ? "" : ", ") + std::string(name);
-    return fail(Errc::invalid_argument, where(item.key()) + ": unknown field; expected one of " + known);
+    return fail(Errc::invalid_argument, where(item.key()) + ": unknown field; expected one of " + joined(names, ", "));
   }
   return {};
 }

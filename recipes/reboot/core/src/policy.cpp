@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "conclave/base/text.hpp"
 #include "conclave/locksmith_core/duration_text.hpp"
 #include "json_fields.hpp"
 
@@ -151,11 +152,7 @@ Json to_json_of(const Window& window) {
 }
 
 Result<void> check_zone(std::string_view zone) {
-  const auto allowed = [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' || c == '+' || c == '-' ||
-           c == '/';
-  };
-  if (zone.empty() || zone.size() > 64 || zone.front() == '/' || !std::all_of(zone.begin(), zone.end(), allowed))
+  if (zone.empty() || zone.size() > 64 || zone.front() == '/' || !is_alphanumeric_or(zone, "_+-/"))
     return wrong("zone", "'" + std::string(zone) + "' is not a time zone name such as Europe/Berlin");
   return {};
 }

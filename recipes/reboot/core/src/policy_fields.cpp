@@ -1,8 +1,8 @@
 #include <algorithm>
 
+#include "conclave/base/text.hpp"
 #include "conclave/locksmith_core/duration_text.hpp"
 #include "conclave/locksmith_core/policy.hpp"
-#include "strings.hpp"
 
 namespace conclave::locksmith {
 namespace {
@@ -14,7 +14,7 @@ Result<std::vector<Window>> windows_from(std::string_view value) {
   std::vector<Window> windows;
   while (!is_none(trimmed(value))) {
     const std::size_t semicolon = value.find(';');
-    const std::string one = trimmed(value.substr(0, semicolon));
+    const std::string one(trimmed(value.substr(0, semicolon)));
     value = semicolon == std::string_view::npos ? std::string_view() : value.substr(semicolon + 1);
     const std::size_t colon = one.find(':');  // of the start; the days before it and the length after it may contain spaces
     const std::size_t space = colon == std::string::npos ? one.rfind(' ') : one.find(' ', colon);
@@ -65,9 +65,7 @@ Result<void> set_field(Policy& policy, std::string_view name, std::string_view v
     policy.auto_release->down_max = number.number;
     return {};
   }
-  std::string known;
-  for (const PolicyField& field : policy_fields()) known += (known.empty() ? "" : ", ") + std::string(field.name);
-  return fail(Errc::invalid_argument, "unknown field; expected one of " + known);
+  return fail(Errc::invalid_argument, "unknown field; expected one of " + joined(policy_fields(), ", ", &PolicyField::name));
 }
 
 }  // namespace

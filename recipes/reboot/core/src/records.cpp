@@ -2,8 +2,8 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 
+#include "conclave/base/parse_number.hpp"
 #include "conclave/base/text.hpp"
 #include "json_fields.hpp"
 
@@ -63,10 +63,7 @@ constexpr std::tuple entry_fields{
 }  // namespace
 
 bool is_machine_id(std::string_view text) {
-  const auto allowed = [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' || c == '-' || c == '_';
-  };
-  return !text.empty() && text.size() <= 128 && std::all_of(text.begin(), text.end(), allowed);
+  return !text.empty() && text.size() <= 128 && is_alphanumeric_or(text, ".-_");
 }
 
 bool can_be_machine(std::string_view text) {
@@ -105,9 +102,7 @@ Presence presence_from_json(std::string_view text) {
   Presence presence = lenient::record_in(json, presence_fields);
   presence.healthy = lenient::get<bool>(json, "healthy");  // a machine is healthy only if its record says so
   const auto cluster = lenient::get<std::string>(json, "cluster");
-  std::uint64_t id = 0;
-  std::from_chars(cluster.data(), cluster.data() + cluster.size(), id);
-  presence.cluster = ClusterId(id);
+  presence.cluster = ClusterId(leading_number(cluster));
   return presence;
 }
 

@@ -4,8 +4,8 @@
 #include <array>
 #include <limits>
 
+#include "conclave/base/text.hpp"
 #include "conclave/locksmith_core/duration_text.hpp"
-#include "strings.hpp"
 
 namespace conclave::locksmith {
 namespace {
@@ -77,7 +77,7 @@ Result<std::vector<Weekday>> parse_days(std::string_view text) {
   const auto day_of = [](std::string_view name) { return weekday_from(trimmed(name)); };
   for (std::size_t from = 0; from <= text.size();) {
     const std::size_t comma = std::min(text.find(',', from), text.size());
-    const std::string item = trimmed(text.substr(from, comma - from));
+    const std::string item(trimmed(text.substr(from, comma - from)));
     from = comma + 1;
     const std::size_t dash = std::min(item.find('-'), item.size());
     const auto first = day_of(item.substr(0, dash));

@@ -1,7 +1,7 @@
 #include <algorithm>
-#include <charconv>
 #include <set>
 
+#include "conclave/base/parse_number.hpp"
 #include "conclave/locksmith_fleet/group.hpp"
 #include "conclave/recipes_core/names.hpp"
 #include "reading.hpp"
@@ -28,9 +28,7 @@ std::uint64_t number_of(const std::string& digits) {
 /// Zero if the key is missing or holds no number.
 ClusterId cluster_id_in(const RangeResult& row) {
   const std::string text = first_value(row);
-  std::uint64_t id = 0;
-  std::from_chars(text.data(), text.data() + text.size(), id);
-  return ClusterId(id);
+  return ClusterId(leading_number(text));
 }
 
 }  // namespace

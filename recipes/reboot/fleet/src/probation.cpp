@@ -1,9 +1,9 @@
 #include "probation.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <set>
 
+#include "conclave/base/parse_number.hpp"
 #include "conclave/locksmith_core/machine_status.hpp"
 #include "conclave/recipes_core/waiting.hpp"
 #include "reading.hpp"
@@ -24,9 +24,7 @@ constexpr Duration slow_report_time = seconds(1);
 Call for_one_request(const Group& group, const Call& call) { return {group.store().now() + report_request_timeout, call.stop}; }
 
 bool answers_request(const KeyValue& report, Revision request) {
-  std::uint64_t answered = 0;
-  std::from_chars(report.value.data(), report.value.data() + report.value.size(), answered);
-  return report.mod_revision > request && Revision(answered) >= request;
+  return report.mod_revision > request && Revision(leading_number(report.value)) >= request;
 }
 
 Task<Result<std::set<std::string>>> machines_to_ask(Group group, Call call) {

@@ -6,13 +6,13 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <cerrno>
 #include <cstdio>
 #include <cstdlib>
 #include <system_error>
 
 #include "aws_responses.hpp"
+#include "conclave/base/text.hpp"
 #include "conclave/posix/read_file.hpp"
 #include "limits.hpp"
 #include "url.hpp"
@@ -35,10 +35,7 @@ std::string home_of_user() {
 }
 
 /// The region becomes part of a host name and of the Authorization header.
-bool is_region_name(const std::string& region) {
-  const auto is_allowed = [](unsigned char byte) { return std::isalnum(byte) != 0 || byte == '-' || byte == '_' || byte == '.'; };
-  return region.size() < 64 && std::ranges::all_of(region, is_allowed);
-}
+bool is_region_name(const std::string& region) { return region.size() < 64 && is_alphanumeric_or(region, "-_."); }
 
 }  // namespace
 

@@ -68,10 +68,7 @@ class IniParser {
 
 }  // namespace
 
-std::string_view without_blanks(std::string_view text) {
-  text.remove_prefix(std::min(text.find_first_not_of(ini_blanks), text.size()));
-  return text.substr(0, text.find_last_not_of(ini_blanks) + 1);
-}
+std::string_view without_blanks(std::string_view text) { return trimmed(text, ini_blanks); }
 
 Result<IniFile> parse_ini(std::string_view bytes, const std::string& path) {
   const auto text = decode_text(bytes, path);

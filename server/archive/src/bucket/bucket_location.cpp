@@ -1,7 +1,6 @@
 #include "bucket_location.hpp"
 
 #include <algorithm>
-#include <cctype>
 
 #include "aws_config.hpp"
 #include "aws_responses.hpp"
@@ -13,20 +12,12 @@ namespace {
 
 /// Wider than AWS's rule of today: old buckets have capitals and underscores, and Ceph writes TENANT:BUCKET.
 bool is_bucket_name(const std::string& name) {
-  const auto is_allowed = [](unsigned char byte) {
-    return std::isalnum(byte) != 0 || byte == '.' || byte == '-' || byte == '_' || byte == ':';
-  };
-  return name.find_first_not_of('.') != std::string::npos && std::ranges::all_of(name, is_allowed);
+  return name.find_first_not_of('.') != std::string::npos && is_alphanumeric_or(name, ".-_:");
 }
 
 /// XML cannot carry anything else in a listing.
 bool is_plain_utf8(std::string_view text) {
-  while (!text.empty()) {
-    const Utf8Character character = first_character(text);
-    if (!character.valid || character.point < 0x20 || character.point == 0x7f) return false;
-    text.remove_prefix(character.bytes);
-  }
-  return true;
+  return is_utf8(text) && std::ranges::none_of(text, [](unsigned char byte) { return byte < 0x20 || byte == 0x7f; });
 }
 
 }  // namespace

@@ -1,8 +1,7 @@
 #include "tokens.hpp"
 
-#include <charconv>
-
 #include "conclave/base/hex.hpp"
+#include "conclave/base/parse_number.hpp"
 
 namespace conclave::engine {
 namespace {
@@ -16,14 +15,6 @@ ByteView take_part(ByteView& text) {
   const ByteView part = text.substr(0, dot);
   text.remove_prefix(dot == ByteView::npos ? text.size() : dot + 1);
   return part;
-}
-
-template <class Number>
-std::optional<Number> number(ByteView text) {
-  Number value = 0;
-  const auto [end, bad] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (bad != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return value;
 }
 
 /// Compares in constant time.
@@ -45,10 +36,10 @@ std::string write_token(const Token& token, ByteView key, const Passwords& passw
 
 std::optional<Token> read_token(ByteView text) {
   const ByteView prefix = take_part(text);
-  const TimelineId timeline(prefix == timeline_prefix ? number<std::uint64_t>(take_part(text)).value_or(0) : 0);
+  const TimelineId timeline(prefix == timeline_prefix ? parse_whole_number<std::uint64_t>(take_part(text)).value_or(0) : 0);
   if (prefix != legacy_prefix && timeline.is_zero()) return std::nullopt;
-  const auto credential = number<std::uint64_t>(take_part(text));
-  const auto until = number<std::int64_t>(take_part(text));
+  const auto credential = parse_whole_number<std::uint64_t>(take_part(text));
+  const auto until = parse_whole_number<std::int64_t>(take_part(text));
   auto user = from_hex(take_part(text));
   if (!credential || !until || !user || user->empty()) return std::nullopt;
   return Token{std::move(*user), *credential, cluster_time_from_millis(*until), timeline};

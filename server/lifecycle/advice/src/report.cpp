@@ -2,8 +2,9 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <nlohmann/json.hpp>
+
+#include "conclave/base/parse_number.hpp"
 
 namespace conclave::advice {
 namespace {
@@ -59,10 +60,7 @@ bool flag_in(const Json& object, const char* name) { return field_in(object, nam
 std::uint64_t number_in(const Json& object, const char* name) {
   const Json value = field_in(object, name);
   if (value.is_number_unsigned()) return value.get<std::uint64_t>();
-  const std::string digits = as_text(value);
-  std::uint64_t number = 0;
-  std::from_chars(digits.data(), digits.data() + digits.size(), number);
-  return number;
+  return leading_number(as_text(value));
 }
 
 template <class Enum, class Names>

@@ -1,7 +1,7 @@
 // Who may act on a diagnosis.
 #include <algorithm>
-#include <charconv>
 #include "conclave/base/assert.hpp"
+#include "conclave/base/parse_number.hpp"
 #include "conclave/lifecycle_core/diagnosis.hpp"
 
 namespace conclave::lifecycle {
@@ -24,9 +24,7 @@ std::string plan_of(const Survey& survey, const Diagnosis& diagnosis) {
 }
 
 ClusterId kept_by(std::string_view plan) {
-  std::uint64_t cluster = 0;
-  if (plan.starts_with(choice_prefix)) std::from_chars(plan.data() + choice_prefix.size(), plan.data() + plan.size(), cluster);
-  return ClusterId(cluster);
+  return ClusterId(plan.starts_with(choice_prefix) ? leading_number(plan.substr(choice_prefix.size())) : 0);
 }
 
 std::string growth_of_backup(const StateCopy& history, std::span<const StateCopy> earlier, std::span<const StateCopy> later) {

@@ -1,7 +1,7 @@
 #include "conclave/lifecycle_core/succession.hpp"
 #include <algorithm>
-#include <charconv>
 #include <tuple>
+#include "conclave/base/parse_number.hpp"
 #include "mutants.hpp"
 
 namespace conclave::lifecycle {
@@ -26,10 +26,8 @@ std::string encode_rival(const std::optional<Rival>& rival) {
 
 Result<std::optional<Rival>> decode_rival(const std::string& note) {
   if (note.empty()) return std::nullopt;
-  std::uint64_t revision = 0;
-  std::from_chars(note.data(), note.data() + note.size(), revision);
   const std::string rest = note.substr(note.find(' ') + 1);
-  const Rival rival{rest.substr(0, rest.size() - 1), Revision(revision), rest.starts_with(backup_witness)};
+  const Rival rival{rest.substr(0, rest.size() - 1), Revision(leading_number(note)), rest.starts_with(backup_witness)};
   if (encode_rival(rival) != note) return fail(Errc::corruption, "the file RIVAL in the data directory is malformed");
   return rival;
 }

@@ -76,15 +76,6 @@ std::string in_quotes(std::string_view text) {
   return result + (text.empty() ? "'" : "...'");
 }
 
-bool is_utf8(std::string_view text) {
-  while (!text.empty()) {
-    const Utf8Character character = first_character(text);
-    if (!character.valid) return false;
-    text.remove_prefix(character.bytes);
-  }
-  return true;
-}
-
 bool is_dotted_name(std::string_view text) {
   return !text.empty() && text.size() <= host_name_bytes_max && text.front() != '.' && text.back() != '.' &&
          text.find("..") == std::string_view::npos &&

@@ -13,7 +13,6 @@ namespace conclave::discovery::templates {
 void append_escaped(std::string& output, std::string_view text);
 /// The text in single quotes for a message: one line of valid UTF-8, shortened if it is long.
 [[nodiscard]] std::string in_quotes(std::string_view text);
-[[nodiscard]] bool is_utf8(std::string_view text);
 
 /// Whether the text is labels of letters, digits, '-' and '_', joined by dots, and no longer than a host name can be.
 [[nodiscard]] bool is_dotted_name(std::string_view text);

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 
+#include "conclave/base/text.hpp"
 #include "routes.hpp"
 #include "spelling.hpp"
 

@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "conclave/base/text.hpp"
 #include "conclave/locksmith_core/duration_text.hpp"
 #include "report/render.hpp"
 #include "conclave/command_line/text.hpp"
@@ -10,9 +11,7 @@ namespace {
 std::string or_none(milliseconds span) { return span.count() == 0 ? "none" : duration_text(span); }
 
 std::string windows_text(const std::vector<Window>& windows) {
-  std::string text;
-  for (const Window& window : windows) text += (text.empty() ? "" : "; ") + window_text(window);
-  return text.empty() ? "none" : text;
+  return windows.empty() ? "none" : joined(windows, "; ", locksmith::window_text);
 }
 
 }  // namespace
