@@ -18,12 +18,6 @@ struct Place {
   bool in_command = false;          ///< after "--"
 };
 
-CLI::Option* flag_at(const Place& place, const std::string& name) {
-  for (auto verb = place.verbs.rbegin(); verb != place.verbs.rend(); ++verb)
-    if (CLI::Option* option = (*verb)->get_option_no_throw(name)) return option;
-  return nullptr;
-}
-
 void set(CLI::Option& option, const std::string& value) {
   try {
     option.clear();
@@ -50,7 +44,7 @@ void step(Place& place, const std::string& word) {
     place.in_command = true;
   } else if (word.size() > 1 && word.front() == '-') {
     const std::size_t equals = word.find('=');
-    CLI::Option* const flag = flag_at(place, word.substr(0, equals));
+    CLI::Option* const flag = option_of(place.verbs, word.substr(0, equals));
     if (flag == nullptr || flag->get_items_expected_max() == 0) return;
     equals == std::string::npos ? static_cast<void>(place.value_of = flag) : set(*flag, word.substr(equals + 1));
   } else {

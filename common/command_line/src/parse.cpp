@@ -1,7 +1,6 @@
 #include "conclave/command_line/parse.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <cmath>
 #include <cstdint>
 #include <cstdlib>
@@ -11,6 +10,7 @@
 #include <utility>
 
 #include "conclave/base/duration_text.hpp"
+#include "conclave/base/parse_number.hpp"
 #include "conclave/command_line/complete.hpp"
 #include "conclave/command_line/file_extras.hpp"
 #include "conclave/command_line/output.hpp"
@@ -37,13 +37,6 @@ std::string without_mark(std::string word) {
 CLI::App* verb_in(CLI::App& app, const std::string& word) {
   for (CLI::App* verb : app.get_subcommands([](CLI::App*) { return true; }))
     if (verb->check_name(word)) return verb;
-  return nullptr;
-}
-
-/// Finds the option "-n" or "--name" in the innermost verb or its parents. Null if there is none.
-const CLI::Option* option_of(const std::vector<CLI::App*>& verbs, const std::string& name) {
-  for (auto verb = verbs.rbegin(); verb != verbs.rend(); ++verb)
-    if (const CLI::Option* option = (*verb)->get_option_no_throw(name)) return option;
   return nullptr;
 }
 
@@ -126,21 +119,14 @@ Marked with_marks(CLI::App& app, const std::vector<std::string>& words) {
 
 bool is_list(const CLI::Option& option) { return option.get_expected_max() == CLI::detail::expected_max_vector_size; }
 
-template <class Number>
-bool fits(const std::string& digits, int base) {
-  Number number{};
-  const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), number, base);
-  return error == std::errc() && end == digits.data() + digits.size();
-}
-
 /// Normalizes an integer so that CLI11 reads it as decimal or 0x. Returns an error message, or an empty string.
 std::string read_number(std::string& text, bool is_signed) {
   std::string digits = CLI::detail::trim_copy(text);
   if (digits.starts_with('+')) digits.erase(0, 1);
   const bool hexadecimal = digits.starts_with("0x") || digits.starts_with("0X");
-  const bool fit = hexadecimal ? fits<std::uint64_t>(digits.substr(2), 16)
-                   : is_signed ? fits<std::int64_t>(digits, 10)
-                               : fits<std::uint64_t>(digits, 10);
+  const bool fit = hexadecimal ? parse_whole_number<std::uint64_t>(digits.substr(2), 16).has_value()
+                   : is_signed ? parse_whole_number<std::int64_t>(digits, 10).has_value()
+                               : parse_whole_number<std::uint64_t>(digits, 10).has_value();
   if (!fit) return "invalid value '" + text + "': expected " + (is_signed ? "a" : "a non-negative") + " 64-bit integer";
   const std::size_t sign = digits.starts_with('-') ? 1 : 0;
   if (!hexadecimal) digits.erase(sign, std::min(digits.find_first_not_of('0', sign), digits.size() - 1) - sign);

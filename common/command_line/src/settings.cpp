@@ -6,6 +6,7 @@
 #include <array>
 #include <cstdio>
 #include <cstdlib>
+#include <numeric>
 #include <optional>
 #include <sstream>
 #include <utility>
@@ -83,10 +84,7 @@ bool looks_like_flag(const std::string& name) { return has_small_letter(name) &&
 
 /// Whether one character is missing, added or changed, or two are swapped.
 bool is_typo_of(std::string_view written, std::string_view name) {
-  for (; !written.empty() && name.starts_with(written.front()); name.remove_prefix(1)) written.remove_prefix(1);
-  for (; !written.empty() && name.ends_with(written.back()); name.remove_suffix(1)) written.remove_suffix(1);
-  if (written.size() == 2 && name.size() == 2) return written[0] == name[1] && written[1] == name[0];
-  return written.size() <= 1 && name.size() <= 1;
+  return written.size() <= name.size() + 1 && edit_distance(written, name) <= 1;
 }
 
 /// Short names are often that close by chance. AGENT2_FLAGS and _AGENT_FLAGS differ from AGENT_FLAGS on purpose.
@@ -312,6 +310,21 @@ std::string with_place(const Settings& settings, std::string message) {
     return setting.place.substr(0, setting.place.rfind(": ")) + ": " + message;
   }
   return message;
+}
+
+std::size_t edit_distance(std::string_view from, std::string_view to) {
+  std::vector<std::size_t> row(to.size() + 1), above(row), two_above(row);
+  std::iota(row.begin(), row.end(), std::size_t{0});
+  for (std::size_t i = 0; i < from.size(); ++i) {
+    two_above.swap(above);
+    above.swap(row);
+    row[0] = i + 1;
+    for (std::size_t j = 0; j < to.size(); ++j) {
+      row[j + 1] = std::min({above[j] + (from[i] == to[j] ? 0 : 1), above[j + 1] + 1, row[j] + 1});
+      if (i > 0 && j > 0 && from[i] == to[j - 1] && from[i - 1] == to[j]) row[j + 1] = std::min(row[j + 1], two_above[j - 1] + 1);
+    }
+  }
+  return row.back();
 }
 
 }  // namespace conclave::command_line

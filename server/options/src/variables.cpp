@@ -6,7 +6,6 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <array>
-#include <numeric>
 #include <utility>
 
 #include "etcd_flags.hpp"
@@ -29,20 +28,6 @@ std::vector<std::string> known_variables() {
   return names;
 }
 
-/// Levenshtein's distance.
-std::size_t edit_distance(std::string_view from, std::string_view to) {
-  std::vector<std::size_t> row(to.size() + 1);
-  std::iota(row.begin(), row.end(), std::size_t{0});
-  for (const char letter : from) {
-    std::size_t diagonal = row[0]++;
-    for (std::size_t i = 1; i < row.size(); ++i) {
-      const std::size_t replaced = diagonal + (letter == to[i - 1] ? 0 : 1);
-      diagonal = std::exchange(row[i], std::min({replaced, row[i] + 1, row[i - 1] + 1}));
-    }
-  }
-  return row.back();
-}
-
 /// For each Service of the namespace the kubelet sets NAME_SERVICE_HOST, NAME_SERVICE_PORT*, NAME_PORT and NAME_PORT_*.
 bool is_service_link(const std::string& name, const std::string& value) {
   const auto has = [&](const char* part) { return name.find(part) != std::string::npos; };
@@ -56,7 +41,8 @@ std::string why_unused(const std::string& name, const std::string& value, const 
   if (is_service_link(name, value))
     return "there is no such option; Kubernetes sets this variable for a Service unless the pod has enableServiceLinks: false";
   const std::string upper = absl::AsciiStrToUpper(name);
-  const auto nearest = std::ranges::min_element(known, {}, [&](const std::string& one) { return edit_distance(upper, one); });
+  const auto nearest =
+      std::ranges::min_element(known, {}, [&](const std::string& one) { return command_line::edit_distance(upper, one); });
   return "there is no such option; the nearest name is " + *nearest;
 }
 

@@ -289,3 +289,12 @@ TEST_CASE("a line with one sensible meaning has that meaning, and a warning") {
   CHECK(read(line).begin()->second.values.front() == value);
   CHECK(extras_of(line).warnings.size() == 1);
 }
+
+TEST_CASE("the edit distance counts a swap of neighbours as one edit") {
+  CHECK(edit_distance("name", "name") == 0);
+  for (const char* typo : {"nme", "names", "nane", "anme", "naem"}) CHECK(edit_distance(typo, "name") == 1);
+  CHECK(edit_distance("", "name") == 4);
+  CHECK(edit_distance("name", "") == 4);
+  CHECK(edit_distance("ca", "abc") == 3);  // a swapped pair is not edited again
+  CHECK(edit_distance(std::string(100'000, 'n'), "name") == 99'999);
+}

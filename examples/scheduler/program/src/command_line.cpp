@@ -2,20 +2,10 @@
 
 #include <absl/strings/str_join.h>
 
+#include "conclave/command_line/parse.hpp"
 #include "conclave/program/environment_file.hpp"
 
 namespace conclave::scheduler {
-namespace {
-
-/// The option of the innermost verb that has it. Null if `name` is no option.
-const CLI::Option* option_named(const std::vector<const CLI::App*>& verbs, const std::string& name) {
-  if (name.size() < 2 || name.front() != '-') return nullptr;
-  for (auto verb = verbs.rbegin(); verb != verbs.rend(); ++verb)
-    if (const CLI::Option* const option = (*verb)->get_option_no_throw(name)) return option;
-  return nullptr;
-}
-
-}  // namespace
 
 CommandLine::CommandLine()
     : app("Run jobs on a group of machines. A job runs at least once, or with --attempts 1 at most once.", "conclave-scheduler") {
@@ -61,7 +51,8 @@ Result<void> CommandLine::check_job_command(const std::vector<std::string>& word
     const std::string& word = words[i];
     if (word == "--" && !std::exchange(is_after_dashes, true)) continue;
     const std::string name = word.substr(0, word.starts_with("--") ? word.find('=') : 2);
-    if (const CLI::Option* const option = is_after_dashes ? nullptr : option_named(verbs, name)) {
+    const bool is_flag = !is_after_dashes && name.size() >= 2 && name.front() == '-';
+    if (const CLI::Option* const option = is_flag ? command_line::option_of(verbs, name) : nullptr) {
       if (plain > before_command) taken.push_back(name);
       // A cluster without users ignores the login, so nothing else would reveal the misunderstanding.
       if (name == "--user" && flags.connection.password_file.empty())

@@ -67,6 +67,14 @@ void parse(CLI::App& app, const std::vector<std::string>& words, Sources& source
 CLI::Option* set_variables(CLI::Option* option, const std::vector<std::string>& names);
 [[nodiscard]] std::vector<std::string> variables_of(const CLI::Option& option);
 
+/// Finds the option "-n" or "--name" in the innermost verb or its parents. Null if there is none.
+template <class App>
+[[nodiscard]] auto option_of(const std::vector<App*>& verbs, const std::string& name) -> decltype(verbs[0]->get_option(name)) {
+  for (auto verb = verbs.rbegin(); verb != verbs.rend(); ++verb)
+    if (auto* option = (*verb)->get_option_no_throw(name)) return option;
+  return nullptr;
+}
+
 /// Makes the help list only the option's first long name, and its first and last variable. The others stay valid.
 CLI::Option* hide_aliases(CLI::Option* option);
 

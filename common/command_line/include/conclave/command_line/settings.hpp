@@ -47,4 +47,8 @@ enum class FileKind : std::uint8_t {
 /// Adds the origin to a message about a flag that one of `settings` has set: "--zone: ..." becomes "FILE:LINE: --zone: ...".
 [[nodiscard]] std::string with_place(const Settings& settings, std::string message);
 
+/// The number of characters to add, remove, change or swap with a neighbour to turn `from` into `to` (optimal string alignment).
+/// The time grows with the product of the lengths, and the memory with the length of `to`: pass the known name as `to`.
+[[nodiscard]] std::size_t edit_distance(std::string_view from, std::string_view to);
+
 }  // namespace conclave::command_line
