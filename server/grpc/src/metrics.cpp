@@ -8,7 +8,6 @@ namespace {
 std::string type_of(MethodKind kind) {
   switch (kind) {
     case MethodKind::unary: return "unary";
-    case MethodKind::client_stream: return "client_stream";
     case MethodKind::server_stream: return "server_stream";
     case MethodKind::bidi_stream: return "bidi_stream";
   }

@@ -98,9 +98,6 @@ void Services::unary(std::string_view method, UnaryHandler handler) {
 void Services::server_stream(std::string_view method, UnaryHandler handler) {
   parts_->add(method, MethodKind::server_stream, parts_->with_message(std::move(handler)));
 }
-void Services::client_stream(std::string_view method, StreamHandler handler) {
-  parts_->add(method, MethodKind::client_stream, std::move(handler));
-}
 void Services::bidi_stream(std::string_view method, StreamHandler handler) {
   parts_->add(method, MethodKind::bidi_stream, std::move(handler));
 }

@@ -3,6 +3,7 @@
 
 #include "conclave/base/address.hpp"
 #include "conclave/base/duration_text.hpp"
+#include "conclave/base/text.hpp"
 #include "conclave/command_line/quantity.hpp"
 #include "option_table.hpp"
 
@@ -63,9 +64,7 @@ Result<void> fill_cluster(Options& options) {
     // Such a member only joins. One that has data may be on its way out of a cluster that shrinks.
     if (options.mode == StartMode::members && (options.standby || options.replica || !is_first_start(options.data_dir)))
       return fill_advertised(options.advertise_peer, options.listen_peer, "peer");
-    std::string names;
-    for (const InitialMember& member : options.initial_cluster) names += (names.empty() ? "" : ", ") + member.name;
-    return invalid_value("name", options.name, "a name in " + list + ": " + names);
+    return invalid_value("name", options.name, "a name in " + list + ": " + joined(options.initial_cluster, ", ", &InitialMember::name));
   }
   if (options.advertise_peer.empty()) options.advertise_peer = self->peer_address;
   // What a member was made with counts for its first start only: it may have moved since.

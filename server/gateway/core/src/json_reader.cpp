@@ -1,11 +1,11 @@
 #include "conclave/gateway_core/json_reader.hpp"
 
-#include <charconv>
 #include <cmath>
 #include <limits>
 #include <nlohmann/json.hpp>
 
 #include "conclave/base/base64.hpp"
+#include "conclave/base/parse_number.hpp"
 
 namespace conclave::gateway {
 namespace {
@@ -27,12 +27,6 @@ std::string camel(std::string_view name) {
   return out;
 }
 
-template <class Number>
-bool parse_digits(std::string_view text, Number& out) {
-  const auto [end, failed] = std::from_chars(text.data(), text.data() + text.size(), out);
-  return failed == std::errc{} && end == text.data() + text.size() && !text.empty();
-}
-
 /// A whole number written with a fraction or an exponent, as some languages print large ones.
 template <class Number>
 bool whole(double value, Number& out) {
@@ -45,7 +39,11 @@ bool whole(double value, Number& out) {
 
 template <class Number>
 bool number_of(const Json& json, Number& out) {
-  if (json.is_string()) return parse_digits<Number>(json.get_ref<const std::string&>(), out);
+  if (json.is_string()) {
+    const auto number = parse_whole_number<Number>(json.get_ref<const std::string&>());
+    out = number.value_or(out);
+    return number.has_value();
+  }
   if (json.is_number_float()) return whole(json.get<double>(), out);
   if (json.is_number_unsigned()) {
     const auto value = json.get<std::uint64_t>();

@@ -1,11 +1,11 @@
 #include "log_segments.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <string>
 #include <system_error>
 #include <utility>
 
+#include "conclave/base/parse_number.hpp"
 #include "removal.hpp"
 
 namespace conclave::storage {
@@ -24,10 +24,7 @@ constexpr std::string_view gone_extension = ".gone";
 
 std::optional<std::uint64_t> number_of(const std::string& name) {
   if (name.size() != name_digits + extension.size() || !name.ends_with(extension)) return std::nullopt;
-  std::uint64_t number = 0;
-  const auto [end, code] = std::from_chars(name.data(), name.data() + name_digits, number, 16);
-  if (code != std::errc() || end != name.data() + name_digits) return std::nullopt;
-  return number;
+  return parse_whole_number<std::uint64_t>(name.substr(0, name_digits), 16);
 }
 
 Result<void> make_file(const std::filesystem::path& path, std::size_t bytes) {

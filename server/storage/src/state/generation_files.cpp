@@ -1,12 +1,12 @@
 #include "generation_files.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <functional>
 #include <optional>
 #include <string>
 #include <system_error>
 
+#include "conclave/base/parse_number.hpp"
 #include "file.hpp"
 
 namespace conclave::storage {
@@ -21,13 +21,8 @@ std::string encode(const Name& name) { return std::to_string(name.generation) + 
 
 /// Nothing: no file of ours.
 std::optional<Name> name_in(const std::string& text) {
-  Name name;
-  const char* const end = text.data() + text.size();
-  const auto [dash, bad] = std::from_chars(text.data(), end, name.generation);
-  if (bad != std::errc() || dash == end || *dash != '-') return std::nullopt;
-  const auto [last, worse] = std::from_chars(dash + 1, end, name.number);
-  if (worse != std::errc() || last != end || encode(name) != text) return std::nullopt;
-  return name;
+  const Name name{leading_number(text), leading_number(text.substr(text.find('-') + 1))};
+  return encode(name) == text ? std::optional(name) : std::nullopt;
 }
 
 Result<std::vector<Name>> names_in(const std::filesystem::path& directory) {

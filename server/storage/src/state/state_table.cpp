@@ -1,12 +1,12 @@
 #include "state_table.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <filesystem>
 #include <limits>
 #include <utility>
 
 #include "conclave/base/crc32c.hpp"
+#include "conclave/base/parse_number.hpp"
 #include "generation_files.hpp"
 #include "own_rows.hpp"
 #include "resolved_rows.hpp"
@@ -428,9 +428,7 @@ Result<std::vector<std::uint64_t>> state_generations(WtSession& session) {
     if ((code = raw->get_key(raw, &key)) != 0) break;
     const std::string_view name(key);
     if (!name.starts_with(uri_prefix)) continue;
-    std::uint64_t generation = 0;
-    const auto [end, bad] = std::from_chars(name.data() + uri_prefix.size(), name.data() + name.size(), generation);
-    if (bad == std::errc() && end == name.data() + name.size()) generations.push_back(generation);
+    if (const auto generation = parse_whole_number<std::uint64_t>(name.substr(uri_prefix.size()))) generations.push_back(*generation);
   }
   if (code != WT_NOTFOUND) return fail(wt_error(code, "cannot list the tables", session.raw()));
   return generations;

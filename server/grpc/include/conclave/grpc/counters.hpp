@@ -10,7 +10,7 @@
 
 namespace conclave::grpc {
 
-enum class MethodKind : std::uint8_t { unary, client_stream, server_stream, bidi_stream };
+enum class MethodKind : std::uint8_t { unary, server_stream, bidi_stream };
 
 /// The buckets that etcd has for grpc_server_handling_seconds.
 inline constexpr std::array<Duration, 11> handling_bounds = {

@@ -36,7 +36,6 @@ class Services {
   // Register all methods before the server runs. An exception from a handler is logged, and the client gets INTERNAL.
   void unary(std::string_view method, UnaryHandler handler);
   void server_stream(std::string_view method, UnaryHandler handler);
-  void client_stream(std::string_view method, StreamHandler handler);
   void bidi_stream(std::string_view method, StreamHandler handler);
 
   /// For the calls that begin from now on.
