@@ -221,6 +221,19 @@ TEST_CASE("a voter that never leads does not hand the leadership back to a membe
   CHECK(bench[2].engine->core().term() == term.next());
 }
 
+TEST_CASE("a request to move the leadership to a stopped member holds up no write") {
+  Bench bench(3);
+  const std::size_t leader = bench.elect();
+  Bench::Node& stopped = bench[(leader + 1) % 3];
+  stopped.cut_off = true;
+  bench[leader].engine->deliver(PeerClosed{stopped.config.self, true});
+  const RequestId move = bench.ask(leader, MoveLeaderRequest{stopped.config.self});
+  const RequestId put = bench.write(leader, "put a 1");
+  bench.settle();
+  CHECK(bench.refusal(leader, move) == Errc::timeout);
+  CHECK(bench.response(leader, put) != nullptr);
+}
+
 TEST_CASE("a quorum replaces a leader whose disk hangs and that cannot reach all of it") {
   const std::size_t size = GENERATE(3U, 5U);
   Bench bench(size);

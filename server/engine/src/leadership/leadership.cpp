@@ -102,6 +102,9 @@ void Leadership::move_leader(ConnectionId connection, RequestId request, MemberI
   const auto target = std::ranges::find(seen.members, to, &MemberSeen::id);
   if (target != seen.members.end() && target->never_leads)
     return context_.refuse(connection, request, Errc::invalid_argument, target->name + " was started with --never-lead");
+  // The attempt would only hold writes up. Clients repeat after this code, as they do after a transfer that has failed.
+  if (target != seen.members.end() && target->votes && !context_.peers[to].connected)
+    return context_.refuse(connection, request, Errc::timeout, target->name + " is unreachable; check that it is running");
   const auto begun = transfer({to, "a client has requested it"});
   if (!begun) return context_.refuse(connection, request, begun.error().code, begun.error().context);
   requests_.push_back({connection, request, context_.now + 2 * context_.config.election_timeout});

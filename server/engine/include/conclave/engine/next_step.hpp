@@ -26,7 +26,7 @@ struct MemberSeen {
   std::uint64_t behind = 0;  ///< log entries that it has not confirmed
   bool replica = false;
   bool never_leads = false;
-  bool unfit_to_lead = false;  ///< its disk is nearly full or damaged, or has stalled lately
+  bool unfit_to_lead = false;  ///< it is stopping, or its disk is nearly full, damaged or has stalled lately
   bool unconfirmed = false;    ///< it has acknowledged no entry to this leader, so `answers` may only mean that it is connected
   std::string zone{};          ///< empty: unknown
   bool stalled = false;        ///< it is connected, but counts as silent because it stores no entries
