@@ -63,8 +63,9 @@ class DirectBuffer {
   void reserve(std::size_t bytes) {
     if (used_ + bytes <= room_) return;
     const auto wanted = (std::max(used_ + bytes, 2 * room_) + block_bytes - 1) / block_bytes * block_bytes;
-    std::unique_ptr<char, Free> larger(static_cast<char*>(std::aligned_alloc(block_bytes, wanted)));
-    if (larger == nullptr) throw std::bad_alloc();
+    void* memory = nullptr;  // some builds of jemalloc replace free(), but not aligned_alloc()
+    if (::posix_memalign(&memory, block_bytes, wanted) != 0) throw std::bad_alloc();
+    std::unique_ptr<char, Free> larger(static_cast<char*>(memory));
     if (used_ > 0) std::memcpy(larger.get(), bytes_.get(), used_);
     bytes_ = std::move(larger);
     room_ = wanted;

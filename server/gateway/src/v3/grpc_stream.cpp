@@ -65,7 +65,7 @@ void GrpcStream::send(const google::protobuf::Message& message) { write(message.
 
 /// Concatenated protobuf messages parse as one merged message, so the encoded events can simply be appended.
 void GrpcStream::send_events(const etcdserverpb::WatchResponse& rest, std::vector<std::string> batch) {
-  rest.AppendToString(&batch.back());
+  static_cast<void>(rest.AppendToString(&batch.back()));  // only a message of 2 GiB fails
   if (batch.size() == 1) return write(std::move(batch.back()));
   std::size_t bytes = 0;
   for (const std::string& piece : batch) bytes += piece.size();

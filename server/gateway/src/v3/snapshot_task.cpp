@@ -164,7 +164,7 @@ BoltBucket SnapshotTask::keys_bucket() {
     const mvcc::KeyValuePtr kv = std::move(keys_[item].second);
     mvccpb::KeyValue stored = without_value(*kv);
     stored.set_value(kv->value().data(), kv->value().size());
-    stored.SerializeToString(&value);
+    value = stored.SerializeAsString();
   };
   return bucket;
 }
