@@ -67,6 +67,8 @@ Result<Client> open_one_endpoint(ClientOptions options, const std::string& endpo
   options.zone.clear();
   options.exactly_once = false;
   options.fail_fast = fail_fast;
+  // There is no second attempt, so the first may take as long as a member waits for a handshake.
+  if (fail_fast) options.connect_timeout = std::min(options.request_timeout, std::chrono::milliseconds(15'000));
   return Client::open(std::move(options));
 }
 

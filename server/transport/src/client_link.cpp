@@ -35,7 +35,8 @@ ClientLink::ClientLink(Hub& hub, ClientTable& table, engine::ConnectionId id, St
             .accepted = true,
             .queue_bytes_max = hub.config.limits.queued_bytes_max,
             .ping_interval = hub.config.limits.client_ping_interval,
-            .silence_max = hub.config.limits.client_silence_max}),
+            .silence_max = hub.config.limits.client_silence_max,
+            .handshake_deadline = hub.config.limits.client_handshake_deadline}),
       table_(table),
       id_(id) {}
 

@@ -243,7 +243,8 @@ void Link::check_deadlines(Instant now) {
   }
   const Limits& limits = hub_.config.limits;
   if (!established_) {
-    if (now - opened_ > limits.handshake_deadline) refuse(Refusal::handshake_timeout, "the handshake timed out");
+    if (now - opened_ > options_.handshake_deadline.value_or(limits.handshake_deadline))
+      refuse(Refusal::handshake_timeout, "the handshake timed out");
     return;
   }
   if (!outbox_.empty() && now - progressed_ > limits.write_stall_max) return refuse(Refusal::slow, "the remote side has stopped reading");

@@ -21,6 +21,7 @@ class Link : public std::enable_shared_from_this<Link> {
     Duration ping_interval{};
     Duration silence_max{};
     bool times_round_trips = false;  ///< it pings every ping_interval even while it hears the other side
+    std::optional<Duration> handshake_deadline{};  ///< empty: that of peers
   };
   Link(Hub& hub, Stream stream, Options options);
   virtual ~Link() = default;

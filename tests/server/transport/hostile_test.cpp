@@ -144,7 +144,7 @@ TEST_CASE("a frame out of place is refused") {
 
 TEST_CASE("who says nothing is closed at the handshake deadline") {
   auto config = config_of(1);
-  config.limits.handshake_deadline = milliseconds(300);
+  config.limits.handshake_deadline = config.limits.client_handshake_deadline = milliseconds(300);
   Node node(config);
   RawClient client(node.client_port());
   RawClient peer(node.peer_port());

@@ -155,7 +155,7 @@ TEST_CASE("plaintext connection to a TLS port is refused with those words") {
 
 TEST_CASE("a TLS handshake that never ends is closed at the deadline") {
   auto config = client_config(false);
-  config.limits.handshake_deadline = milliseconds(300);
+  config.limits.handshake_deadline = config.limits.client_handshake_deadline = milliseconds(300);
   Node node(config);
   RawClient client(node.client_port());
   client.send(ByteView("\x16\x03\x01", 3));

@@ -19,7 +19,8 @@ constexpr Duration revision_asked_every = milliseconds(50);
 constexpr Duration zone_awaited_for = milliseconds(250);
 constexpr Duration leader_wanted_for = seconds(5);
 constexpr Duration idle_leaderless_max = seconds(3);
-constexpr std::size_t attempts_max = 8;
+constexpr std::size_t attempts_max = 8;  // without the overdue ones
+constexpr Duration overdue_max = seconds(30);  // longer than a member waits for a handshake
 
 // When a zone is cut off, its members close no connection. The others elect a leader after a second at the earliest, and the
 // client should have arrived at one of them by then.
@@ -33,7 +34,7 @@ std::optional<LinkId> Links::serving() const { return main_ ? std::optional(main
 std::optional<LinkId> Links::retired() const { return retired_ ? std::optional(retired_->id) : std::nullopt; }
 
 void Links::start(const std::string& endpoint, MemberId target) {
-  attempts_.push_back({LinkId(next_link_++), endpoint, target, shared_.now, revision_});
+  attempts_.push_back({LinkId(next_link_++), endpoint, target, shared_.now, shared_.now + shared_.options.connect_timeout, revision_});
   shared_.act(Connect{attempts_.back().id, endpoint});
 }
 
@@ -80,6 +81,10 @@ std::optional<Links::Link>* Links::find(LinkId id) {
 Links::Attempt* Links::find_attempt(LinkId id) {
   const auto found = std::ranges::find(attempts_, id, &Attempt::id);
   return found == attempts_.end() ? nullptr : &*found;
+}
+
+std::size_t Links::timely_attempts() const {
+  return static_cast<std::size_t>(std::ranges::count(attempts_, false, &Attempt::overdue));
 }
 
 void Links::drop_attempt(LinkId id) {
@@ -137,7 +142,7 @@ std::optional<Instant> Links::next_try() const {
   }
   Instant free = Instant::max();
   for (const std::string& endpoint : endpoints_to_try()) free = std::min(free, free_from(endpoint));
-  if (attempts_.size() >= attempts_max || free == Instant::max()) return std::nullopt;
+  if (timely_attempts() >= attempts_max || free == Instant::max()) return std::nullopt;
   due = std::max(due, free);
   for (const Attempt& attempt : attempts_)
     if (attempt.target.is_zero()) due = std::max(due, attempt.since + second_try_after);
@@ -283,13 +288,26 @@ void Links::check(const std::optional<Link>& link) {
 /// Ends the attempts that take too long, and those for a replacement that the serving member no longer needs.
 void Links::check_attempts() {
   for (const Attempt& attempt : std::vector(attempts_)) {
-    if (shared_.now - attempt.since >= shared_.options.connect_timeout)
-      cut(attempt.id, {Errc::not_sent, attempt.endpoint + " did not respond within the connect timeout"});
-    else if (main_ && attempt.target.is_zero() && !is_due(stalled_from()))
+    const bool is_stale_move = attempt.overdue && attempt.target != leader_ && !is_in_zone(attempt.target);
+    if (is_due(attempt.until))
+      time_out(attempt);
+    else if (main_ && (attempt.target.is_zero() ? !is_due(stalled_from()) : is_stale_move))
       drop_attempt(attempt.id);
     else if (is_due(attempt.ask_at))
       ask_revision(*find_attempt(attempt.id));
   }
+}
+
+/// The attempt counts as failed, but one for each endpoint stays open. Otherwise a distant or overloaded member, whose every
+/// handshake takes longer than the connect timeout, could never be reached.
+void Links::time_out(const Attempt& attempt) {
+  const Error why{Errc::not_sent, attempt.endpoint + " did not respond within the connect timeout"};
+  const auto stays_open = [&](const Attempt& one) { return one.overdue && one.endpoint == attempt.endpoint; };
+  if (shared_.options.fail_fast || attempt.hello || std::ranges::any_of(attempts_, stays_open)) return cut(attempt.id, why);
+  Attempt& kept = *find_attempt(attempt.id);
+  kept.overdue = true;
+  kept.until = shared_.now + overdue_max;
+  on_attempt_failed(attempt, why);
 }
 
 Instant Links::next_ping(const Link& link) const {
@@ -389,7 +407,7 @@ MemberId Links::better_member() {
 }
 
 void Links::move_if_useful() {
-  if (!shared_.options.follow_leader || !main_ || !attempts_.empty() || retired_ || shared_.now < next_move_) return;
+  if (!shared_.options.follow_leader || !main_ || timely_attempts() != 0 || retired_ || shared_.now < next_move_) return;
   if (const MemberId better = better_member(); !better.is_zero()) start(addresses_.at(better), better);
 }
 
@@ -561,7 +579,7 @@ std::optional<Instant> Links::next_deadline() const {
   if (useless_since_ && !outage_told_) consider(*useless_since_ + outage_told_after);
   if (zone_deadline_ && *zone_deadline_ > shared_.now) consider(*zone_deadline_);
   for (const Attempt& attempt : attempts_) {
-    consider(attempt.since + shared_.options.connect_timeout);
+    consider(attempt.until);
     if (attempt.ask_at) consider(*attempt.ask_at);
   }
   for (const std::optional<Link>* link : {&main_, &retired_}) {

@@ -93,10 +93,12 @@ class Links {
     std::string endpoint;
     MemberId target;  ///< the better member that it is made for; zero: any member that works
     Instant since;
+    Instant until;
     Revision needed;                                ///< a member of the zone takes over only when it has reached this
     std::optional<protocol::ServerHello> hello{};  ///< set while it is asked for its revision
     std::optional<Instant> ask_at{};
     Lineage foreign{};  ///< the other cluster that has answered, if any
+    bool overdue = false;  ///< the connect timeout has passed; it holds up no other attempt, but may still succeed
   };
   struct Link {
     LinkId id;
@@ -115,6 +117,8 @@ class Links {
   void start(const std::string& endpoint, MemberId target);
   [[nodiscard]] std::optional<Link>* find(LinkId id);
   [[nodiscard]] Attempt* find_attempt(LinkId id);
+  [[nodiscard]] std::size_t timely_attempts() const;
+  void time_out(const Attempt& attempt);
   void drop_attempt(LinkId id);
   void drop_attempts();
   void allow_for_own_pause();

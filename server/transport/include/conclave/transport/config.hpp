@@ -40,7 +40,8 @@ struct Limits {
   std::size_t read_bytes_per_pass = 256 * 1024;  ///< from one connection before others have their turn
   std::size_t write_bytes_per_pass = 1 << 20;
 
-  Duration handshake_deadline = seconds(5);    ///< from accept or connect until TLS and hellos are done
+  Duration handshake_deadline = seconds(5);    ///< of a peer: from accept or connect until TLS and hellos are done
+  Duration client_handshake_deadline = seconds(15);
   Duration client_ping_interval = seconds(5);  ///< of silence before a ping
   Duration client_silence_max = seconds(20);   ///< then it is closed as half-open
   Duration peer_ping_interval = seconds(1);
