@@ -38,6 +38,10 @@ verb_bench() {
       build_quietly conclaved conclavectl conclave_shared conclave-bench conclave-handover-bench conclave-slow-disk
       export CONCLAVE_LIBRARY=${CONCLAVE_LIBRARY:-$PWD/build/lib/libconclave.so}
       PYTHONPATH=$PWD/clients/python/src:$PYTHONPATH exec python3 -m "bench.$1" "${@:2}" ;;
+    idle)
+      install_packages etcd-server e2fsprogs
+      build_quietly conclaved conclavectl conclave_shared
+      PYTHONPATH=$PWD/clients/python/src:$PYTHONPATH exec python3 -m bench.idle "${@:2}" ;;
     access)
       build_quietly conclaved conclavectl conclave-bench
       exec python3 -m bench.access "${@:2}" ;;
