@@ -110,7 +110,11 @@ ClientStats Client::stats() const {
 }
 
 std::shared_ptr<ClientLoop> Client::loop() const { return impl_; }
-LeaseId Client::session() const { return LeaseId(impl_->session_id.load()); }
+LeaseId Client::session() const {
+  const std::scoped_lock lock(impl_->session_mutex);
+  impl_->is_session_known = true;
+  return LeaseId(impl_->session_id.load());
+}
 
 // --- Keys
 // ---------------------------------------------------------------------------------------------------------------------------------

@@ -58,7 +58,13 @@ Client::Impl::Impl(ClientOptions options_in, std::shared_ptr<client::TlsSetup> t
       io_thread(options.io ? std::exchange(options.io, nullptr) : IoThread::start()),
       io_state(io_thread->state()),
       runner(*io_state) {
-  core = std::make_unique<client::SessionCore>(core_options(options), Prng(random()), now());
+  client::SessionOptions session = core_options(options);
+  session.may_end_session = [this] {
+    const std::scoped_lock lock(session_mutex);
+    if (!is_session_known) session_id = 0;
+    return !is_session_known;
+  };
+  core = std::make_unique<client::SessionCore>(std::move(session), Prng(random()), now());
 }
 
 Client::Impl::~Impl() = default;

@@ -103,6 +103,8 @@ struct Client::Impl final : ClientLoop, std::enable_shared_from_this<Client::Imp
   std::map<std::pair<LeaseId, std::uint64_t>, std::function<void(Result<void>)>> loss_waits;
   std::map<std::string, asio::ip::tcp::endpoint> last_addresses;  ///< tried first, of each endpoint
   std::atomic<std::uint64_t> session_id{0};
+  std::mutex session_mutex;       ///< so that the program never learns the id of a session that has just been let go
+  bool is_session_known = false;  ///< the program has asked for the id, and may have attached keys to it
   bool pumping = false;
   bool pump_is_posted = false;
   std::atomic<bool> open{false};

@@ -8,6 +8,7 @@ namespace conclave::client {
 namespace {
 constexpr Duration margin = milliseconds(50);
 constexpr Duration retry_pause = milliseconds(100);
+constexpr Duration early_max = seconds(3);
 }  // namespace
 
 void LeaseWatch::set_wake(LeaseId lease, Entry& entry) {
@@ -51,9 +52,11 @@ void LeaseWatch::lose_all() {
 
 std::vector<LeaseId> LeaseWatch::take_due(Instant now) {
   std::vector<LeaseId> due;
-  for (const LeaseId lease : reached(now)) {
+  const auto is_due = [&](LeaseId lease) { return !leases_.at(lease).lost && now >= leases_.at(lease).next_renewal; };
+  if (std::ranges::none_of(reached(now), is_due)) return due;
+  for (const LeaseId lease : reached(now + early_max)) {
     Entry& entry = leases_.at(lease);
-    if (entry.lost || now < entry.next_renewal) continue;
+    if (entry.lost || now + Duration(entry.ttl) / 10 < entry.next_renewal) continue;
     due.push_back(lease);
     entry.next_renewal = now + Duration(entry.ttl) / 5;
     set_wake(lease, entry);

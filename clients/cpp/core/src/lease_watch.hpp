@@ -25,7 +25,7 @@ class LeaseWatch {
   void remove(LeaseId lease);
   /// All leases are lost from now on.
   void lose_all();
-  /// Leases whose renewal is due; they are marked as sent now.
+  /// Leases whose renewal is due; they are marked as sent now. Those that are due soon go along, so that many leases take few requests.
   [[nodiscard]] std::vector<LeaseId> take_due(Instant now);
   /// The renewal that was sent at `sent` was acknowledged with this TTL; zero: the server has no such lease.
   void on_renewed(LeaseId lease, std::chrono::milliseconds ttl, Instant sent);
@@ -38,6 +38,7 @@ class LeaseWatch {
   [[nodiscard]] std::optional<LeaseHealth> health(LeaseId lease, Instant now) const;
   [[nodiscard]] std::optional<Instant> deadline(LeaseId lease) const;
   [[nodiscard]] std::optional<Instant> next_deadline() const;
+  [[nodiscard]] std::size_t size() const { return leases_.size(); }
 
  private:
   struct Entry {

@@ -110,6 +110,7 @@ RequestSeq Operations::first_outstanding() const { return outstanding_.empty() ?
 void Operations::flush(LinkId link, std::uint32_t in_flight_max, LeaseId session) {
   if (session != sequence_session_) {
     sequence_session_ = session;
+    last_write_ = shared_.now;
     next_sequence_ = RequestSeq(1);
     outstanding_.clear();
   }
@@ -314,6 +315,7 @@ void Operations::on_login_refused(const Error& why) {
 
 void Operations::release_sequence(Operation& operation) {
   if (operation.sequence.is_zero()) return;
+  last_write_ = shared_.now;
   if (operation.session == sequence_session_) outstanding_.erase(operation.sequence);
   operation.sequence = RequestSeq{};
   operation.session = LeaseId{};

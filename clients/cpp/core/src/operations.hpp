@@ -52,6 +52,8 @@ class Operations {
   [[nodiscard]] std::size_t size() const { return operations_.size(); }
   [[nodiscard]] bool has_to_send() const { return !to_send_.empty(); }
   [[nodiscard]] bool wants_session() const;
+  /// When a write last ended; nothing while one may still be repeated under its sequence.
+  [[nodiscard]] std::optional<Instant> session_idle_since() const { return outstanding_.empty() ? std::optional(last_write_) : std::nullopt; }
   /// Something is under way on `link`.
   [[nodiscard]] bool awaits(LinkId link) const;
   /// This request is: it was not answered, given up or cancelled.
@@ -109,6 +111,7 @@ class Operations {
   std::map<LinkId, std::map<std::uint64_t, std::size_t>> large_frames_;
   std::optional<LinkId> retired_;
   Instant writes_wait_until_{};
+  Instant last_write_{};
   LeaseId sequence_session_;
   RequestSeq next_sequence_{1};
   SortedQueue<RequestSeq> outstanding_;

@@ -174,9 +174,16 @@ void SessionCore::Parts::open_session(LinkId link) {
   shared.act(Send{link, shared.encoder.session_open(wire_id, nonce, shared.options.session_ttl, shared.options.owner)});
 }
 
+/// A session only remembers the outcomes of writes that may be repeated, so without such writes nothing depends on it.
+bool SessionCore::Parts::is_session_idle() const {
+  const auto since = operations.session_idle_since();
+  return since && shared.now - *since >= shared.options.session_idle_max && !operations.wants_session();
+}
+
 void SessionCore::Parts::renew_leases(std::optional<LinkId> link) {
   std::vector<LeaseId> due = leases.take_due(shared.now);
   if (due.empty()) return;
+  if (leases.size() == 1 && due.front() == session && is_session_idle() && shared.options.may_end_session()) return lose_session();
   if (!link) {
     for (const LeaseId lease : due) leases.on_renewal_failed(lease, shared.now);
     return;

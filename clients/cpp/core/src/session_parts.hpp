@@ -43,6 +43,7 @@ struct SessionCore::Parts {
   void on_login_reply(LinkId link, const WireReply& reply);
   void refuse_login(const Error& why);
   void open_session(LinkId link);
+  [[nodiscard]] bool is_session_idle() const;
   void renew_leases(std::optional<LinkId> link);
   void request_members(LinkId link);
   void report_lease_changes();

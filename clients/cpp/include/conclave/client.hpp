@@ -70,7 +70,7 @@ struct ClientOptions {
   std::vector<std::string> endpoints = {"127.0.0.1:7400"};  ///< HOST:PORT of any members; each address of a host counts
   std::optional<TlsOptions> tls{};
   std::chrono::milliseconds request_timeout{5000};  ///< of calls that name no deadline of their own
-  std::chrono::milliseconds connect_timeout{2000};
+  std::chrono::milliseconds connect_timeout{2000};  ///< then a connection attempt counts as failed, although it may still succeed
   std::chrono::milliseconds session_ttl{15000};      ///< how long the server remembers this client's writes after it fell silent
   std::string name{};                                ///< shown beside the session and in the server's log
   bool exactly_once = true;                          ///< false: no session; a write whose answer is lost is unknown
@@ -280,7 +280,7 @@ class Client {
   /// Requests, retries, reconnects, latency and the current member. All zero once the client is closed.
   [[nodiscard]] ClientStats stats() const;
 
-  /// The session of this client; zero while none is open.
+  /// The session of this client; zero while none is open. After this call the client keeps its session also while it is idle.
   [[nodiscard]] LeaseId session() const;
   /// The port for recipes: conclave/client_loop.hpp, and "Write your own recipe" in docs/internals/recipes.md.
   [[nodiscard]] std::shared_ptr<ClientLoop> loop() const;

@@ -138,6 +138,32 @@ TEST_CASE("a member that does not answer holds up a client for a moment only") {
   }
 }
 
+TEST_CASE("a member whose every handshake outlasts the connect timeout is reached") {
+  SessionOptions options = Bench::defaults();
+  options.endpoints.resize(GENERATE(1U, 3U));
+  Bench bench(options);
+  const LinkId first = bench.link;
+  bench.run(seconds(12));
+  REQUIRE_FALSE(bench.is_closed(first));
+  bench.over(first, [&] { bench.hello(); });
+  CHECK(bench.core.connected());
+  CHECK(bench.links.size() == 1);
+}
+
+TEST_CASE("handshakes that never end neither pile up nor hold up new ones") {
+  SessionOptions options = Bench::defaults();
+  options.endpoints = {"a:1", "b:1", "c:1", "d:1", "e:1", "f:1", "g:1", "h:1", "i:1"};
+  Bench bench(options);
+  const LinkId first = bench.link;
+  for (int round = 0; round < 10; ++round) {
+    const std::size_t before = bench.connects.size();
+    bench.run(seconds(4));
+    CHECK(bench.connects.size() > before);
+    CHECK(bench.links.size() <= 8 + options.endpoints.size());
+  }
+  CHECK(bench.is_closed(first));
+}
+
 TEST_CASE("an outage is reported once when it has lasted a second, and once when it is over") {
   SessionOptions options = Bench::defaults();
   options.endpoints = {"a:1"};
@@ -236,4 +262,35 @@ TEST_CASE("no_space is definite, unless the write was sent before") {
   bench.answer_refused(bench.last("put twice").id, Errc::no_space);
   REQUIRE(bench.outcome(twice) != nullptr);
   CHECK(bench.outcome(twice)->error().code == Errc::unknown_outcome);
+}
+
+TEST_CASE("an idle session is no longer renewed, unless something depends on it") {
+  const std::string reason = GENERATE(as<std::string>(), "none", "a write without a response", "a lease", "the program");
+  SessionOptions options = Bench::defaults();
+  options.session_idle_max = seconds(5);
+  options.may_end_session = [&] { return reason != "the program"; };
+  Bench bench(options);
+  bench.answers_pings = true;
+  bench.hello();
+  bench.put("a", seconds(60));
+  bench.answer_opened(bench.last("open").id);
+  if (reason != "a write without a response") bench.answer_put(bench.last("put a").id);
+  if (reason == "a lease") bench.core.keep_alive(LeaseId(7), seconds(600), bench.now);
+  bench.run(seconds(10));
+  CHECK(bench.count("renew") == (reason == "none" ? 1 : 3));
+  bench.put("b");
+  CHECK(bench.count("open") == (reason == "none" ? 2 : 1));
+}
+
+TEST_CASE("leases that began at different moments come to be renewed together") {
+  Bench bench;
+  bench.answers_pings = true;
+  bench.hello();
+  for (std::uint64_t id = 1; id <= 100; ++id) {
+    bench.core.keep_alive(LeaseId(id), seconds(10), bench.now);
+    bench.run(milliseconds(20));
+  }
+  bench.run(seconds(4));
+  CHECK(bench.count("renew") >= 2);
+  CHECK(bench.count("renew") <= 5);
 }

@@ -40,6 +40,9 @@ struct SessionOptions {
   /// Asked for each login with a password, so that it may have changed. Empty: a certificate proves who asks.
   std::function<Result<std::string>()> password;
   std::string zone{};  ///< with follow_leader: prefer the members of this zone to the leader; empty: none
+  /// A client that keeps no lease and has sent no write for so long lets its session expire. Its next write opens another.
+  Duration session_idle_max = std::chrono::minutes(2);
+  std::function<bool()> may_end_session = [] { return true; };  ///< asked just before that
 };
 
 using LinkId = StrongId<struct LinkIdTag>;  ///< one connection attempt; never reused
