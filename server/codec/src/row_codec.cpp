@@ -218,7 +218,9 @@ ChangeBytes encode_change(const mvcc::Change& change) {
       [](const auto& one) -> ChangeBytes {
         using Kind = std::decay_t<decltype(one)>;
         if constexpr (std::is_same_v<Kind, mvcc::KeyErase>) {
-          return RowErase{Table::keys, one.key};
+          std::vector<RowErase> rows;
+          for (const mvcc::KeyValuePtr& gone : one.tombstones) rows.push_back({Table::keys, std::string(gone->key())});
+          return rows;
         } else if constexpr (std::is_same_v<Kind, mvcc::LeaseErase>) {
           return RowErase{Table::leases, sortable(one.id.value())};
         } else if constexpr (std::is_same_v<Kind, mvcc::OutcomeErase>) {

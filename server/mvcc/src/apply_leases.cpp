@@ -169,6 +169,7 @@ std::uint64_t ApplyRun::remove_lease(LeaseId id, EventCause cause) {
   for (auto place = lease->keys().first(); !lease->keys().at_end(place); place = lease->keys().next(place))
     keys.push_back(lease->keys().at(place));
   KvChange change(state_.kv, state_.leases, state_.config.limits, state_.meta.revision.next());
+  change.reserve(keys.size());
   for (const KeyValuePtr& kv : keys) change.erase_with_lease(kv, cause);
   finish(change);
   if (lease->row().session) {

@@ -162,13 +162,16 @@ void ApplyRun::finish(KvChange& change) {
   batch->revision = change.revision();
   batch->events = change.take_events();
   if (!user_.empty() && state_.meta.machine_version >= rules::users_in_history) batch->user = user_;
+  KeyErase erased;
+  erased.tombstones.reserve(static_cast<std::size_t>(std::ranges::count(batch->events, EventKind::erase, &Event::kind)));
   for (const Event& event : batch->events) {
     if (event.kind == EventKind::put) {
       result_.delta.changes.emplace_back(KeyRow{event.kv});
     } else {
-      result_.delta.changes.emplace_back(KeyErase{std::string(event.kv->key())});
+      erased.tombstones.push_back(event.kv);
     }
   }
+  if (!erased.tombstones.empty()) result_.delta.changes.emplace_back(std::move(erased));
   if (!state_.quotas.empty()) state_.quotas.on_events(batch->events);
   state_.meta.revision = batch->revision;
   state_.window.push(batch);

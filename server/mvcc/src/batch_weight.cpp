@@ -36,21 +36,27 @@ std::uint64_t keys_visited_by(const KeyIndex& index, const Op& op) {
 
 }  // namespace
 
-bool Machine::visits_more_than(const Batch& batch, std::uint64_t keys_max) const {
+std::uint64_t Machine::keys_visited(const CommandBody& command) const {
   const MachineState& state = parts_->state;
-  if (key_count() <= keys_max) return false;
   const auto keys_on = [&](LeaseId id) -> std::uint64_t {
     const LeaseTable::Lease* lease = state.leases.find(id);
     return lease == nullptr ? 0 : lease->keys().size();
   };
+  if (const auto* op = std::get_if<Op>(&command)) return keys_visited_by(state.kv.keys(), *op);
+  if (const auto* revoke = std::get_if<LeaseRevoke>(&command)) return keys_on(revoke->id);
+  if (const auto* close = std::get_if<SessionClose>(&command)) return keys_on(close->id);
+  std::uint64_t keys = 0;
+  if (const auto* expire = std::get_if<ExpireLeases>(&command)) {
+    for (const LeaseId id : expire->ids) keys += keys_on(id);
+  }
+  return keys;
+}
+
+bool Machine::visits_more_than(const Batch& batch, std::uint64_t keys_max) const {
+  if (key_count() <= keys_max) return false;
   std::uint64_t keys = 0;
   for (const Command& command : batch.commands) {
-    if (const auto* op = std::get_if<Op>(&command.body)) keys += keys_visited_by(state.kv.keys(), *op);
-    if (const auto* revoke = std::get_if<LeaseRevoke>(&command.body)) keys += keys_on(revoke->id);
-    if (const auto* close = std::get_if<SessionClose>(&command.body)) keys += keys_on(close->id);
-    if (const auto* expire = std::get_if<ExpireLeases>(&command.body)) {
-      for (const LeaseId id : expire->ids) keys += keys_on(id);
-    }
+    keys += keys_visited(command.body);
     if (keys > keys_max) return true;
   }
   return false;

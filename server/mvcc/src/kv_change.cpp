@@ -1,5 +1,6 @@
 #include "kv_change.hpp"
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -25,9 +26,20 @@ KvChange::Slot KvChange::find(ByteView key) const {
   return {found, found.kv()};
 }
 
+/// The set is filled only on demand, so that a plain delete of many keys needs no memory for it.
+bool KvChange::was_erased(ByteView key) {
+  for (; indexed_ < events_.size(); ++indexed_)
+    if (events_[indexed_].kind == EventKind::erase) erased_.insert(events_[indexed_].kv->key());
+  return erased_.contains(key);
+}
+
+void KvChange::reserve(std::size_t changes) {
+  if (events_.size() + changes > events_.capacity()) events_.reserve(events_.size() + std::max(changes, events_.size()));
+}
+
 Result<void> KvChange::put(const Slot& slot, ByteView key, ByteView value, LeaseId lease) {
   const KeyValuePtr& before = slot.before;
-  if ((before && before->mod_revision() == revision_) || (!before && erased_.contains(key))) return changed_twice(key);
+  if ((before && before->mod_revision() == revision_) || (!before && was_erased(key))) return changed_twice(key);
   if (auto room = check_room(); !room.has_value()) return room;
   if (!lease.is_zero() && (!before || before->lease() != lease)) {
     const std::size_t count = leases_.find(lease)->keys().size();
@@ -57,7 +69,6 @@ void KvChange::erase_with_lease(const KeyValuePtr& kv, EventCause cause) {
   KeyValuePtr before = kv_.erase(kv->key());
   CONCLAVE_ASSERT(before != nullptr);
   hang(before, nullptr);
-  erased_.insert(gone->key());
   events_.push_back({EventKind::erase, cause, std::move(gone), std::move(before)});
 }
 
@@ -70,6 +81,7 @@ void KvChange::hang(const KeyValuePtr& before, const KeyValuePtr& after) {
 
 std::vector<Event> KvChange::take_events() {
   erased_.clear();
+  indexed_ = 0;
   return std::exchange(events_, {});
 }
 

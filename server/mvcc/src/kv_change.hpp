@@ -32,6 +32,8 @@ class KvChange {
   /// Puts the key, whose slot this is, on a lease that exists, or on none. Errors: duplicate_key, too_large (keys changed, keys on
   /// the lease).
   [[nodiscard]] Result<void> put(const Slot& slot, ByteView key, ByteView value, LeaseId lease);
+  /// Makes room for so many further changes at once. Growing step by step would take twice the memory.
+  void reserve(std::size_t changes);
   /// Removes a key that exists. Errors: duplicate_key, too_large.
   [[nodiscard]] Result<void> erase(const KeyValuePtr& kv, EventCause cause);
   /// Removes a key whatever the limits: what a lease takes with it.
@@ -48,6 +50,7 @@ class KvChange {
 
  private:
   [[nodiscard]] Result<void> check_room() const;
+  [[nodiscard]] bool was_erased(ByteView key);
   void hang(const KeyValuePtr& before, const KeyValuePtr& after);
   void undo();
 
@@ -57,7 +60,8 @@ class KvChange {
   Revision revision_;
   std::uint64_t bytes_before_;
   std::vector<Event> events_;
-  absl::btree_set<ByteView> erased_;  // keys of events_
+  absl::btree_set<ByteView> erased_;  // keys of the first `indexed_` of events_
+  std::size_t indexed_ = 0;
 };
 
 }  // namespace conclave::mvcc

@@ -7,10 +7,12 @@ namespace conclave::mvcc {
 
 KeyValuePtr KvState::put(const KeyIndex::Found& found, KeyValuePtr kv) {
   data_bytes_ += kv->size();
+  key_bytes_ += kv->key().size();
   digest_ += kv->digest();
   KeyValuePtr before = keys_.put(found, std::move(kv));
   if (before) {
     data_bytes_ -= before->size();
+    key_bytes_ -= before->key().size();
     digest_ -= before->digest();
   }
   return before;
@@ -18,6 +20,7 @@ KeyValuePtr KvState::put(const KeyIndex::Found& found, KeyValuePtr kv) {
 
 bool KvState::load(KeyValuePtr kv) {
   data_bytes_ += kv->size();
+  key_bytes_ += kv->key().size();
   digest_ += kv->digest();
   return keys_.load(std::move(kv));
 }
@@ -26,6 +29,7 @@ KeyValuePtr KvState::erase(ByteView key) {
   KeyValuePtr before = keys_.erase(key);
   if (before) {
     data_bytes_ -= before->size();
+    key_bytes_ -= before->key().size();
     digest_ -= before->digest();
   }
   return before;
@@ -34,12 +38,15 @@ KeyValuePtr KvState::erase(ByteView key) {
 void KvState::check_invariants() const {
   keys_.check_invariants();
   std::uint64_t bytes = 0;
+  std::uint64_t key_bytes = 0;
   std::uint64_t digest = 0;
   for (auto place = keys_.first(); !keys_.at_end(place); place = keys_.next(place)) {
     bytes += keys_.at(place)->size();
+    key_bytes += keys_.at(place)->key().size();
     digest += digest_of(*keys_.at(place));
   }
   CONCLAVE_ASSERT(bytes == data_bytes_);
+  CONCLAVE_ASSERT(key_bytes == key_bytes_);
   CONCLAVE_ASSERT(digest == digest_);
 }
 

@@ -27,6 +27,7 @@ class KvState {
 
   [[nodiscard]] const KeyIndex& keys() const { return keys_; }
   [[nodiscard]] std::uint64_t data_bytes() const { return data_bytes_; }
+  [[nodiscard]] std::uint64_t key_bytes() const { return key_bytes_; }
   [[nodiscard]] std::uint64_t digest() const { return digest_; }
 
   /// O(n): order, bytes and digest against a recount.
@@ -35,6 +36,7 @@ class KvState {
  private:
   KeyIndex keys_;
   std::uint64_t data_bytes_ = 0;
+  std::uint64_t key_bytes_ = 0;
   std::uint64_t digest_ = 0;  // sum over the keys
 };
 

@@ -129,6 +129,7 @@ std::vector<EventBatchPtr> Machine::events_from(Revision from, std::size_t count
 const MetaRow& Machine::meta() const { return parts_->state.meta; }
 std::uint64_t Machine::key_count() const { return parts_->state.kv.keys().size(); }
 std::uint64_t Machine::data_bytes() const { return parts_->state.kv.data_bytes(); }
+std::uint64_t Machine::key_bytes() const { return parts_->state.kv.key_bytes(); }
 bool Machine::short_of_room() const {
   const auto& refused_at = parts_->state.refused_at;
   return refused_at && data_bytes() >= refused_at->data_bytes;

@@ -66,6 +66,7 @@ Result<OpResult> OpRun::erase(const DeleteOp& op) {
     }
     selected.push_back(keys.at(place));
   }
+  change_.reserve(selected.size());
   for (const KeyValuePtr& kv : selected) {
     if (auto done = change_.erase(kv, EventCause::request); !done.has_value()) return fail(done.error());
   }

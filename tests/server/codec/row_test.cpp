@@ -89,7 +89,7 @@ TEST_CASE("keys of rows sort as bytes the way their ids sort") {
 
 TEST_CASE("a change is a row, an erase, or an erase below") {
   CHECK(std::get<codec::RowBytes>(codec::encode_change(mvcc::KeyRow{test::key_value("k", "v", 3)})).key == "k");
-  CHECK(std::get<codec::RowErase>(codec::encode_change(mvcc::KeyErase{"k"})).key == "k");
+  CHECK(std::get<std::vector<codec::RowErase>>(codec::encode_change(mvcc::KeyErase{{mvcc::make_key_value("k", {}, {})}})).at(0).key == "k");
   const auto lease = std::get<codec::RowErase>(codec::encode_change(mvcc::LeaseErase{LeaseId(5)}));
   CHECK(lease.table == Table::leases);
   CHECK(lease.key == codec::sortable(5));

@@ -14,7 +14,9 @@ void RowStore::apply(const StateDelta& delta) {
     if (const auto* history = std::get_if<HistoryRow>(&change)) history_[history->last] = *history;
     if (const auto* rule = std::get_if<AccessRow>(&change)) access_[name_of(*rule)] = *rule;
     if (const auto* rule = std::get_if<AccessErase>(&change)) access_.erase(rule->name);
-    if (const auto* key = std::get_if<KeyErase>(&change)) keys_.erase(key->key);
+    if (const auto* gone = std::get_if<KeyErase>(&change)) {
+      for (const KeyValuePtr& tombstone : gone->tombstones) keys_.erase(std::string(tombstone->key()));
+    }
     if (const auto* lease = std::get_if<LeaseErase>(&change)) leases_.erase(lease->id);
     if (const auto* outcome = std::get_if<OutcomeErase>(&change)) outcomes_.erase({outcome->session, outcome->sequence});
     if (const auto* history = std::get_if<HistoryErase>(&change))

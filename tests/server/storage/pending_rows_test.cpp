@@ -73,7 +73,7 @@ TEST_CASE("rows are taken in the order of their keys, each with its last change,
     for (std::uint64_t i = 0; i < changes; ++i) {
       const auto key = random_key(prng);
       if (prng.below(5) == 0) {
-        add(rows, mvcc::KeyErase{key});
+        add(rows, mvcc::KeyErase{{mvcc::make_key_value(key, {}, {})}});
         wanted[key] = std::nullopt;
       } else {
         put(rows, key, "value " + std::to_string(i));

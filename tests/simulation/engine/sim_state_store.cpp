@@ -42,6 +42,9 @@ raft::EntryId SimStateStore::fold() {
                      [&](codec::RowErase&& gone) {
                        image.rows.erase({gone.table, gone.key});
                      },
+                     [&](std::vector<codec::RowErase>&& rows) {
+                       for (const codec::RowErase& gone : rows) image.rows.erase({gone.table, gone.key});
+                     },
                      [&](codec::RowsEraseBelow&& gone) {
                        image.rows.erase(image.rows.lower_bound({gone.table, {}}), image.rows.lower_bound({gone.table, gone.key}));
                      },

@@ -18,6 +18,9 @@ std::uint64_t digest_of(const mvcc::StateDelta& delta) {
               hash = mix(mix(mix(hash, static_cast<std::uint64_t>(row.table)), row.key), row.value);
             },
             [&](const codec::RowErase& row) { hash = mix(mix(hash, 100 + static_cast<std::uint64_t>(row.table)), row.key); },
+            [&](const std::vector<codec::RowErase>& rows) {
+              for (const codec::RowErase& row : rows) hash = mix(mix(hash, 100 + static_cast<std::uint64_t>(row.table)), row.key);
+            },
             [&](const codec::RowsEraseBelow& row) { hash = mix(mix(hash, 200 + static_cast<std::uint64_t>(row.table)), row.key); },
         },
         codec::encode_change(change));

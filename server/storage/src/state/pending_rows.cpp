@@ -38,11 +38,10 @@ std::uint64_t word_at(ByteView key, std::size_t offset) {
   return word;
 }
 
-/// Of a change of a key; else empty, which no key is.
+/// Of a put; else empty, which no key is.
 ByteView key_of(const mvcc::Change& change) {
-  if (const auto* row = std::get_if<mvcc::KeyRow>(&change)) return row->kv->key();
-  const auto* gone = std::get_if<mvcc::KeyErase>(&change);
-  return gone == nullptr ? ByteView() : ByteView(gone->key);
+  const auto* row = std::get_if<mvcc::KeyRow>(&change);
+  return row == nullptr ? ByteView() : row->kv->key();
 }
 
 std::size_t large_bytes_of(const mvcc::KeyValue& version) { return version.value().size() >= large_value_bytes ? version.value().size() : 0; }
@@ -85,7 +84,10 @@ std::array<std::size_t, PendingRows::expected_max> PendingRows::expect(std::span
 void PendingRows::add(const mvcc::Change& change, std::size_t hash) {
   std::visit(Overload{
                  [&](const mvcc::KeyRow& row) { add_key(hash, row.kv); },
-                 [&](const mvcc::KeyErase& gone) { add_key(hash, mvcc::make_key_value(gone.key, {}, {})); },
+                 [&](const mvcc::KeyErase& gone) {
+                   keys_.reserve(gone.tombstones.size());
+                   for (const auto& tombstone : gone.tombstones) add_key(absl::Hash<ByteView>{}(tombstone->key()), tombstone);
+                 },
                  [&](const mvcc::LeaseRow& row) { leases_.insert_or_assign(row.id, row); },
                  [&](const mvcc::LeaseErase& gone) { leases_.insert_or_assign(gone.id, std::nullopt); },
                  [&](const mvcc::OutcomeRow& row) {

@@ -108,9 +108,10 @@ void StateWriter::keep_history(mvcc::HistoryRow row) {
 void StateWriter::keep_parts(const mvcc::EventBatch& batch) {
   std::uint32_t part = 0;
   for (auto next = batch.events.begin(); next != batch.events.end(); ++part) {
-    mvcc::EventBatch some{batch.revision, {}, batch.user};
+    const auto first = next;
     std::size_t bytes = 0;
-    for (; next != batch.events.end() && bytes < part_bytes; ++next) bytes += size_of(some.events.emplace_back(*next));
+    for (; next != batch.events.end() && bytes < part_bytes; ++next) bytes += size_of(*next);
+    mvcc::EventBatch some{batch.revision, {first, next}, batch.user};
     recent_.push_back({batch.revision, {std::make_shared<const mvcc::EventBatch>(std::move(some))}, part});
     recent_sizes_.push_back(bytes);
     if (part < parts_in_backlog) *backlog_bytes_ += bytes;

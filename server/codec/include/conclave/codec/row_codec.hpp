@@ -29,7 +29,7 @@ struct RowsEraseBelow {
   Table table = Table::history;
   std::string key;
 };
-using ChangeBytes = std::variant<RowBytes, RowErase, RowsEraseBelow>;
+using ChangeBytes = std::variant<RowBytes, RowErase, std::vector<RowErase>, RowsEraseBelow>;
 
 [[nodiscard]] RowBytes encode_row(const mvcc::Row& row);
 [[nodiscard]] ChangeBytes encode_change(const mvcc::Change& change);

@@ -61,6 +61,8 @@ class Machine {
   [[nodiscard]] ApplyResult apply(Index index, Term term, const Batch& batch);
   /// Whether applying the batch may visit more than so many keys of ranges and leases. An estimate that costs little.
   [[nodiscard]] bool visits_more_than(const Batch& batch, std::uint64_t keys_max) const;
+  /// That estimate for one command.
+  [[nodiscard]] std::uint64_t keys_visited(const CommandBody& command) const;
 
   // --- Reads (of the state after the last apply) ---------------------------------------------------------------------------------
   /// Errors: compacted, future_revision, too_large, invalid_argument; a revision with history_needed() is unsupported.
@@ -116,6 +118,7 @@ class Machine {
   [[nodiscard]] ClusterTime stamp() const { return meta().stamp; }
   [[nodiscard]] std::uint64_t key_count() const;
   [[nodiscard]] std::uint64_t data_bytes() const;  ///< of current keys and values: what the quota bounds
+  [[nodiscard]] std::uint64_t key_bytes() const;   ///< of the current keys alone
   /// The quota has refused a command since the start, and the data has not shrunk since. Not replicated.
   [[nodiscard]] bool short_of_room() const;
   [[nodiscard]] std::uint64_t window_bytes() const;

@@ -45,8 +45,9 @@ struct HistoryRow {
   /// Not zero: its only batch has further events of the revision that the row before ends with. Parts count from one.
   std::uint32_t part = 0;
 };
+/// All keys that one revision deletes. A Change for each would take more memory than small keys do.
 struct KeyErase {
-  std::string key;
+  std::vector<KeyValuePtr> tombstones;  ///< as in Event::kv
 };
 struct LeaseErase {
   LeaseId id;
