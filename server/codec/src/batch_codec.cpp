@@ -159,6 +159,10 @@ std::optional<ClusterTime> stamp_of(const Bytes& payload) {
   return header.has_value() ? std::optional(header->head.stamp) : std::nullopt;
 }
 
+mvcc::CommandBody BatchCodec::decode_body(const Bytes& command, Arena& arena) const {
+  return command_of({{}, aligned(command.view(), arena)}, mvcc::machine_version_max, arena, limits_).body;
+}
+
 Bytes BatchCodec::expire_leases(std::span<const LeaseId> ids) const {
   Builder builder(64 + ids.size() * 8);
   return internal_command(builder, wire::CommandBody::ExpireLeases, wire::CreateExpireLeases(builder, ids_of(builder, ids)));

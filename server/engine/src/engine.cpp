@@ -27,13 +27,6 @@ raft::Membership membership_at_applied(const raft::Recovered& recovered) {
   return membership;
 }
 
-std::span<const LeaseId> leases_ended_by(const mvcc::CommandBody& command) {
-  if (const auto* expiry = std::get_if<mvcc::ExpireLeases>(&command)) return expiry->ids;
-  if (const auto* revoke = std::get_if<mvcc::LeaseRevoke>(&command)) return {&revoke->id, 1};
-  if (const auto* close = std::get_if<mvcc::SessionClose>(&command)) return {&close->id, 1};
-  return {};
-}
-
 bool attaches_lease(const mvcc::Op& op) {
   if (const auto* put = std::get_if<mvcc::PutOp>(&op.body)) return !put->lease.is_zero();
   const auto* txn = std::get_if<mvcc::TxnOp>(&op.body);
@@ -85,10 +78,15 @@ void Engine::run_once(Instant now) {
   const bool stalled = now - parts.last_run > parts.context.config.election_timeout / 2;
   parts.last_run = now;
   parts.run_ticks();
-  if (parts.long_apply || parts.throttled || (parts.stalls.holds_time() && !mutants::age_during_stall)) {
+  // No renewal enters the log while applying is blocked. A short block counts against leases like a slow commit, or else a series
+  // of them would keep dead leases alive.
+  if (!parts.is_apply_blocked()) parts.unblocked_at = now;
+  const bool is_blocked_long = now - parts.unblocked_at >= parts.context.config.commit_patience();
+  if (is_blocked_long || (parts.stalls.holds_time() && !mutants::age_during_stall)) {
     parts.leases.hold();
   } else {
-    parts.leases.advance(stalled);
+    parts.leases.advance();
+    if (!parts.is_apply_blocked()) parts.leases.propose_due(stalled);
   }
   parts.work();
 }
@@ -108,7 +106,7 @@ void Engine::Parts::tick() {
   apply_queued();
   context.core.tick();
   leases.on_tick();
-  if (long_apply && !is_loading()) return;
+  if (long_apply && !is_loading()) return renewals.tick();
   tick_lag_grace();
   if (is_loading()) return watch_for_silence();
   proposals.expire_patience();
@@ -146,10 +144,10 @@ void Engine::Parts::tick() {
 /// and its peers wait to hear of it.
 void Engine::Parts::work() {
   if (!long_apply) release_held_requests();
-  if (!long_apply) renewals.flush();
+  if (!is_loading()) renewals.flush();
   applied_bytes = 0;
   for (int round = 0; round < readies_max && applied_bytes < context.config.raft.apply_bytes_max; ++round) {
-    if (!long_apply && !throttled) {
+    if (!is_apply_blocked()) {
       version.raise();
       if (!version.first_write_waits()) proposals.cut_batch(leases.time());
     }
@@ -157,6 +155,7 @@ void Engine::Parts::work() {
     if (!carry_out_ready()) break;
   }
   allow_on_disk();
+  if (is_apply_blocked() && context.machine->meta().applied_term == context.core.term()) reads.confirm_unapplied();
   if (long_apply) return;
   proposals.forward_queued();
   reads.answer();

@@ -6,9 +6,15 @@
 namespace conclave::engine {
 namespace {
 
-std::unique_ptr<mvcc::Machine> stand_in_for(const mvcc::Machine& machine) {
+/// So many leases are copied in a few milliseconds. More are copied only for an entry that takes longer than their copy.
+constexpr std::uint64_t leases_always_copied = 10'000;
+
+std::unique_ptr<mvcc::Machine> stand_in_for(const mvcc::Machine& machine, const std::vector<mvcc::Table>& tables) {
   auto stand_in = std::make_unique<mvcc::Machine>();
-  const bool made = stand_in->restore(machine.meta()).has_value() && stand_in->finish_restore().has_value();
+  bool made = stand_in->restore(machine.meta()).has_value();
+  for (const mvcc::Table table : tables)
+    machine.for_each_row(table, [&](const mvcc::Row& row) { made = made && stand_in->restore(row).has_value(); });
+  made = made && stand_in->finish_restore().has_value();
   CONCLAVE_ASSERT(made);
   return stand_in;
 }
@@ -31,7 +37,8 @@ bool concerns_only_raft(const Event& event) {
 void LongApply::run() {
   result = machine->apply(entry->id.index, entry->id.term, batch);
   for (const mvcc::EventBatchPtr& events : result.events) {
-    events_by_group.push_back(watches->split(*events));
+    for (auto& [group, wanted] : events_by_group.emplace_back(watches->split(*events)))
+      if (!wanted) wanted = events;
     history_bytes += events->size();
   }
 }
@@ -39,7 +46,10 @@ void LongApply::run() {
 void Engine::Parts::begin_long_apply(raft::EntryPtr entry, const mvcc::Batch& batch) {
   const mvcc::Machine& machine = *context.machine;
   const LongApply::Sizes sizes = sizes_of(machine);
-  auto stand_in = stand_in_for(machine);
+  std::vector tables{mvcc::Table::access};
+  if (sizes.leases <= leases_always_copied || machine.visits_more_than(batch, 4 * sizes.leases))
+    tables.push_back(mvcc::Table::leases);
+  auto stand_in = stand_in_for(machine, tables);
   long_apply = std::make_shared<LongApply>(LongApply{std::move(entry), std::exchange(arena, {}), batch,
                                                      std::exchange(context.machine, std::move(stand_in)), watches.index(), sizes});
   context.ports.worker->run([work = long_apply] { work->run(); });
@@ -65,7 +75,7 @@ void Engine::Parts::begin_long_load() {
   context.health.set_loading_snapshot(true);
   long_apply = std::make_shared<LongApply>();
   long_apply->before = sizes_of(*context.machine);
-  context.machine = stand_in_for(*context.machine);
+  context.machine = stand_in_for(*context.machine, {});
 }
 
 bool Engine::Parts::answer_while_loading(const Event& event) {
@@ -83,6 +93,20 @@ bool Engine::Parts::answer_while_loading(const Event& event) {
   return true;
 }
 
+/// Whether holders need the event to learn the ages of their leases during a long entry, and the stand-in suffices for it.
+bool Engine::Parts::keeps_leases_alive(const Event& event) const {
+  if (is_loading() || !held_requests.empty()) return false;  // a request would release the held ones, which may need keys
+  if (const auto* said = std::get_if<PeerSaid>(&event))
+    return std::holds_alternative<LeaseQuery>(said->message) || std::holds_alternative<LeaseAnswer>(said->message);
+  const auto* const asked = std::get_if<ClientAsked>(&event);
+  if (asked == nullptr || !context.clients.contains(asked->connection)) return std::holds_alternative<ClientConnected>(event);
+  // The gateway replaces its connections each minute. Its login is their first request, so it overtakes nothing.
+  if (const auto* login = std::get_if<LoginRequest>(&asked->body))
+    return login->user.empty() && context.usage.client_of(asked->connection)->usage.protocol != ClientProtocol::native;
+  const auto* const write = std::get_if<WriteRequest>(&asked->body);
+  return write != nullptr && write->is_renewal && write->accepts_ages && !write->has_session;
+}
+
 void Engine::Parts::handle_or_defer(Event& event) {
   lag_grace.track_connections(event);
   if (is_loading() && answer_while_loading(event)) return;
@@ -90,7 +114,7 @@ void Engine::Parts::handle_or_defer(Event& event) {
     end_long_apply();
   } else if (is_loading() && std::holds_alternative<MachineLoaded>(event)) {
     end_long_load(std::get<MachineLoaded>(event));
-  } else if (long_apply && !concerns_only_raft(event)) {
+  } else if (long_apply && !concerns_only_raft(event) && !keeps_leases_alive(event)) {
     deferred.push_back(std::move(event));
   } else {
     handle(event);

@@ -13,7 +13,7 @@
 namespace conclave::engine {
 
 /// An entry that visits so many keys that applying it on the loop would stall heartbeats (docs/decisions/0152). The worker owns the
-/// machine until it is done. Meanwhile the engine runs raft alone, and its machine is a stand-in with nothing but the meta row.
+/// machine until it is done. Meanwhile the engine runs raft and tells the ages of leases. Its machine is a stand-in without keys.
 /// Without `entry` and `machine` the engine waits in the same way for the state of an installed snapshot.
 struct LongApply {
   using GroupEvents = std::vector<std::pair<mvcc::WatchGroupId, mvcc::EventBatchPtr>>;

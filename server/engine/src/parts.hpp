@@ -71,6 +71,7 @@ struct Engine::Parts {
   void queue_to_apply(const std::vector<raft::EntryPtr>& entries);
   [[nodiscard]] bool applying_can_wait() const;
   void apply_queued();
+  [[nodiscard]] bool is_apply_blocked() const { return long_apply || throttled; }
   [[nodiscard]] bool must_wait_for_state(const raft::Entry& next);
   void apply(const raft::EntryPtr& entry);
   /// `long_done` is null unless the worker has applied it.
@@ -86,6 +87,7 @@ struct Engine::Parts {
   [[nodiscard]] bool is_loading() const { return long_apply && health().loading_snapshot; }
   /// False: the event is not a request that can be refused or answered without the state.
   [[nodiscard]] bool answer_while_loading(const Event& event);
+  [[nodiscard]] bool keeps_leases_alive(const Event& event) const;
   void handle_or_defer(Event& event);
   void end_long_apply();
   void end_long_load(MachineLoaded& loaded);
@@ -128,6 +130,7 @@ struct Engine::Parts {
   std::deque<raft::EntryPtr> to_apply;
   bool throttled = false;  ///< entries wait because the state store is behind
   Instant next_throttled_apply{};
+  Instant unblocked_at{};  ///< the last pass that began without is_apply_blocked()
   std::size_t to_apply_bytes = 0;         ///< of entries that came since all were applied
   std::size_t applied_bytes = 0;          ///< of entries that came to be applied in this pass
   Index log_durable;                      ///< as raft said last

@@ -159,17 +159,23 @@ std::vector<WatchGroupId> WatchIndex::match(const EventBatch& batch) const {
 }
 
 std::vector<std::pair<WatchGroupId, EventBatchPtr>> WatchIndex::split(const EventBatch& batch) const {
-  std::map<WatchGroupId, std::vector<Event>> wanted;
+  // Otherwise a large delete would need more memory for each group that watches it.
+  const std::size_t copied_max = batch.events.size() / 16 + 1;
+  std::map<WatchGroupId, std::vector<Event>> wanted;  // empty: too many
   std::vector<std::uint64_t> scratch;
   std::vector<WatchGroupId> matched;
   for (const Event& event : batch.events) {
     matched.clear();
     parts_->find(event, scratch, matched);
-    for (const WatchGroupId group : matched) wanted[group].push_back(event);
+    for (const WatchGroupId group : matched) {
+      const auto [found, is_new] = wanted.try_emplace(group);
+      if (is_new || !found->second.empty()) found->second.push_back(event);
+      if (found->second.size() > copied_max) found->second = std::vector<Event>();
+    }
   }
   std::vector<std::pair<WatchGroupId, EventBatchPtr>> groups;
   for (auto& [group, events] : wanted)
-    groups.emplace_back(group, std::make_shared<const EventBatch>(EventBatch{batch.revision, std::move(events), batch.user}));
+    groups.emplace_back(group, events.empty() ? nullptr : std::make_shared<const EventBatch>(EventBatch{batch.revision, std::move(events), batch.user}));
   return groups;
 }
 

@@ -28,6 +28,7 @@ class Bench {
     FakeSnapshots snapshots;
     FakePeers peers;
     FakeClients clients;
+    FakeWorker worker;
     std::unique_ptr<Engine> engine;
     std::size_t log_write_bytes = 100;  ///< what each log write counts as
     Duration flush{};                   ///< what each is said to have taken

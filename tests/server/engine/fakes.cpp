@@ -55,6 +55,12 @@ mvcc::CommandBody body_of(std::istringstream& words, Arena& arena) {
     if (verifier != "-") change.verifier = keep(verifier, arena);
     return change;
   }
+  if (verb == "revoke" && words >> number) return mvcc::LeaseRevoke{LeaseId(number)};
+  if (verb == "scan") {
+    mvcc::RangeOp range;
+    range.keys = {mvcc::KeySelector::Kind::prefix, "k", {}};
+    return mvcc::Op{range};
+  }
   if (verb == "renew") return mvcc::LeaseRenew{ids_from(words, arena)};
   if (verb == "expire") return mvcc::ExpireLeases{ids_from(words, arena)};
   return mvcc::Undecodable{};
@@ -99,6 +105,11 @@ Result<mvcc::Batch> WordCodec::decode(const Bytes& payload, Arena& arena) const 
   }
   const bool with_quota = kept.head.version >= mvcc::quota_in_apply;
   return mvcc::Batch{kept.head.version, kept.head.stamp, commands, with_quota ? kept.head.quota_bytes : UINT64_MAX};
+}
+
+mvcc::CommandBody WordCodec::decode_body(const Bytes& command, Arena& arena) const {
+  std::istringstream words{std::string(command.view())};
+  return body_of(words, arena);
 }
 
 Bytes WordEncoder::encode(std::span<const mvcc::Event> events, ByteView, bool, bool) const {

@@ -12,10 +12,17 @@
 /// `raises_version` is set.
 namespace conclave::engine::test {
 
+/// Keeps a long entry until the test ends it.
+struct FakeWorker final : Worker {
+  void run(std::function<void()> work) override { waiting = std::move(work); }
+  std::function<void()> waiting;
+};
+
 class WordCodec final : public BatchCodec {
  public:
   [[nodiscard]] Bytes encode(const BatchHead& head, std::span<const PendingCommand> commands) const override;
   [[nodiscard]] Result<mvcc::Batch> decode(const Bytes& payload, Arena& arena) const override;
+  [[nodiscard]] mvcc::CommandBody decode_body(const Bytes& command, Arena& arena) const override;
   [[nodiscard]] Bytes expire_leases(std::span<const LeaseId> ids) const override { return words("expire", ids); }
   [[nodiscard]] Bytes renew_leases(std::span<const LeaseId> ids) const override { return words("renew", ids); }
   [[nodiscard]] Bytes compact(Revision revision) const override { return Bytes("compact " + to_string(revision)); }

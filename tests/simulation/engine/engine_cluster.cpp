@@ -38,7 +38,10 @@ engine::Config draw_config(const Swarm& swarm, MemberId self, Prng& prng) {
   config.bookmark_interval = milliseconds(prng.between(300, 3'000));
   config.history_retention = milliseconds(prng.between(500, 20'000));
   config.compaction_interval = milliseconds(prng.between(200, 4'000));
+  config.renewal_interval_max = milliseconds(100);  // so that these short leases have time to spare too
   if (swarm.narrow_batches) {
+    config.long_apply_keys = 1;
+    config.window_keys = 2;
     config.batch_bytes_max = 1024;
     config.small_write_bytes_max = 512;
     config.window_bytes = 4096;
@@ -62,6 +65,7 @@ engine::Config draw_config(const Swarm& swarm, MemberId self, Prng& prng) {
   config.slice_keys = prng.between(1, 4);
   config.memory_max = 256 * prng.between(256, 8192);  // readers get a sixteenth
   config.long_apply_keys = prng.between(0, 4);
+  config.window_keys = 64 * (1 + config.long_apply_keys);
   if (config.long_apply_keys % 2 == 0) config.replaced_state_bytes_max = 0;
   config.state_backlog_bytes = prng.between(400, 1200);
   config.throttled_bytes_per_second = 100'000;

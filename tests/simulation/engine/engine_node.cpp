@@ -134,10 +134,8 @@ void EngineNode::boot() {
 }
 
 void EngineNode::run(std::function<void()> work) {
-  Duration longest = prng_.chance(1, 30) ? config_.election_timeout * 3 / 2 : Duration(milliseconds(20));
-  // No renewal is answered meanwhile. A stall that outlasts the shortest session is a fault, and ends with those of the disks.
-  if (disks_healed_) longest = std::min<Duration>(longest, seconds(1));
-  shared_.world.after(prng_.between(Duration(0), longest), "work", [this, life = life_, work = std::move(work)] {
+  const Duration longest = prng_.chance(1, 30) ? config_.election_timeout * 3 / 2 : Duration(milliseconds(20));
+  shared_.world.after(prng_.between(Duration(0), work_max.value_or(longest)), "work", [this, life = life_, work = std::move(work)] {
     if (life != life_) return;
     work();
     deliver(engine::WorkDone{});

@@ -49,6 +49,7 @@ class EngineNode final : public engine::PeerLinks, public engine::Worker, public
   /// Ends the faults of its disk, and spares the disks that it gets later.
   void heal_disks();
 
+  std::optional<Duration> work_max;  ///< of a long entry; empty: mostly milliseconds, now and then over an election timeout
   /// A peer has shown that it must stop.
   std::function<void(const peering::Rejection&)> on_rejected = [this](const peering::Rejection&) { leave(); };
   /// How often its process has ended.

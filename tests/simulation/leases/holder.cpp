@@ -16,7 +16,7 @@ LeaseHolder::LeaseHolder(EngineWorld& shared, SimClient& client)
 
 void LeaseHolder::work() {
   if (!stopped_ && !granting_ && !holds_all()) grant();
-  if (!stopped_ || written_ == 0) {
+  if (writes && (!stopped_ || written_ == 0)) {
     client_.submit(Write{PutOp{"small", "x"}, {}}, seconds(5), [this, sent = client_.now()](const Result<Reply>& outcome) {
       slowest_write = std::max(slowest_write, outcome ? client_.now() - sent : Duration(seconds(5)));
       written_ += outcome ? 1U : 0U;
@@ -46,6 +46,22 @@ void LeaseHolder::write_large(Instant end) {
   if (shared_.world.now() >= end) return;
   client_.submit(Write{PutOp{"large", std::string(1024, 'x')}, {}}, seconds(10), [this, end](const Result<Reply>&) {
     shared_.world.after(milliseconds(1), "flood", [this, end] { write_large(end); });
+  });
+}
+
+void LeaseHolder::scan_until(Instant end) {
+  if (shared_.world.now() >= end) return;
+  Txn txn;
+  txn.compares.push_back({Keys::range("a", "z"), Compare::Target::version, Compare::Relation::greater, 0, {}});
+  txn.success.emplace_back(PutOp{"small", "x"});
+  client_.submit(Write{std::move(txn), {}}, seconds(60), [this, end](const Result<Reply>&) {
+    shared_.world.after(milliseconds(1), "scan", [this, end] { scan_until(end); });
+  });
+}
+
+void LeaseHolder::abandon_lease(milliseconds ttl) {
+  client_.submit(Write{Write::LeaseGrant{LeaseId(), ttl, "sim", ""}, {}}, seconds(30), [this](const Result<Reply>& outcome) {
+    if (outcome) abandoned = std::get<LeaseGranted>(outcome->body).id;
   });
 }
 

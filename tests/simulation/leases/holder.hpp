@@ -23,11 +23,17 @@ class LeaseHolder final : public Program {
 
   /// Keeps hundreds of large writes under way for that long.
   void flood_until(Instant end);
+  /// Keeps a transaction over all keys under way for that long. Each is a long entry.
+  void scan_until(Instant end);
+  /// Gets a lease that nobody renews.
+  void abandon_lease(milliseconds ttl);
   /// `leader` leads the newest term, and has applied all that is committed.
   void check_trust(const engine::Engine& leader) const;
   [[nodiscard]] bool holds_all() const { return held_.size() == wanted; }
 
   bool may_lose = true;
+  bool writes = true;
+  LeaseId abandoned;  ///< zero until it is granted
   milliseconds ttl_min{5000};
   Duration slowest_write{};  ///< of the small ones
 

@@ -34,6 +34,9 @@ class LeasesRun {
     pass(seconds(6));
     for (LeaseHolder* const holder : holders_) holder->may_lose = false;
     flood();
+    only_renew();
+    scan_steadily();
+    scan_slowly();
     for (int round = 0; round < 2; ++round) {
       stall(draws_.between(seconds(1), seconds(15)));
       pass(seconds(3));
@@ -67,6 +70,42 @@ class LeasesRun {
     }
   }
 
+  /// Without writes to share, the renewals wait for each other.
+  void only_renew() {
+    for (LeaseHolder* const holder : holders_) holder->writes = false;
+    pass(seconds(6));
+    for (LeaseHolder* const holder : holders_) holder->writes = true;
+  }
+
+  void limit_work(std::optional<Duration> longest) {
+    for (const auto& [id, node] : cluster_.shared().nodes) node->work_max = longest;
+  }
+
+  /// Lateness is measured by the world's clock, because the cluster's clock cannot show that it stands.
+  void scan_steadily() {
+    constexpr seconds ttl{3};
+    constexpr seconds slack{1};
+    limit_work(std::min<Duration>(swarm_.election_timeout() / 4, milliseconds(100)));
+    LeaseHolder& scanner = *holders_.front();
+    scanner.abandon_lease(ttl);
+    await("a lease is not granted", [&] { return !scanner.abandoned.is_zero(); });
+    for (int caller = 0; caller < 8; ++caller) scanner.scan_until(world_.now() + ttl + slack);
+    pass(ttl + slack);
+    const auto has_ended = [&](const auto& node) { return !node.second->engine()->machine().lease(scanner.abandoned, false); };
+    require(std::ranges::any_of(cluster_.shared().nodes, has_ended),
+            [] { return std::string("a dead lease outlives its TTL beside long entries"); });
+    pass(seconds(2));
+  }
+
+  /// One entry outlasts the leases on some of the members.
+  void scan_slowly() {
+    limit_work(seconds(12));
+    holders_.front()->scan_until(world_.now() + milliseconds(1));
+    pass(seconds(1));
+    limit_work(std::nullopt);
+    pass(seconds(15));
+  }
+
   void stall(Duration span) {
     const std::uint64_t thirds = draws_.between(1, 3);
     for (const auto& [id, node] : cluster_.shared().nodes)
@@ -85,6 +124,7 @@ class LeasesRun {
     }
     const Instant end = world_.now() + seconds(25);
     nemesis_.start(end);
+    holders_.front()->scan_until(end);
     while (world_.now() < end) {
       stall(draws_.between(milliseconds(300), seconds(6)));
       pass(draws_.between(Duration(), seconds(3)));

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "conclave/base/assert.hpp"
+#include "conclave/engine/entry_batch.hpp"
 #include "mutants.hpp"
 
 namespace conclave::engine {
@@ -12,6 +13,13 @@ ClusterTime to_cluster_time(raft::Stamp stamp) { return cluster_time_from_millis
 raft::Stamp to_stamp(ClusterTime time) { return raft::Stamp(static_cast<std::uint64_t>(to_millis(time))); }
 
 }  // namespace
+
+std::span<const LeaseId> leases_ended_by(const mvcc::CommandBody& command) {
+  if (const auto* expiry = std::get_if<mvcc::ExpireLeases>(&command)) return expiry->ids;
+  if (const auto* revoke = std::get_if<mvcc::LeaseRevoke>(&command)) return {&revoke->id, 1};
+  if (const auto* close = std::get_if<mvcc::SessionClose>(&command)) return {&close->id, 1};
+  return {};
+}
 
 LeaseKeeper::LeaseKeeper(Context& context, Proposals& proposals)
     : context_(context), proposals_(proposals), clock_(context.config.election_timeout) {}
@@ -33,13 +41,17 @@ void LeaseKeeper::on_applied_stamp(ClusterTime stamp) {
   if (to_stamp(stamp) > context_.core.stamp()) context_.core.set_stamp(to_stamp(stamp));
 }
 
-void LeaseKeeper::advance(bool stalled) {
+void LeaseKeeper::advance() {
   // on_leader_changed() comes later in the pass that deposes a leader. By then raft may hold the next leader's time, which this
   // clock must not raise (decision 0026).
   if (!context_.core.is_leader()) clock_.stop();
   if (!clock_.running()) return;
   clock_.advance(context_.now, context_.core.quorum_confirmed_tick());
   context_.core.set_stamp(to_stamp(clock_.time()));
+}
+
+void LeaseKeeper::propose_due(bool stalled) {
+  if (!clock_.running()) return;
   write_time_if_due();
   if (!stalled) expire_due();
 }
@@ -71,18 +83,38 @@ void LeaseKeeper::expire_due() {
   next_expiry_ = context_.now + context_.config.expire_interval;
 }
 
-LeaseAges LeaseKeeper::ages_of(const mvcc::Caller& caller, std::span<const LeaseId> ids) const {
+bool LeaseKeeper::find_ending(const raft::EntryId& last) {
+  if (ending_as_of_ == last) return true;
+  ending_.clear();
+  for (const raft::EntryPtr& entry : context_.core.unapplied()) {
+    Arena arena;
+    const auto batch = batch_of(*entry, *context_.machine, context_.ports.batches, arena);
+    if (!batch) return false;
+    for (const mvcc::Command& command : batch->commands)
+      for (const LeaseId id : leases_ended_by(command.body)) ending_.insert(id);
+  }
+  ending_as_of_ = last;
+  return true;
+}
+
+LeaseAges LeaseKeeper::ages_of(const mvcc::Caller& caller, std::span<const LeaseId> ids) {
   CONCLAVE_ASSERT(context_.core.is_leader());
   const mvcc::Machine& machine = *context_.machine;
   // No stamp that can still commit is later than this leader's clock.
   const milliseconds ahead = mutants::age_by_applied_stamp ? milliseconds() : std::max(time(), known()) - machine.stamp();
+  const raft::Status raft = context_.core.status();
+  const bool is_behind = machine.applied() < raft.committed;
+  if (is_behind && !find_ending({raft.term, raft.last})) return {};
   LeaseAges ages;
   for (const LeaseId id : ids) {
-    LeaseAges::Row& row = ages.rows.emplace_back(LeaseAges::Row{id});
     const auto lease = machine.lease(id, false);
-    if (!lease || lease->remaining.count() == 0 || !machine.permits(caller, id, mvcc::Permission::write)) continue;
-    row.ttl = lease->granted;
-    row.age = std::clamp(lease->granted - lease->remaining + ahead, milliseconds(), lease->granted);
+    if (!lease || (lease->remaining.count() == 0 && !is_behind) || !machine.permits(caller, id, mvcc::Permission::write)) {
+      if (!is_behind) ages.rows.push_back({id});  // an entry that is not applied yet may grant it
+      continue;
+    }
+    // An age of a whole TTL promises nothing. Apart from an end, later entries can only extend the lease.
+    const milliseconds age = is_behind && ending_.contains(id) ? lease->granted : lease->granted - lease->remaining + ahead;
+    ages.rows.push_back({id, lease->granted, std::clamp(age, milliseconds(), lease->granted)});
   }
   return ages;
 }

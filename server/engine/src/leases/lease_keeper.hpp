@@ -1,5 +1,6 @@
 #pragma once
 
+#include <set>
 #include <span>
 
 #include "cluster_clock.hpp"
@@ -7,6 +8,9 @@
 #include "requests/proposals.hpp"
 
 namespace conclave::engine {
+
+/// The result points into `command`.
+[[nodiscard]] std::span<const LeaseId> leases_ended_by(const mvcc::CommandBody& command);
 
 /// The leader's care for leases: it drives the cluster's clock, writes time entries while leases exist, and proposes the removal of
 /// dead leases at a bounded rate.
@@ -18,24 +22,31 @@ class LeaseKeeper {
   void on_tick();
   void on_applied_stamp(ClusterTime stamp);
 
-  /// Advances the clock. `stalled`: this pass came so late that frames may wait in the sockets; nothing is expired before they are
-  /// read.
-  void advance(bool stalled);
+  /// Advances the clock.
+  void advance();
+  /// Proposes time entries and expiries. `stalled`: this pass came so late that frames may wait in the sockets; nothing is expired
+  /// before they are read.
+  void propose_due(bool stalled);
   /// Instead of advance(), while the leader takes no renewals: the time does not count against leases.
   void hold() { clock_.skip_to(context_.now); }
   /// The stamp for an entry proposed now.
   [[nodiscard]] ClusterTime time() const { return clock_.running() ? clock_.time() : known(); }
-  /// Requires a leader whose read round was confirmed after the leases were asked for, and is applied (decision 0304).
-  [[nodiscard]] LeaseAges ages_of(const mvcc::Caller& caller, std::span<const LeaseId> ids) const;
+  /// Requires a leader whose read round was confirmed after the leases were asked for, and that has applied an entry of its term
+  /// (decision 0304). While committed entries are not applied, the result omits the leases that the state does not vouch for.
+  [[nodiscard]] LeaseAges ages_of(const mvcc::Caller& caller, std::span<const LeaseId> ids);
 
  private:
   [[nodiscard]] ClusterTime known() const;
+  /// Fills ending_ from the log up to `last`. False: an entry does not decode.
+  [[nodiscard]] bool find_ending(const raft::EntryId& last);
   void expire_due();
   void write_time_if_due();
 
   Context& context_;
   Proposals& proposals_;
   ClusterClock clock_;
+  std::set<LeaseId> ending_;  ///< leases that entries after the applied one may end
+  raft::EntryId ending_as_of_;
   bool expiring_ = false;  ///< one expire command at a time
   Instant next_expiry_{};
   Instant next_time_entry_{};

@@ -8,6 +8,8 @@ namespace {
 
 /// A larger renewal takes turns with the others as a command of its own.
 constexpr std::size_t gathered_ids_max = 64;
+/// A caller that renews less often costs few entries anyway.
+constexpr Duration caller_kept_for = std::chrono::minutes(3);
 
 /// `rows` ascend by id. Nothing: one is missing.
 template <class Row>
@@ -29,21 +31,56 @@ void Renewals::renew(ConnectionId connection, RequestId request, std::uint64_t c
   if (count > ids_max) return context_.refuse(connection, request, Errc::too_large, "too many leases in one renewal");
   const Identity& identity = context_.clients.at(connection);
   Renewal renewal{connection, request, std::move(write.lease_ids), write.accepts_ages && count != 0};
-  if (count > gathered_ids_max) return submit(identity, client, {std::move(renewal)});
+  const bool unhurried = count != 0 && note_repeat(client, renewal.ids.front()) && context_.now >= hurried_until_ &&
+                         std::ranges::all_of(renewal.ids, [this](LeaseId id) { return has_time_to_spare(id); });
+  if (count > gathered_ids_max) return submit(identity, client, {std::move(renewal)}, unhurried);
   if (gathered_ids_ + count > ids_max) {
     due_ = context_.now;
     flush();
   }
   gathered_ids_ += count;
   gathered_[{identity.user, identity.credential}].push_back(std::move(renewal));
-  if (!due_) due_ = under_way_.empty() ? context_.now : context_.now + context_.config.renew_coalescing;
+  gathered_hurry_ = gathered_hurry_ || !unhurried;
+  advance_due();
+}
+
+/// A caller that goes through many leases may wait for each response before its next request, so that delays would add up. A caller
+/// that returns to a lease within a few requests keeps its leases alive in the background.
+bool Renewals::note_repeat(std::uint64_t client, LeaseId lease) {
+  Caller& caller = callers_[client];
+  caller.seen = context_.now;
+  if (std::ranges::find(caller.leases, lease) != caller.leases.end()) return true;
+  std::shift_right(caller.leases.begin(), caller.leases.end(), 1);
+  caller.leases.front() = lease;
+  return false;
+}
+
+/// A renewal waits for two intervals at most. Its lease must be long, and far from its end. It must not have been renewed just now
+/// either: with a lock delay, the holder goes by a shorter TTL than the lease has, and only its pace shows that.
+bool Renewals::has_time_to_spare(LeaseId id) const {
+  const auto lease = context_.machine->lease(id, false);
+  if (!lease) return false;
+  const auto interval = std::chrono::ceil<milliseconds>(context_.config.renewal_interval());
+  const milliseconds age = lease->granted - lease->remaining + (leases_.time() - context_.machine->stamp());
+  return lease->granted >= 25 * interval && age >= 3 * interval && age <= lease->granted / 2;
+}
+
+/// The leader makes its next entry for unhurried renewals an interval after the last one. They leave shortly before that, so that
+/// each member adds one command to the entry.
+void Renewals::advance_due() {
+  const Config& config = context_.config;
+  Instant due = under_way_.empty() ? committed_at_ + config.renewal_interval() * 4 / 5 : context_.now + config.renewal_interval();
+  if (gathered_hurry_) due = context_.now + (hurried_under_way_ == 0 ? Duration() : config.renew_coalescing);
+  due_ = std::min(due_.value_or(Instant::max()), std::max(due, context_.now));
 }
 
 void Renewals::flush() {
   if (!due_ || context_.now < *due_) return;
   due_.reset();
   gathered_ids_ = 0;
-  for (auto& [whose, renewals] : std::exchange(gathered_, {})) submit({whose.first, whose.second}, 0, std::move(renewals));
+  const bool unhurried = !std::exchange(gathered_hurry_, false);
+  for (auto& [whose, renewals] : std::exchange(gathered_, {}))
+    submit({whose.first, whose.second}, 0, std::move(renewals), unhurried);
 }
 
 std::vector<LeaseId> Renewals::ids_in(const std::vector<Renewal>& renewals) {
@@ -54,18 +91,20 @@ std::vector<LeaseId> Renewals::ids_in(const std::vector<Renewal>& renewals) {
   return ids;
 }
 
-void Renewals::submit(const Identity& identity, std::uint64_t client, std::vector<Renewal> renewals) {
+void Renewals::submit(const Identity& identity, std::uint64_t client, std::vector<Renewal> renewals, bool unhurried) {
   const std::uint64_t number = next_number_++;
   Bytes command = context_.ports.batches.renew_leases(ids_in(renewals));
   if (std::ranges::any_of(renewals, &Renewal::accepts_ages)) to_query_.insert(number);
   // It will be no faster than one that is late already.
   const Instant oldest = under_way_.empty() ? context_.now : under_way_.begin()->second.since;
   const Duration patience = context_.config.commit_patience() / (context_.now < hurried_until_ ? 10 : 1);
-  under_way_.emplace(number, Group{identity, std::move(renewals), context_.now, oldest + patience});
+  under_way_.emplace(number, Group{identity, std::move(renewals), context_.now, oldest + patience, unhurried});
+  if (!unhurried) ++hurried_under_way_;
   proposals_.submit({.identity = identity,
                      .bytes = std::move(command),
                      .repeatable = true,
                      .connection = {},
+                     .unhurried = unhurried,
                      .client = client,
                      .is_renewal = true},
                     [this, number](const Outcome& outcome) { on_outcome(number, outcome); });
@@ -76,7 +115,9 @@ void Renewals::on_outcome(std::uint64_t number, const Outcome& outcome) {
   to_query_.erase(number);
   if (context_.now - group.since >= context_.config.commit_patience())
     hurried_until_ = context_.now + 2 * context_.config.election_timeout;
-  if (under_way_.empty() && due_) due_ = context_.now;
+  if (!group.unhurried) --hurried_under_way_;
+  committed_at_ = context_.now;
+  if (due_) advance_due();
   const auto* const renewed = outcome ? std::get_if<mvcc::LeaseRenewed>(&(*outcome)->body) : nullptr;
   const auto* const refused = outcome ? std::get_if<mvcc::Refused>(&(*outcome)->body) : nullptr;
   Errc failure = outcome ? Errc::internal : outcome.error().code;
@@ -108,6 +149,9 @@ void Renewals::give_up(const std::string& why) {
 void Renewals::tick() {
   for (const std::uint64_t number : to_query_)
     if (Group& group = under_way_.at(number); context_.now >= group.next_query) query(number, group);
+  if (context_.now < next_sweep_) return;
+  next_sweep_ = context_.now + caller_kept_for;
+  std::erase_if(callers_, [this](const auto& item) { return context_.now - item.second.seen >= caller_kept_for; });
 }
 
 void Renewals::query(std::uint64_t number, Group& group) {
@@ -133,13 +177,15 @@ void Renewals::on_query(MemberId from, LeaseQuery query) {
 }
 
 void Renewals::on_answer(const LeaseAnswer& answer) {
-  if (to_query_.erase(answer.request) == 0) return;
-  std::erase_if(under_way_.at(answer.request).renewals, [&](const Renewal& renewal) {
+  if (!to_query_.contains(answer.request)) return;
+  std::vector<Renewal>& renewals = under_way_.at(answer.request).renewals;
+  std::erase_if(renewals, [&](const Renewal& renewal) {
     auto rows = renewal.accepts_ages ? rows_for(answer.ages.rows, renewal.ids) : std::nullopt;
     if (!rows) return false;
     context_.reply(renewal.connection, renewal.request, LeaseAges{std::move(*rows)});
     return true;
   });
+  if (std::ranges::none_of(renewals, &Renewal::accepts_ages)) to_query_.erase(answer.request);
 }
 
 }  // namespace conclave::engine

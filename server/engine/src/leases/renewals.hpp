@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <map>
 #include <optional>
 #include <set>
@@ -15,9 +16,12 @@ namespace conclave::engine {
 /// The way of renewals from this member's clients and back. One goes at once if none is under way; those that come meanwhile are
 /// one command, which goes when the one before is back, or after some tens of milliseconds. When commands are slow to come back,
 /// the leader is asked for the ages of the leases as well, and whichever answer comes first counts (decision 0304).
+///
+/// Renewals with time to spare wait for an entry that all members share, so that idle holders cost a few flushes a second however
+/// many they are. They are still answered only after their commit.
 class Renewals {
  public:
-  Renewals(Context& context, Proposals& proposals, Reads& reads, const LeaseKeeper& leases)
+  Renewals(Context& context, Proposals& proposals, Reads& reads, LeaseKeeper& leases)
       : context_(context), proposals_(proposals), reads_(reads), leases_(leases) {}
 
   /// `client` is as in Flow.
@@ -45,9 +49,18 @@ class Renewals {
     std::vector<Renewal> renewals;
     Instant since;
     Instant next_query;
+    bool unhurried = false;
+  };
+  struct Caller {
+    std::array<LeaseId, 3> leases{};  // the first one of each of its latest different requests
+    Instant seen{};
   };
 
-  void submit(const Identity& identity, std::uint64_t client, std::vector<Renewal> renewals);
+  /// Whether this caller has renewed the lease in one of its last few requests.
+  [[nodiscard]] bool note_repeat(std::uint64_t client, LeaseId lease);
+  [[nodiscard]] bool has_time_to_spare(LeaseId id) const;
+  void advance_due();
+  void submit(const Identity& identity, std::uint64_t client, std::vector<Renewal> renewals, bool unhurried);
   void on_outcome(std::uint64_t number, const Outcome& outcome);
   void query(std::uint64_t number, Group& group);
   /// Ascending, and each once.
@@ -56,10 +69,15 @@ class Renewals {
   Context& context_;
   Proposals& proposals_;
   Reads& reads_;
-  const LeaseKeeper& leases_;
+  LeaseKeeper& leases_;
   std::map<std::pair<std::string, std::uint64_t>, std::vector<Renewal>> gathered_;  // by user and credential: a command has one
   std::size_t gathered_ids_ = 0;
+  bool gathered_hurry_ = false;  // one of them has no time to spare
   std::optional<Instant> due_;
+  Instant committed_at_{};
+  std::size_t hurried_under_way_ = 0;
+  std::map<std::uint64_t, Caller> callers_;  // by Flow::client
+  Instant next_sweep_{};
   Instant hurried_until_{};                   // holders that were last told an age have little time to spare
   std::map<std::uint64_t, Group> under_way_;  // the oldest first
   std::set<std::uint64_t> to_query_;          // those of them with a renewal that accepts ages

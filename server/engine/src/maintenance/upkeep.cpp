@@ -209,9 +209,21 @@ void HistoryKeeper::propose_if_due() {
   if (!context_.core.is_leader() || proposed_) return;
   const auto to = wanted();
   if (!to) return;
+  warn_if_short(*to);
   proposed_ = true;
   proposals_.submit({Identity::of_member(), context_.ports.batches.compact(*to), false, false, std::nullopt},
                     [this](const Outcome&) { proposed_ = false; });
+}
+
+void HistoryKeeper::warn_if_short(Revision oldest) {
+  constexpr Duration hour = std::chrono::hours(1);
+  const auto sample = std::ranges::find(samples_, oldest, &Sample::revision);
+  if (sample == samples_.end() || context_.now < next_warning_) return;
+  const Duration kept = context_.now - sample->at;
+  if (kept >= std::min(hour, context_.history_retention())) return;
+  next_warning_ = context_.now + hour;
+  context_.log.warning("the history is limited by its size", {{"kept_seconds", static_cast<std::uint64_t>(std::max(kept, Duration()) / seconds(1))},
+                                                              {"history_bytes", context_.history_bytes_max()}});
 }
 
 void HistoryKeeper::pass_compacted_revision() {

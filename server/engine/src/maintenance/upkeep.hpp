@@ -75,6 +75,7 @@ class HistoryKeeper {
   };
   [[nodiscard]] std::optional<Revision> wanted() const;
   void add_sample();
+  void warn_if_short(Revision oldest);
 
   Context& context_;
   Proposals& proposals_;
@@ -83,6 +84,7 @@ class HistoryKeeper {
   std::uint64_t bytes_ = 0;
   Instant next_;
   Instant next_pass_{};
+  Instant next_warning_{};
   Instant measured_at_{};  // earlier samples are dated by the time of day
   bool proposed_ = false;
   std::optional<Index> measuring_;

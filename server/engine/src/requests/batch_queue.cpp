@@ -19,7 +19,7 @@ std::vector<PendingCommand> BatchQueue::add(const Flow& flow, PendingCommand com
     }
     refused.push_back(std::move(evicted->value));
   }
-  const Lane lane = lane_of(config_, own, command.command);
+  const Lane lane = command.visited_keys > config_.window_keys / 64 ? Lane::large : lane_of(config_, own, command.command);
   queue_.push(own, lane, bytes, std::move(command));
   return refused;
 }
@@ -37,12 +37,14 @@ std::span<const PendingCommand> BatchQueue::next_batch() {
     const Item* const next = queue_.front(lane);
     // A renewal has eight bytes, and takes as long to apply as a small write.
     if (next == nullptr || unapplied_bytes_[lane] >= config_.window_bytes / (lane == Lane::renewal ? 16 : 1)) return false;
+    if (unapplied_keys_[lane] + batch_keys_[lane] >= config_.window_keys) return false;
     return chosen.empty() || (bytes + next->bytes <= config_.batch_bytes_max && chosen.size() < config_.batch_commands_max);
   };
   for (auto* lane = std::ranges::find_if(order, fits); lane != order.end(); lane = std::ranges::find_if(order, fits)) {
     const Item& item = chosen.emplace_back(queue_.pop(*lane));
     bytes += item.bytes;
     batch_bytes_[*lane] += item.bytes;
+    batch_keys_[*lane] += item.value.visited_keys;
   }
   if (chosen.empty()) return {};
   renewals_began_ = chosen.front().lane == Lane::renewal;
@@ -56,16 +58,21 @@ std::size_t BatchQueue::on_proposed(Index index) {
   std::size_t bytes = 0;
   for (const Lane lane : all_lanes) {
     unapplied_bytes_[lane] += batch_bytes_[lane];
+    unapplied_keys_[lane] += batch_keys_[lane];
     bytes += batch_bytes_[lane];
   }
-  unapplied_.emplace_back(index, std::exchange(batch_bytes_, {}));
+  unapplied_.push_back({index, std::exchange(batch_bytes_, {}), std::exchange(batch_keys_, {})});
   batch_.clear();
   return bytes;
 }
 
 void BatchQueue::on_applied(Index index) {
-  for (; !unapplied_.empty() && unapplied_.front().first <= index; unapplied_.pop_front())
-    for (const Lane lane : all_lanes) unapplied_bytes_[lane] -= unapplied_.front().second[lane];
+  for (; !unapplied_.empty() && unapplied_.front().index <= index; unapplied_.pop_front()) {
+    for (const Lane lane : all_lanes) {
+      unapplied_bytes_[lane] -= unapplied_.front().bytes[lane];
+      unapplied_keys_[lane] -= unapplied_.front().keys[lane];
+    }
+  }
 }
 
 std::vector<PendingCommand> BatchQueue::take_all() {
@@ -76,6 +83,7 @@ std::vector<PendingCommand> BatchQueue::take_all() {
   }
   unapplied_.clear();
   unapplied_bytes_ = batch_bytes_ = {};
+  unapplied_keys_ = batch_keys_ = {};
   return all;
 }
 

@@ -41,13 +41,20 @@ class BatchQueue {
 
  private:
   using Item = FairQueue<PendingCommand>::Item;
+  struct Unapplied {
+    Index index;
+    PerLane<std::size_t> bytes;
+    PerLane<std::uint64_t> keys;
+  };
 
   const Config& config_;
   FairQueue<PendingCommand> queue_;
   std::vector<PendingCommand> batch_;
   PerLane<std::size_t> batch_bytes_;
-  std::deque<std::pair<Index, PerLane<std::size_t>>> unapplied_;
+  PerLane<std::uint64_t> batch_keys_;
+  std::deque<Unapplied> unapplied_;
   PerLane<std::size_t> unapplied_bytes_;
+  PerLane<std::uint64_t> unapplied_keys_;
   bool renewals_began_ = false;  // the last batch
   bool small_began_ = false;     // the last batch that writes began
 };

@@ -287,6 +287,7 @@ void Proposals::on_unknown(const raft::EntryId& id) {
 
 void Proposals::shut_down() {
   shut_down_ = true;
+  company_until_ = {};
   std::vector<std::uint64_t> unsent;
   for (const auto& [number, waiting] : waiting_)
     if (!waiting.proposed_here && !waiting.sent_to) unsent.push_back(number);
@@ -350,8 +351,14 @@ std::optional<Instant> Proposals::next_deadline() const {
 
 void Proposals::add_pending(const Flow& flow, PendingCommand command, bool unhurried) {
   pacing_.on_command(context_.now);
-  if (pending_.empty()) company_until_ = context_.now + company_wait();
-  is_unhurried_ = unhurried && (is_unhurried_ || pending_.empty());
+  Instant until{};
+  if (unhurried) until = flow.renews ? proposed_at_ + context_.config.renewal_interval() : context_.now + company_wait();
+  company_until_ = pending_.empty() ? until : std::min(company_until_, until);
+  // In a small store even a full batch of ranges is short, so its commands are spared this second decoding.
+  if (!flow.renews && context_.machine->key_count() > context_.config.window_keys / 256) {
+    arena_.clear();
+    command.visited_keys = context_.machine->keys_visited(context_.ports.batches.decode_body(command.command, arena_));
+  }
   for (const PendingCommand& refused : pending_.add(flow, std::move(command))) refuse_overload(refused.origin, refused.request);
 }
 
@@ -367,8 +374,8 @@ void Proposals::on_writes_done(std::uint64_t count, Duration flush) {
 }
 
 /// Group commit: a batch is cut when no log write is in flight, or when it is full; one write is at the disk and at most one is
-/// queued. A batch waits longer for two reasons only: a key that queues up for a lock shares the flush of the next release, and
-/// BatchPacing expects more writers.
+/// queued. A batch waits longer for three reasons only: a key that queues up for a lock shares the flush of the next release,
+/// renewals with time to spare share one with the next write or with each other, and BatchPacing expects more writers.
 bool Proposals::cut_batch(ClusterTime stamp) {
   if (pending_.empty() || !context_.core.is_leader()) return false;
   const bool full = pending_.has_full_batch();
@@ -388,7 +395,8 @@ bool Proposals::cut_batch(ClusterTime stamp) {
   for (const PendingCommand& command : cut) proposed.origins.push_back({command.origin, command.request});
   context_.counters.commands_proposed += cut.size();
   disk_.on_proposed(id->index, pending_.on_proposed(id->index), context_.now);
-  is_unhurried_ = false;  // what was left over has waited long enough
+  proposed_at_ = context_.now;
+  company_until_ = {};  // what was left over has waited long enough
   return true;
 }
 

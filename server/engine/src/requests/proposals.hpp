@@ -88,7 +88,8 @@ class Proposals {
   bool propose_ahead(std::initializer_list<Bytes> commands);
 
   [[nodiscard]] bool idle() const { return waiting_.empty() && pending_.empty(); }
-  [[nodiscard]] bool has_pending() const { return !pending_.empty(); }
+  /// Commands wait for their entry, and not merely for company.
+  [[nodiscard]] bool has_pending() const { return !pending_.empty() && context_.now >= company_until_; }
   [[nodiscard]] bool has_backlog() const { return pending_.has_full_batch(); }
   /// When a batch that waits for company is cut without.
   [[nodiscard]] std::optional<Instant> next_deadline() const;
@@ -126,7 +127,7 @@ class Proposals {
   void clear_forwards();
   void add_pending(const Flow& flow, PendingCommand command, bool unhurried);
   void refuse_overload(MemberId origin, std::uint64_t number);
-  [[nodiscard]] Instant hold_until() const { return std::max(is_unhurried_ ? company_until_ : Instant{}, pacing_.hold_until()); }
+  [[nodiscard]] Instant hold_until() const { return std::max(company_until_, pacing_.hold_until()); }
   [[nodiscard]] Duration company_wait() const;
   [[nodiscard]] std::optional<std::string> no_room() const;
   [[nodiscard]] bool quorum_needs(const std::function<bool(MemberId)>& is_unfit) const;
@@ -141,8 +142,9 @@ class Proposals {
   PerLane<std::size_t> forwarded_bytes_;
   std::map<std::uint64_t, Waiting> waiting_;
   BatchQueue pending_{context_.config};
-  bool is_unhurried_ = false;  ///< all that is pending is
-  Instant company_until_{};    ///< for how long that may wait
+  Instant company_until_{};  ///< all that is pending may wait until then
+  Instant proposed_at_{};    ///< of the last batch
+  Arena arena_;
   std::map<Index, Proposed> proposed_;
   DiskLag& disk_ = context_.health.disk_lag();
   BatchPacing pacing_;

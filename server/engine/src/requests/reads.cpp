@@ -158,6 +158,7 @@ void Reads::on_leader_changed() {
 
 void Reads::await_index(Group&& reads, Index index) {
   if (reads.empty()) return;
+  has_own_granted_ = true;
   Group& waiting = at_index_.emplace(index, Group{})->second;
   waiting.splice(waiting.end(), reads);
 }
@@ -196,6 +197,17 @@ void Reads::answer() {
   }
   long_.step();
   served_bytes_.clear();
+}
+
+void Reads::confirm_unapplied() {
+  if (!std::exchange(has_own_granted_, false)) return;
+  for (auto& [index, group] : at_index_) {
+    group.remove_if([](const Waiting& waiting) {
+      if (!waiting.seat.client) waiting.then();
+      return !waiting.seat.client;
+    });
+  }
+  std::erase_if(at_index_, [](const auto& item) { return item.second.empty(); });
 }
 
 void Reads::execute_all(Group& group) {

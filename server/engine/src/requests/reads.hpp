@@ -51,11 +51,12 @@ class Reads {
   void start_round();
   /// Answers what the applied state now suffices for.
   void answer();
+  /// Ends the calls of confirm_then() that a quorum has confirmed, without waiting until their index is applied.
+  void confirm_unapplied();
   [[nodiscard]] bool can_go_on() const { return long_.can_go_on() || !postponed_.empty(); }
   /// The highest read index that a leader has given this member.
   [[nodiscard]] Index leaders_index() const { return leaders_index_; }
   void expire_patience();
-  [[nodiscard]] bool gathering() const { return !gathering_.empty() && context_.core.leader().has_value(); }
   /// In whatever stage; beyond Config::reads_waiting_max only clients with few are let in.
   [[nodiscard]] std::size_t waiting() const { return waiting_ + long_.size(); }
 
@@ -116,6 +117,7 @@ class Reads {
   std::map<std::uint64_t, Group> postponed_;   ///< by client: they could be answered, and wait for a later pass
   std::map<std::uint64_t, std::size_t> served_bytes_;  ///< by client: of the large results of this pass
   Index leaders_index_;
+  bool has_own_granted_ = false;  ///< at_index_ may hold a call of confirm_then()
   LongReads long_;
   std::optional<Instant> leader_heard_;
   Instant leader_changed_{};

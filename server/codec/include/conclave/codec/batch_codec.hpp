@@ -27,6 +27,7 @@ class BatchCodec final : public engine::BatchCodec {
 
   [[nodiscard]] Bytes encode(const engine::BatchHead& head, std::span<const engine::PendingCommand> commands) const override;
   [[nodiscard]] Result<mvcc::Batch> decode(const Bytes& payload, Arena& arena) const override;
+  [[nodiscard]] mvcc::CommandBody decode_body(const Bytes& command, Arena& arena) const override;
   [[nodiscard]] Bytes expire_leases(std::span<const LeaseId> ids) const override;
   [[nodiscard]] Bytes renew_leases(std::span<const LeaseId> ids) const override;
   [[nodiscard]] Bytes compact(Revision revision) const override;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -44,6 +45,7 @@ struct Config {
   std::size_t pending_bytes_max = 64 << 20;  ///< waiting commands; beyond: overloaded
   /// Of each kind of command (renewals, small writes, large ones), what may be on its way to a commit. Nothing can overtake that.
   std::size_t window_bytes = 2 << 20;
+  std::uint64_t window_keys = 250'000;  ///< the same bound for the keys that these commands visit in ranges and leases
   std::size_t small_write_bytes_max = 16 << 10;
   std::size_t unflushed_bytes_max = 64 << 20;  ///< that a leader commits ahead of its own disk
   std::size_t watches_max = 100'000;
@@ -60,6 +62,7 @@ struct Config {
   std::size_t throttled_bytes_per_second = 4 << 20;
 
   Duration renew_coalescing = milliseconds(20);
+  Duration renewal_interval_max = milliseconds(350);
   Duration time_entry_interval = seconds(5);    ///< while leases exist
   std::size_t expire_batch_max = 1000;          ///< leases in one expire command
   Duration expire_interval = milliseconds(50);  ///< between expire commands: mass expiry is paced
@@ -80,6 +83,8 @@ struct Config {
 
   /// After so long without a commit that is due, cluster time stands, and renewals are answered without one.
   [[nodiscard]] Duration commit_patience() const { return election_timeout / 2; }
+  /// The time between two entries that hold only renewals with time to spare. Their wait must not look like a stall.
+  [[nodiscard]] Duration renewal_interval() const { return std::min(renewal_interval_max, commit_patience() * 7 / 10); }
   [[nodiscard]] Result<void> validate() const;
   [[nodiscard]] raft::Config raft_config() const;
 };

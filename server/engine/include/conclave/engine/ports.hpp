@@ -156,6 +156,7 @@ struct PendingCommand {
   std::string identity;
   std::uint64_t auth_revision = 0;
   Bytes command;  ///< verified request bytes
+  std::uint64_t visited_keys = 0;  ///< the leader's estimate; not part of the entry
 };
 
 /// What a leader decides for a log entry, so that all members apply it alike.
@@ -173,6 +174,8 @@ class BatchCodec {
   /// Views into `payload` and `arena`. A command that does not decode becomes mvcc::Undecodable; a batch whose frame does not is
   /// Errc::corruption (it was committed by a bug: the member stops).
   [[nodiscard]] virtual Result<mvcc::Batch> decode(const Bytes& payload, Arena& arena) const = 0;
+  /// The same for the request bytes of one command.
+  [[nodiscard]] virtual mvcc::CommandBody decode_body(const Bytes& command, Arena& arena) const = 0;
   /// Request bytes of commands that only a leader makes.
   [[nodiscard]] virtual Bytes expire_leases(std::span<const LeaseId> ids) const = 0;
   [[nodiscard]] virtual Bytes renew_leases(std::span<const LeaseId> ids) const = 0;

@@ -308,7 +308,7 @@ struct Forward {
   std::string identity;
   bool adds_data = false;
   Bytes command;
-  bool unhurried = false;        ///< it queues up behind others that wait: it may wait for a command to share a log entry with
+  bool unhurried = false;        ///< it may wait to share a log entry: it queues up behind other waiters, or renews with time to spare
   std::uint64_t credential = 0;  ///< of the identity (mvcc::Caller)
   std::uint64_t flow = 0;        ///< the origin's number for the client
   bool is_renewal = false;

@@ -39,7 +39,7 @@ class WatchIndex {
   [[nodiscard]] const WatchSpec& spec(WatchGroupId group) const;
   /// Groups that want at least one event of the batch, ascending, each once.
   [[nodiscard]] std::vector<WatchGroupId> match(const EventBatch& batch) const;
-  /// The same groups, each with the events that it wants.
+  /// The same groups, each with the events that it wants. Null for one that wants so many that it had better search the batch itself.
   [[nodiscard]] std::vector<std::pair<WatchGroupId, EventBatchPtr>> split(const EventBatch& batch) const;
   [[nodiscard]] std::size_t group_count() const;
 
