@@ -26,6 +26,7 @@ type lease struct {
 type leaseResponse struct {
 	ID  string
 	TTL int64 `json:",string"`
+	Age int64 `json:"age_ms,string"`
 }
 
 // sharedLease returns the lease for a new hold.
@@ -57,20 +58,21 @@ func (c *Client) grant(ctx context.Context, parent *scope, patient bool) (*lease
 	}
 	l := &lease{scope: newScope(parent, r.timeline), client: c, id: granted.ID}
 	l.ttl = shorter(time.Duration(granted.TTL)*time.Second, receiptLife)
-	l.extend(r.sentAt)
+	l.extend(r.sentAt, 0)
 	go l.keepAlive()
 	go l.expire()
 	return l, nil
 }
 
-// extend counts from the time of sending, since the cluster cannot have begun to count before it.
-func (l *lease) extend(sentAt time.Time) {
-	deadline := sentAt.Add(l.ttl - l.ttl/100 - 50*time.Millisecond) // clocks drift, and timers are late
+// extend counts from the time of sending, since the cluster cannot have begun to count before it. A cluster that
+// cannot commit the renewal in time answers with the age of the lease, which stands still meanwhile.
+func (l *lease) extend(sentAt time.Time, age time.Duration) {
+	deadline := sentAt.Add(l.ttl - age - l.ttl/100 - 50*time.Millisecond) // clocks drift, and timers are late
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	// A confirmation that comes after the deadline does not revive the lease.
 	if l.deadline.IsZero() || until(l.deadline) > 0 && deadline.After(l.deadline) {
-		l.deadline, l.renewAt, l.refused = deadline, sentAt.Add(l.ttl/3), nil
+		l.deadline, l.renewAt, l.refused = deadline, sentAt.Add((l.ttl-age)/3), nil
 	}
 }
 
@@ -111,12 +113,13 @@ func (l *lease) renew(round context.Context, finish context.CancelFunc) {
 	}
 	var once sync.Once
 	var response struct{ Result *leaseResponse }
-	r := &request{path: "/v3/lease/keepalive", body: object{"ID": l.id}, patient: true}
+	r := &request{path: "/v3/lease/keepalive", body: object{"ID": l.id, "accepts_age": true}, patient: true}
 	r.hedge = func() { once.Do(func() { go l.renew(round, finish) }) }
 	err := l.client.transport.call(round, r, &response)
 	switch answered := err == nil && response.Result != nil; {
 	case answered && response.Result.TTL > 0:
-		l.extend(r.sentAt) // the TTL in the response counts from now, and is less after a slow commit
+		// The TTL in the response counts from now, and is less after a slow commit.
+		l.extend(r.sentAt, time.Duration(response.Result.Age)*time.Millisecond)
 	case answered, codeOf(err) == codeNotFound:
 		l.end(fmt.Errorf("%w: the lease was revoked or has expired", ErrLost))
 	case round.Err() == nil:

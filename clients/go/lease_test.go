@@ -19,6 +19,23 @@ func TestTheDeadlineCountsFromTheSendingOfARenewal(t *testing.T) {
 	m.equal(l.deadline.After(arrived.Add(life)), false)
 }
 
+func TestTheAgeOfALeaseIsTakenOffItsTTL(t *testing.T) {
+	m := newMock(t)
+	l, renewals := must(m.connect(Config{}).sharedLease(background)), m.intercept("lease/keepalive")
+	before := time.Now()
+	l.mu.Lock()
+	l.deadline = before.Add(time.Minute)
+	l.mu.Unlock()
+	renewed := renewNow(l)
+	renewal, arrived := next(renewals), time.Now()
+	m.equal(renewal.body["accepts_age"], true)
+	renewal.reply(200, `{"result":{"TTL":"200","age_ms":"70000"}}`)
+	next(renewed)
+	const life = (130_000 - 2000 - 50) * time.Millisecond
+	m.equal(l.deadline.Before(before.Add(life)), false)
+	m.equal(l.deadline.After(arrived.Add(life)), false)
+}
+
 func TestALateConfirmationDoesNotReviveALease(t *testing.T) {
 	m := newMock(t)
 	c, renewals, revocations := m.connect(Config{}), m.intercept("lease/keepalive"), m.intercept("lease/revoke")

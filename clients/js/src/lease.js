@@ -20,6 +20,8 @@ export class Lease {
   #cluster;
   #ttlMs;
   #sinceRenewal;
+  /** How old the lease was at the last renewal. Not zero if the cluster could not commit that renewal in time. */
+  #ageMs = 0;
   #problem = "no response";
 
   /** @param {Cluster} cluster @param {AbortSignal} signal */
@@ -55,7 +57,7 @@ export class Lease {
   }
 
   #remainingMs() {
-    return this.#ttlMs * (1 - CLOCK_DRIFT) - MARGIN_MS - this.#sinceRenewal();
+    return this.#ttlMs * (1 - CLOCK_DRIFT) - MARGIN_MS - this.#ageMs - this.#sinceRenewal();
   }
 
   async #watchDeadline() {
@@ -64,7 +66,8 @@ export class Lease {
 
   async #keepAlive() {
     while (this.isAlive()) {
-      await this.scope.sleep(Math.max(this.#ttlMs / 3 - this.#sinceRenewal(), this.#cluster.settings.backoffMsMax));
+      const dueMs = (this.#ttlMs - this.#ageMs) / 3 - this.#sinceRenewal();
+      await this.scope.sleep(Math.max(dueMs, this.#cluster.settings.backoffMsMax));
       const round = new Scope(this.scope.signal);
       void this.#renew(round);
       await round.untilEnd();
@@ -89,11 +92,13 @@ export class Lease {
       onSlow: () => ++slowAttempts === 1 && void this.#renew(round),
     };
     try {
-      const { result } = await this.#cluster.call("/v3/lease/keepalive", { ID: this.id }, call);
+      const { result } = await this.#cluster.call("/v3/lease/keepalive", { ID: this.id, accepts_age: true }, call);
       if (!result || !this.isAlive() || round.ended) return;
       if (!(result.TTL > 0)) return this.giveUp("it has expired or was revoked");
       // The granted TTL counts from the send time. The response's TTL is less after a slow commit, and counts from now.
-      this.#sinceRenewal = sinceSent;
+      const ageMs = Number(result.age_ms ?? 0);
+      if (ageMs > 0 && ageMs + sinceSent() > this.#ageMs + this.#sinceRenewal()) return;
+      [this.#sinceRenewal, this.#ageMs] = [sinceSent, ageMs];
       this.#problem = "no response";
     } catch (error) {
       if (hasFault(error, "lease")) this.giveUp(messageOf(error));

@@ -111,6 +111,22 @@ for (const offset of ["wallOffsetMs", "monotonicOffsetMs"]) {
   });
 }
 
+scenario("the age of a lease is taken off its TTL", async ({ mock, clock, client }) => {
+  mock.on("keepalive");
+  const held = await client.lock("l");
+  clock.wallOffsetMs += GRANTED_MS / 2;
+  await clock.fire(...RENEWAL_MS);
+  const first = await mock.seen("keepalive");
+  await clock.fire(ATTEMPT_MS);
+  const second = await mock.seen("keepalive", (call) => call.member === 1);
+  first.reply({ result: { TTL: "180", age_ms: String(GRANTED_MS / 4) } });
+  await waitFor(() => second.closed);
+  clock.wallOffsetMs += GRANTED_MS / 2;
+  assert.equal(held.held, true);
+  clock.wallOffsetMs += GRANTED_MS / 4;
+  assert.equal(held.held, false);
+});
+
 scenario("a slow renewal still counts, from the time when it was sent", async ({ mock, clock, client }) => {
   mock.on("keepalive");
   const held = await client.lock("l");

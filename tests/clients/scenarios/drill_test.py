@@ -89,6 +89,16 @@ class Drill(Scenario):
             self.run_until(time.monotonic() + ttl)
             self.finish(unknown_at=WITHOUT_WRITE_IDS)  # the member never sees the entry of a write that it had forwarded
 
+    def test_holders_outlast_their_ttl_while_all_disks_hang(self):
+        ttl = 10
+        self.start_cluster()
+        holds = [driver.send("lock", name=driver.name).wait() for driver in self.drivers(*NATIVE, *THIN, ttl=ttl)]
+        with hanging(*(member.disk for member in self.cluster.members)):
+            end = time.monotonic() + 1.5 * ttl
+            wait_for("the fault has lasted", lambda: time.monotonic() > end)
+        for hold in holds:
+            self.assertTrue(hold.send("held")["held"], hold.driver.name)
+
     @needs_full_speed
     def test_snapshot_that_loads(self):
         def has_dropped_entry(member):

@@ -20,8 +20,9 @@ constexpr Duration keep_alive_pause = milliseconds(100);
 
 void KeepAliveStream::take(const google::protobuf::Message& ask) {
   if (waiting_.size() >= keep_alives_waiting_max) return fail({Code::resource_exhausted, "etcdserver: too many requests"});
-  const std::int64_t id = static_cast<const etcdserverpb::LeaseKeepAliveRequest&>(ask).id();
-  waiting_.emplace_back(static_cast<std::uint64_t>(id));
+  const auto& request = static_cast<const etcdserverpb::LeaseKeepAliveRequest&>(ask);
+  waiting_.emplace_back(static_cast<std::uint64_t>(request.id()));
+  accepts_age_ = taken_ == 0 && request.accepts_age();
   taken_at_ = std::chrono::steady_clock::now();
   // The first request was made to wait for its commit, which a kept stream need not.
   if (++taken_ == 2 || waiting_.size() == 1) ask_after({});
@@ -56,7 +57,7 @@ void KeepAliveStream::ask() {
       codec::decode_request(protocol::FrameKind::write, codec::encode_command(mvcc::LeaseRenew{ids}), context_.settings.limits);
   if (!decoded.has_value()) return fail(api_error(decoded.error().code, decoded.error().context));
   auto& request = std::get<engine::WriteRequest>(*decoded);
-  request.accepts_ages = is_kept() || member_lags_;
+  request.accepts_ages = is_kept() || member_lags_ || accepts_age_;
   asked_at_ = std::chrono::steady_clock::now();
   const auto done = [self = shared_from_this(), attempt = attempt_](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
     if (self->out_ != nullptr && attempt == self->attempt_) self->on_reply(header, body);
@@ -83,6 +84,7 @@ void KeepAliveStream::on_reply(const engine::ReplyHeader& header, const engine::
   std::vector<engine::LeaseAges::Row> rows;
   const mvcc::Response* response = response_in(body);
   if (const auto* ages = std::get_if<engine::LeaseAges>(&body)) {
+    if (accepts_age_ && ages->rows.size() == 1) return answer_with_age(context_.head(header, header.revision), ages->rows.front());
     for (const auto& row : ages->rows) {
       // An age that reaches back no further than the client's request proves as much as the commit of that request.
       if (!is_kept() && asked_at_ - row.age < taken_at_) return ask_after(member_lags_ ? keep_alive_pause : Duration());
@@ -94,6 +96,16 @@ void KeepAliveStream::on_reply(const engine::ReplyHeader& header, const engine::
   if (rows.empty() || rows.size() > waiting_.size()) return fail(unexpected_reply());
   const bool answered_all = answer(context_.head(header, response == nullptr ? header.revision : response->revision), rows);
   if (!waiting_.empty()) return ask_after(answered_all ? Duration() : keep_alive_pause);
+  if (complete_) finish();
+}
+
+void KeepAliveStream::answer_with_age(const Head& head, const engine::LeaseAges::Row& row) {
+  auto message = answer_of<etcdserverpb::LeaseKeepAliveResponse>(head);
+  message.set_id(static_cast<std::int64_t>(row.id.value()));
+  message.set_ttl(std::chrono::floor<seconds>(row.ttl).count());
+  message.set_age_ms(row.age.count());
+  waiting_.pop_front();
+  out_->send(message);
   if (complete_) finish();
 }
 

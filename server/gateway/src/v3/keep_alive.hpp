@@ -32,6 +32,7 @@ class KeepAliveStream final : public StreamTask, public std::enable_shared_from_
   void on_refused(const engine::ReplyHeader& header, const mvcc::Refused& why);
   /// `rows` are for the first of those that wait. False: some of them must be asked for again.
   bool answer(const Head& head, const std::vector<engine::LeaseAges::Row>& rows);
+  void answer_with_age(const Head& head, const engine::LeaseAges::Row& row);
   void fail(const ApiError& why);
   void finish();
 
@@ -45,6 +46,7 @@ class KeepAliveStream final : public StreamTask, public std::enable_shared_from_
   std::chrono::steady_clock::time_point asked_at_;
   std::chrono::steady_clock::time_point taken_at_;  // of the latest request
   bool complete_ = false;
+  bool accepts_age_ = false;  // the stream's only request says so
   bool member_lags_ = false;  // it will not see the commit, so only the leader can confirm a renewal
 };
 
