@@ -64,6 +64,20 @@ class CostTest(BackupTest):
             self.assertEqual(len({path for path, _ in uploads}), len(uploads), "a name was written twice")
             self.assertLess(len(uploads), 2 * (time.monotonic() - began) + 10)
 
+    def test_renewals_share_an_upload(self):
+        backup = self.folder / "backup"
+        cluster = self.members("renewals", names=["n1"], flags=["--backup-to", backup]).serve()
+        lease = cluster.call(0, "/v3/lease/grant", {"TTL": 600})["ID"]
+        cluster.ctl("put", "k", "1")
+        self.await_shipped(backup, cluster.revision())
+        began, before = time.monotonic(), len(list(backup.glob("log-*")))
+        for _ in range(80):
+            cluster.call(0, "/v3/lease/keepalive", {"ID": lease})
+            time.sleep(0.1)  # the rate is the subject
+        cluster.ctl("put", "k", "2")
+        self.await_shipped(backup, cluster.revision())
+        self.assertIn(len(list(backup.glob("log-*"))) - before, range(1, 4 + int(time.monotonic() - began) // 6))
+
 
 if __name__ == "__main__":
     main()

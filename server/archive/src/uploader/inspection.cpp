@@ -6,6 +6,7 @@
 
 #include "conclave/base/arena.hpp"
 #include "conclave/codec/batch_codec.hpp"
+#include "log_upload.hpp"
 
 namespace conclave::uploader {
 namespace {
@@ -284,6 +285,7 @@ Result<bool> is_stale(Member& member, const Member::Now& now, const backup::LogE
     const auto* payload = std::get_if<Bytes>(&entry->body);
     if (payload == nullptr || entry->id.term >= now.term) continue;
     const Duration age = now.time - codec::stamp_of(*payload).value_or(now.time);
+    if (age <= renewals_upload_every + stale_after && only_renews(entry)) continue;
     if (age > (entry->id.term == end.last.term ? stale_after : stale_term_after)) return true;
   }
   return false;

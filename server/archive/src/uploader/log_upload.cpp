@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "conclave/base/assert.hpp"
+#include "conclave/codec/batch_codec.hpp"
 
 namespace conclave::uploader {
 namespace {
@@ -10,6 +11,15 @@ namespace {
 constexpr std::size_t upload_bytes_max = std::size_t{4} << 20;
 
 }  // namespace
+
+bool only_renews(const raft::EntryPtr& entry) {
+  const auto* const payload = std::get_if<Bytes>(&entry->body);
+  if (payload == nullptr) return false;
+  Arena arena;
+  const auto batch = codec::BatchCodec().decode(*payload, arena);
+  const auto renews = [](const mvcc::Command& command) { return std::holds_alternative<mvcc::LeaseRenew>(command.body); };
+  return batch && !batch->commands.empty() && std::ranges::all_of(batch->commands, renews);
+}
 
 LogUpload::LogUpload(const backup::History& history, Member& member, const Target& target, const std::optional<backup::LogEnd>& end,
                      const Member::Now& now)
@@ -41,12 +51,15 @@ Result<LogUpload::Progress> LogUpload::upload(const Member::Now& now) {
   }
   const Index last = entries->back()->id.index;
   const bool is_all = last == now.applied.index;
+  const bool may_wait = leads && !now.stopping && is_all && end_.checksum != 0 && now.time < renewals_wait_until_;
+  if (may_wait && std::ranges::all_of(*entries, only_renews)) return Progress::nothing;
   backup::LogEnd end = end_;
   const backup::SegmentTime time{made, made - clock_offset_};
   const std::string file = backup::make_segment(history_, *entries, time, end, target_.key.get());
   const backup::SegmentName name{uploaded().next(), Term(), end_.checksum == 0, last};
   if (auto put = target_.archive->put(text_of(name), file); !put) return fail(put.error());
   end_ = end;
+  renewals_wait_until_ = now.time + renewals_upload_every;
   return is_all ? Progress::all : Progress::some;
 }
 

@@ -8,6 +8,11 @@
 
 namespace conclave::uploader {
 
+/// How long entries that only renew leases wait for a write to share their upload.
+inline constexpr seconds renewals_upload_every{6};
+/// Such an entry changes no key and ends no lease, so a restore that lacks it has lost no write.
+[[nodiscard]] bool only_renews(const raft::EntryPtr& entry);
+
 /// Uploads the log in segments that follow each other, whoever leads. Each segment holds only new entries and is written once.
 class LogUpload {
  public:
@@ -16,7 +21,7 @@ class LogUpload {
             const Member::Now& now);
 
   enum class Progress : std::uint8_t {
-    nothing,  ///< there was nothing new
+    nothing,  ///< there was nothing new, or only renewals of leases, which wait for some seconds
     all,
     some,  ///< more is there
     gap,   ///< entries were missing: a new chain has begun and a snapshot is needed
@@ -36,6 +41,7 @@ class LogUpload {
   const Term term_;
   backup::LogEnd end_;         // of what is in the archive
   std::int64_t clock_offset_;  // wall clock minus cluster time, which only a leader knows
+  ClusterTime renewals_wait_until_{};
 };
 
 }  // namespace conclave::uploader
