@@ -14,6 +14,7 @@
 #include <string_view>
 #include <vector>
 
+#include "conclave/posix/queued_output.hpp"
 #include "conclave/recipes/own/run.hpp"
 #include "conclave/command_line/parse.hpp"
 #include "conclave/locksmith_metrics/daemon_metrics.hpp"
@@ -157,5 +158,6 @@ int main(int argc, char** argv) {
     return parsed.exit_code;
   }
   command_line::apply_extras("locksmithd", parsed.extras);
+  posix::queue_standard_error_of("locksmithd");
   return run(std::move(*parsed.options));
 }

@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 
+#include "conclave/posix/queued_output.hpp"
 #include "conclave/program/connection.hpp"
 #include "conclave/program/connection_events.hpp"
 #include "options.hpp"
@@ -88,5 +89,7 @@ int run(const Options& options) {
 
 int main(int argc, char** argv) {
   const Parsed parsed = parse_options(argc, argv);
-  return parsed.options ? run(*parsed.options) : parsed.exit_code;
+  if (!parsed.options) return parsed.exit_code;
+  conclave::posix::queue_standard_error_of("locksmith-fleetlock");
+  return run(*parsed.options);
 }

@@ -7,6 +7,7 @@
 #include <cstdio>
 
 #include "conclave/base/address.hpp"
+#include "conclave/posix/queued_output.hpp"
 #include "conclave/program/process.hpp"
 #include "conclave/scheduler_http/service.hpp"
 #include "page_address.hpp"
@@ -90,6 +91,7 @@ Result<Client> open_callers_client(const GlobalFlags& global, const api::Credent
 }
 
 int run_api(const GlobalFlags& global, const ApiFlags& flags) {
+  posix::queue_standard_error_of("conclave-scheduler");
   const auto options = options_of(flags);
   if (!options) return report(options.error());
   StderrLog log;

@@ -9,6 +9,7 @@
 #include <thread>
 
 #include "conclave/command_line/text.hpp"
+#include "conclave/posix/queued_output.hpp"
 #include "conclave/program/process.hpp"
 #include "conclave/scheduler/agent.hpp"
 #include "conclave/scheduler/leader.hpp"
@@ -182,10 +183,12 @@ bool end_agent(const Session& session, const std::shared_ptr<Agent>& agent, Exec
                  in_seconds(away));
   // Without the usual good-byes: they would end the lease that the work may still hang on.
   std::fflush(nullptr);
+  posix::drain_output();
   std::_Exit(aside && *aside ? exit_ok : exit_error);
 }
 
 int run_agent(const GlobalFlags& global, const AgentFlags& flags) {
+  posix::queue_standard_error_of("conclave-scheduler");
   const Supervisor supervisor;
   std::signal(SIGCHLD, SIG_IGN);  // keepers are reaped by the kernel: what came of them stands in files
   auto options = options_of(flags);
@@ -222,6 +225,7 @@ int run_agent(const GlobalFlags& global, const AgentFlags& flags) {
   if (end == Supervisor::End::permission_denied) {
     // Closing the client would revoke the lease, which must outlast the runs. Their keepers kill them before it expires.
     std::fflush(nullptr);
+    posix::drain_output();
     std::_Exit(exit_error);
   }
   const bool replaced = there<bool>(
@@ -276,6 +280,7 @@ void show(const Scheduler& scheduler, const http::LatencyHistogram& latency, htt
 }
 
 int run_scheduler(const GlobalFlags& global, const LeaderFlags& flags) {
+  posix::queue_standard_error_of("conclave-scheduler");
   const Supervisor supervisor;
   std::unique_ptr<http::MetricsPort> metrics;
   auto session = Session::open(global, "scheduler", Session::Kind::daemon);

@@ -6,6 +6,7 @@
 
 #include "agent.hpp"
 #include "command_line.hpp"
+#include "conclave/posix/queued_output.hpp"
 #include "conclave/program/process.hpp"
 #include "control/control_socket.hpp"
 #include "control/reboot_state.hpp"
@@ -82,10 +83,12 @@ void exit_for_restart(Agent& agent, std::chrono::milliseconds within) {
   const auto handed_over = agent.hand_over(within);
   if (handed_over) return log_line("stopped; the services stay registered for --restart-within. SIGINT would have removed them");
   log_line("cannot extend the leases for the restart; the services expire after --ttl: " + handed_over.error().message());
+  posix::drain_output();
   std::_Exit(exit_ok);  // as a crash does: closing the client would revoke the leases
 }
 
 int run_agent(const GlobalFlags& global, const AgentFlags& flags) {
+  posix::queue_standard_error_of("conclave-discovery");
   const auto options = agent_options(flags);
   if (!options) return report(options.error());
   if (const auto withheld = withhold_read_capability_from_commands(); !withheld) return report(withheld.error());

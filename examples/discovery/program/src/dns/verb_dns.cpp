@@ -10,6 +10,7 @@
 #include "conclave/discovery_core/dns_zone.hpp"
 #include "conclave/discovery_core/services.hpp"
 #include "conclave/http/metrics.hpp"
+#include "conclave/posix/queued_output.hpp"
 #include "dns_server.hpp"
 #include "dns_service.hpp"
 #include "metrics_server.hpp"
@@ -103,6 +104,7 @@ Result<std::string> skydns_root_of(const DnsFlags& flags) {
 }
 
 int run_dns(const GlobalFlags& global, const DnsFlags& flags) {
+  posix::queue_standard_error_of("conclave-discovery");
   const auto parsed = parse_flag_address("--listen", flags.listen);
   if (!parsed) return report(parsed.error());
   const auto own = own_addresses(flags, parsed->host);

@@ -7,6 +7,7 @@
 #include "command_line.hpp"
 #include "conclave/command_line/output.hpp"
 #include "conclave/discovery_core/coalescer.hpp"
+#include "conclave/posix/queued_output.hpp"
 #include "conclave/recipes/cached_view.hpp"
 #include "control/control_socket.hpp"
 #include "control/startup_files.hpp"
@@ -275,6 +276,7 @@ int run_render(const GlobalFlags& global, const RenderFlags& flags) {
   asio::signal_set hangups(io, SIGHUP);
   if (flags.once || flags.dry_run || flags.file.path.empty()) return render_once(global, flags, renderer);
 
+  posix::queue_standard_error_of("conclave-discovery");
   int exit_code = exit_ok;
   RenderLoop loop(io, flags, renderer);
   signals.async_wait([&io](std::error_code, int) { io.stop(); });
