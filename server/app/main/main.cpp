@@ -12,6 +12,7 @@
 #include "conclave/app/option_types.hpp"
 #include "conclave/app/pipe_copies.hpp"
 #include "conclave/app/reserved_ports.hpp"
+#include "conclave/posix/queued_output.hpp"
 
 int main(int argc, char** argv) {
   using namespace conclave;
@@ -36,6 +37,8 @@ int main(int argc, char** argv) {
     std::fputs(parsed.output.c_str(), parsed.exit_code == 0 ? stdout : stderr);
     return parsed.exit_code;
   }
+  const bool runs_member = !parsed.options->formats && !parsed.options->check && !parsed.options->doctor;
+  if (runs_member) app::queue_log_output(parsed.options->log_format, parsed.options->name);
   app::StreamLog log(stderr, parsed.options->log_level, parsed.options->log_format, parsed.options->name);
   // Whatever --log-level says, no option is passed over in silence.
   app::StreamLog warnings(stderr, LogLevel::warning, parsed.options->log_format, parsed.options->name);
@@ -47,6 +50,7 @@ int main(int argc, char** argv) {
       return app::exit_failed;
     }
     if (const int code = app::run(*parsed.options, version, parse, log); code != app::exit_to_restart) return code;
+    posix::drain_output();
     std::error_code ignored;
     ::execv(std::filesystem::read_symlink("/proc/self/exe", ignored).c_str(), argv);  // keeps the name of the process
     ::execv("/proc/self/exe", argv);                                                  // the file has been replaced

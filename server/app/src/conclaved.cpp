@@ -18,6 +18,7 @@
 #include "conclave/credentials.hpp"
 #include "conclave/gateway/gateway.hpp"
 #include "conclave/lifecycle/driver.hpp"
+#include "conclave/posix/queued_output.hpp"
 #include "conclave/protocol/version.hpp"
 #include "conclave/storage/check.hpp"
 #include "conclave/storage/storage.hpp"
@@ -232,7 +233,6 @@ Result<void> Member::start() {
   config.zone = zone_;
   auto password = root_password(options_);
   if (!password.has_value()) return fail(password.error());
-  config.memory_max = options_.memory_max == 0 ? memory_limit() : options_.memory_max;
   config.root_password = std::move(*password);
   if (auto valid = config.validate(); !valid.has_value()) return valid;
   transport::Config links = transport_settings(options_, self_, random_seed());
@@ -392,6 +392,7 @@ void Member::on_signal(int signal) {
   }
   if (std::exchange(signalled_, true)) {
     log_.warning("stopped at once by a second signal");
+    posix::drain_output();
     ::_exit(exit_failed);
   }
   if (std::exchange(shutting_down_, true)) return;  // it is leaving its cluster

@@ -53,6 +53,7 @@ class EngineDriver final : public transport::Driven {
     if (started_) std::exchange(started_, nullptr)();
     clock_now_ = now;
     if (std::exchange(read_asked_, false)) reads_until_ = now + reads_linger;
+    if (!engine_.is_applying_long()) memory_.reserve_for_deleting(engine_.machine().key_count(), engine_.machine().key_bytes());
     if (const auto news = memory_.poll(now)) deliver(*news);
     meter_.pass_begins();
     engine_.run_once(now);

@@ -5,6 +5,8 @@
 #include <chrono>
 #include <nlohmann/json.hpp>
 
+#include "conclave/posix/queued_output.hpp"
+
 namespace conclave::app {
 
 std::string time_text(std::chrono::system_clock::time_point time) {
@@ -45,6 +47,14 @@ void StreamLog::write(LogLevel level, std::string_view event, std::initializer_l
   const std::scoped_lock lock(mutex_);
   std::fwrite(line.data(), 1, line.size(), stream_);
   std::fflush(stream_);
+}
+
+void queue_log_output(LogFormat format, const std::string& member) {
+  posix::queue_standard_error([format, member](std::uint64_t lines) {
+    const auto line_of = format == LogFormat::json ? json_line : text_line;
+    return line_of(time_text(std::chrono::system_clock::now()), LogLevel::warning, member, "log lines dropped", {{"lines", lines}});
+  });
+  posix::queue_standard_output();
 }
 
 std::string text_line(std::string_view time, LogLevel level, std::string_view member, std::string_view event,

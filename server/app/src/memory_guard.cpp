@@ -86,12 +86,19 @@ void release_free_memory() {
   if (mallctl != nullptr) static_cast<void>(mallctl("arena.4096.purge", nullptr, nullptr, nullptr, 0));
 }
 
+void MemoryGuard::reserve_for_deleting(std::uint64_t keys, std::uint64_t key_bytes) {
+  // A deleted key stays in memory until its history is written. Meanwhile it also has a tombstone with a copy of the key, which the
+  // allocator rounds up by as much as a quarter, its events, and a place among the rows to write.
+  constexpr std::uint64_t bytes_per_key = 150;
+  reserved_ = keys * bytes_per_key + key_bytes + key_bytes / 4;
+}
+
 std::optional<engine::MemorySpace> MemoryGuard::poll(Instant now) {
   if (bytes_max_ == 0 || now < next_poll_) return std::nullopt;
   next_poll_ = now + milliseconds(100);
   if (low_) give_back_();
   const std::uint64_t mark = bytes_max_ / 16 * (low_ ? 13 : 14);
-  const bool low = used_() >= mark;
+  const bool low = used_() + reserved_ >= mark;
   if (low == low_) return std::nullopt;
   low_ = low;
   return engine::MemorySpace{low};

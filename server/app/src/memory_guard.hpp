@@ -32,6 +32,8 @@ class MemoryGuard {
                        std::function<void()> give_back = give_memory_back)
       : bytes_max_(bytes_max), used_(std::move(used)), give_back_(std::move(give_back)) {}
 
+  /// Counts the memory that deleting these keys at once would take as used, since deleting is the way out of low memory.
+  void reserve_for_deleting(std::uint64_t keys, std::uint64_t key_bytes);
   /// Returns the new state if it has changed. Measures ten times a second at most.
   [[nodiscard]] std::optional<engine::MemorySpace> poll(Instant now);
 
@@ -39,6 +41,7 @@ class MemoryGuard {
   std::uint64_t bytes_max_;
   std::function<std::uint64_t()> used_;
   std::function<void()> give_back_;
+  std::uint64_t reserved_ = 0;
   Instant next_poll_{};
   bool low_ = false;
 };

@@ -10,6 +10,8 @@
 #include "conclave/base/assert.hpp"
 #include "conclave/base/limits.hpp"
 #include "conclave/http/unix_socket.hpp"
+#include "conclave/storage/volume.hpp"
+#include "memory_guard.hpp"
 #include "scheduling.hpp"
 
 namespace conclave::app {
@@ -23,6 +25,28 @@ static_assert(limits::request_bytes_max <= mvcc::Limits{}.value_bytes_max);
 // holds only what is on its way to the disk, because reads are answered from memory.
 constexpr std::size_t memory_log_bytes = 8 << 20;
 constexpr std::size_t cache_bytes = 16 << 20;
+
+std::uint64_t memory_of(const Options& options) { return options.memory_max == 0 ? memory_limit() : options.memory_max; }
+
+/// The usual size of a cache or queue suits a member with 1 GiB. One that has less `room` gets a smaller one in proportion, but at
+/// least a quarter, which still holds the largest request. A `room` of zero is unknown.
+std::size_t scaled_to(std::uint64_t room, std::size_t usual_bytes) {
+  return room == 0 ? usual_bytes : usual_bytes / 1024 * std::clamp<std::uint64_t>(room >> 20U, 256, 1024);
+}
+
+void fit_to_machine(engine::Config& config, const Options& options) {
+  const std::uint64_t memory = config.memory_max = memory_of(options);
+  const std::uint64_t volume = storage::volume_bytes(options.data_dir);
+  config.raft.memory_log_bytes_max = scaled_to(memory, memory_log_bytes);
+  config.state_backlog_bytes = scaled_to(memory, config.state_backlog_bytes);
+  config.unflushed_bytes_max = scaled_to(memory, config.unflushed_bytes_max);
+  // Queued writes still enter the log after the disk has become low.
+  config.pending_bytes_max = std::min(scaled_to(memory, config.pending_bytes_max), scaled_to(volume, config.pending_bytes_max));
+  config.history_bytes_max = options.history_bytes != 0 ? options.history_bytes : std::min(config.history_bytes_max, volume / 8);
+  // Only a checkpoint frees the log and the compacted history.
+  config.checkpoint_log_bytes = std::min(config.checkpoint_log_bytes, volume / 32);
+  config.log_keep_bytes = std::min(config.log_keep_bytes, volume / 64);
+}
 
 /// Errors name the directory so that it is found without knowing where the member was started.
 std::string full_path(const std::string& path) {
@@ -61,7 +85,6 @@ engine::Config engine_settings(const Options& options, const lifecycle::Identity
   config.login_secret = random_secret();
   config.heartbeat_interval = options.heartbeat_interval;
   config.election_timeout = options.election_timeout;
-  config.raft.memory_log_bytes_max = memory_log_bytes;
   config.raft.snapshot_chunk_doublings = 3;  // up to 2 MiB
   config.raft.snapshot_window = 3;           // within what the transport's queue holds
   config.quota_bytes = options.quota_bytes;
@@ -72,7 +95,7 @@ engine::Config engine_settings(const Options& options, const lifecycle::Identity
   config.snapshot_entries = options.snapshot_entries;
   config.bookmark_interval = options.watch_progress_interval;
   config.history_retention = options.history_retention;
-  config.history_bytes_max = options.history_bytes;
+  fit_to_machine(config, options);
   return config;
 }
 
@@ -83,9 +106,13 @@ storage::Options storage_settings(const Options& options, const lifecycle::Ident
                     self.token};
   settings.bootstrap = std::move(bootstrap);
   settings.scrub_interval = options.scrub_interval;
-  settings.cache_bytes = cache_bytes;
-  settings.log_file_bytes = options.preallocate_bytes;
-  settings.disk.hard_bytes = 2 * options.preallocate_bytes;
+  const std::uint64_t memory = memory_of(options);
+  settings.cache_bytes = scaled_to(2 * memory, cache_bytes);  // it must hold several transactions of the state thread
+  settings.dirty_bytes_max = scaled_to(memory, settings.dirty_bytes_max);
+  settings.machine.history_window_bytes = scaled_to(memory, settings.machine.history_window_bytes);
+  settings.log_file_bytes =
+      options.preallocate_bytes != 0 ? options.preallocate_bytes : storage::file_bytes_for(storage::volume_bytes(options.data_dir));
+  settings.disk.hard_bytes = 2 * settings.log_file_bytes;
   return settings;
 }
 

@@ -17,9 +17,9 @@ const EVENTS_MAX = 30;
 
 /** The meaning and the remedy of each alarm. Backticks mark commands. docs/operate/alarms.md is generated from this. */
 const ALARMS = new Map([
-  ["disk-low", ["The data disk has less than 512 MiB free. On a disk smaller than 2 GiB, the threshold is a quarter of its size, but at least 256 MiB. Writes that add data may be rejected.",
+  ["disk-low", ["The data disk has less than 512 MiB free. On a disk smaller than 2 GiB, the threshold is a quarter of its size. Writes that add data may be rejected.",
     "Free or add disk space, or run `conclavectl compact REVISION` with the revision from `conclavectl status`."]],
-  ["disk-full", ["Less than 128 MiB are free on the data disk. The member uses a reserve for its log, and accepts no entries once that is used up.",
+  ["disk-full", ["Less than 128 MiB are free on the data disk. On a disk smaller than 3 GiB, the threshold is lower. The member uses a reserve for its log, and accepts no entries once that is used up.",
     "Free or add disk space now. While the reserve lasts, you can also delete keys and run `conclavectl compact REVISION`."]],
   ["disk-stalled", ["A write to the log has taken longer than half an election timeout.", "Check the member's disk."]],
   ["commit-stalled", ["The leader has committed nothing for two election timeouts. Writes wait, and leases do not age.",

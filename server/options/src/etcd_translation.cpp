@@ -219,7 +219,7 @@ Result<void> EtcdTranslation::translate_history() {
     ignore("auto-compaction-retention", "conclave does not compact by revisions, but by --history-bytes and --history-retention");
   given_.try_emplace("history-retention", std::to_string(in_milliseconds(limits::retention_max)) + "ms");
   const auto quota = given_.find("quota-bytes");
-  if (quota != given_.end() && command_line::parse_bytes(quota->second).value_or(0) > Options{}.history_bytes)
+  if (quota != given_.end() && command_line::parse_bytes(quota->second).value_or(0) > Options{}.quota_bytes)
     given_.try_emplace("history-bytes", quota->second);
   return {};
 }

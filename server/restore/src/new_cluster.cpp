@@ -6,6 +6,7 @@
 #include "conclave/base/name_hash.hpp"
 #include "conclave/codec/settings_codec.hpp"
 #include "conclave/storage/first_state.hpp"
+#include "conclave/storage/volume.hpp"
 
 namespace conclave::restore {
 
@@ -51,6 +52,7 @@ Result<void> write_member(const NewCluster& cluster, const std::string& name, co
   options.owner = {self->id, name, cluster.id, cluster.token};
   options.incarnation = self->incarnation;
   options.bootstrap = cluster.membership;
+  options.log_file_bytes = storage::file_bytes_for(storage::volume_bytes(directory));
   const raft::SnapshotMeta meta{{cluster.state.meta.applied_term, cluster.state.meta.applied}, cluster.membership, 0};
   return storage::write_first_state(options, meta, cluster.state.rows, log);
 }

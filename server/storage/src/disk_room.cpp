@@ -5,15 +5,15 @@
 namespace conclave::storage {
 namespace {
 
-/// What fast writers add before the refusal reaches them does not shrink with the volume.
-constexpr std::uint64_t low_mark_min = std::uint64_t{256} << 20;
+/// What fast writers add before the refusal reaches them must fit, however small the volume is.
+constexpr std::uint64_t low_mark_min = std::uint64_t{64} << 20;
 
 std::uint64_t bytes_above(std::uint64_t bytes, std::uint64_t mark) { return bytes - std::min(bytes, mark); }
 
 }  // namespace
 
 DiskRoom divide_disk(const DiskFacts& facts, const DiskRoom& before) {
-  const std::uint64_t low_mark = std::min(facts.low_mark, std::max(facts.capacity / 4, low_mark_min));
+  const std::uint64_t low_mark = std::min(facts.low_mark, std::max({facts.capacity / 4, 2 * facts.full_mark, low_mark_min}));
   const std::uint64_t unclaimed = bytes_above(facts.free, facts.owed);
   DiskRoom room;
   room.full = facts.free < facts.full_mark + (before.full ? facts.full_mark / 8 : 0);

@@ -45,7 +45,7 @@ class FullDisk(TestCase):
         # A start on a low disk cuts the log, which would otherwise end the alarm without any remedy.
         for member in self.cluster.members:
             member.stop()
-            resize_volume(member.directory.parent, 300)
+            resize_volume(member.directory.parent, shutil.disk_usage(member.directory).used // MIB + 16)
         self.cluster.start()
         wait_for("the logs are cut", lambda: all(len(list(member.directory.glob("log/*"))) <= 3 for member in self.cluster.members))
         self.cluster.kill()

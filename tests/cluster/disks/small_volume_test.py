@@ -13,8 +13,8 @@ from volumes import MIB, enter_mount_namespace, mount_volume
 
 
 class SmallVolume(TestCase):
-    def deploy(self, mebibytes, members=1, *flags):
-        self.cluster = cluster = Cluster(self.programs, members, ["--preallocate-bytes", "8MiB", *flags])
+    def deploy(self, mebibytes, members=1, *flags, defaults=False):
+        self.cluster = cluster = Cluster(self.programs, members, [] if defaults else ["--preallocate-bytes", "8MiB", *flags])
         for member in cluster.members:
             member.directory = mount_volume(self, str(member.peer), mebibytes) / "data"
         self.own(cluster)
@@ -98,8 +98,17 @@ class SmallVolume(TestCase):
             self.check_state()
             self.cluster.kill()
 
+    def test_overwrites_never_fill_a_small_volume_and_the_member_says_that_it_keeps_less_history(self):
+        self.deploy(256, defaults=True)
+        self.restart()
+        self.assertGreater(self.free(), 230)
+        self.assertTrue(self.fill(200_000, 300, overwrite=True))
+        self.restore()
+        self.assertTrue(self.fill(900, 100, overwrite=True))
+        self.assertIn("the history is limited by its size", self.cluster[0].output())
+
     def test_a_snapshot_needs_no_space_and_has_no_history(self):
-        self.deploy(700)
+        self.deploy(500, 1, "--history-bytes", "2GiB")
         self.restart()
         self.assertFalse(self.fill(1_000_000, overwrite=True))
         self.assertLess(self.save().stat().st_size, MIB)
@@ -136,7 +145,7 @@ class SmallVolume(TestCase):
 
     def test_no_member_stops_in_a_random_walk(self):
         (self.folder / "share").mkdir()
-        self.deploy(500, 3, "--backup-to", self.folder / "share/backup")
+        self.deploy(330, 3, "--history-bytes", "2GiB", "--backup-to", self.folder / "share/backup")
         self.restart()
         for seed in range(int(os.environ.get("SEEDS", 1))):
             dice = random.Random(seed)

@@ -59,6 +59,8 @@ def log_events():
     for source in [*TREE.glob("server/**/*.?pp"), *TREE.glob("common/http/**/*.?pp")]:
         for level, event in re.findall(r'(?:\.|->)(info|warning|error)\(\s*"([^"]+)"', read(source)):
             levels[event].add(level)
+        for level, event in re.findall(r'LogLevel::(warning), member,\s+"([^"]+)"', read(source)):
+            levels[event].add(level)
         for failure, recovery in re.findall(r'failure\w*\([\w.]*log, "([^"]+)", "([^"]+)"\)', read(source)):
             levels[failure].add("warning")
             levels[recovery].add("info")

@@ -100,3 +100,15 @@ TEST_CASE("a process knows what memory it has taken") {
   CHECK(own_memory() >= before + (60U << 20));
   CHECK(taken[taken.size() / 2] == 'x');
 }
+
+TEST_CASE("memory is low while the keys could not be deleted at once") {
+  MemoryGuard guard(
+      256 << 20, [] { return std::uint64_t{150} << 20; }, [] {});
+  guard.reserve_for_deleting(100'000, 2'000'000);
+  CHECK_FALSE(guard.poll(Instant(seconds(1))).has_value());
+  SECTION("many keys") { guard.reserve_for_deleting(800'000, 16'000'000); }
+  SECTION("long keys") { guard.reserve_for_deleting(100'000, 100'000'000); }
+  CHECK(guard.poll(Instant(seconds(2))).value().low);
+  guard.reserve_for_deleting(0, 0);
+  CHECK_FALSE(guard.poll(Instant(seconds(3))).value().low);
+}

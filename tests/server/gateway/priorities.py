@@ -59,6 +59,7 @@ def check_threads(conclaved, flags, first):
                 "passwords": {ORDINARY},
                 "lifecycle": {ORDINARY},
                 "doctor": {ORDINARY},
+                "output": {ORDINARY},
                 "state": {GIVES_WAY},
                 os.path.basename(conclaved)[:15]: {GIVES_WAY},  # WiredTiger's
             }, details=lambda: threads(pid))

@@ -1,4 +1,5 @@
 #include "disk_room.hpp"
+#include "conclave/storage/volume.hpp"
 
 #include "conclave/test/catch.hpp"
 
@@ -11,11 +12,21 @@ DiskRoom divide_mebibytes(std::uint64_t capacity, std::uint64_t free, std::uint6
 
 }  // namespace
 
-TEST_CASE("the low mark shrinks with the volume, but not below 256 MiB") {
+TEST_CASE("the low mark shrinks with the volume, but not below twice the reserve") {
   CHECK(divide_mebibytes(100'000, 511).low);
   CHECK_FALSE(divide_mebibytes(100'000, 512).low);
   CHECK_FALSE(divide_mebibytes(1200, 300).low);
   CHECK(divide_mebibytes(600, 255).low);
+}
+
+TEST_CASE("an empty member leaves most of any volume to its data") {
+  for (const std::uint64_t mebibytes : {220U, 256U, 512U, 1024U, 3072U, 100'000U}) {
+    const std::uint64_t volume = mebibytes << 20U;
+    const std::uint64_t file = file_bytes_for(volume);
+    CHECK_FALSE(divide_disk({volume, volume / 2 - 4 * file, 0, 2 * file, 512U << 20U, 2 * file}, {}).low);
+  }
+  CHECK(file_bytes_for(UINT64_MAX) == 64U << 20U);
+  CHECK(volume_bytes("not/yet/there") == volume_bytes("."));
 }
 
 TEST_CASE("what is applied and not written yet makes the disk low, but not full") {

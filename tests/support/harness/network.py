@@ -2,6 +2,7 @@
 import contextlib
 import socket
 import threading
+import time
 from collections.abc import Callable
 
 from .checks import TIMEOUT
@@ -46,12 +47,15 @@ class Connection:
 
 
 class Network:
-    """`record` keeps the responses of each connection. `break_after` breaks each connection after that many bytes of responses."""
+    """`record` keeps the responses of each connection. `break_after` breaks each connection after that many bytes of responses.
 
-    def __init__(self, record: bool = False, break_after: float = float("inf")) -> None:
+    `latency` delays each piece of data by so many seconds, in both directions.
+    """
+
+    def __init__(self, record: bool = False, break_after: float = float("inf"), latency: float = 0) -> None:
         self.connections: list[Connection] = []
         self.delayed: list[Connection] = []  # the connections that have bytes held back
-        self._record, self._break_after = record, break_after
+        self._record, self._break_after, self._latency = record, break_after, latency
         self._listeners: list[socket.socket] = []
         self._healed = threading.Event()
         self._rule: Rule | None = None
@@ -121,6 +125,8 @@ class Network:
                 else:
                     connection.note_request(data)
                 was_delayed |= self._hold_back(connection, is_response)
+                if self._latency:
+                    time.sleep(self._latency)
                 sink.sendall(data)
         # A member abandons a request whose caller has hung up. The harder case is that it runs the late request first.
         if was_delayed and connection.path and not is_response:

@@ -7,6 +7,7 @@
 #include "conclave/base/little_endian.hpp"
 #include "conclave/base/assert.hpp"
 #include "conclave/base/crc32c.hpp"
+#include "conclave/storage/volume.hpp"
 #include "generation_files.hpp"
 #include "place_reader.hpp"
 
@@ -16,8 +17,6 @@ namespace {
 constexpr std::uint64_t place_mark = 0x8000000000000001;
 constexpr std::size_t place_bytes = 32;
 
-/// The next row begins a new file when this one is so long.
-constexpr std::uint64_t file_bytes = std::uint64_t{64} << 20;
 /// So many stay open for reading.
 constexpr std::size_t open_files_max = 16;
 
@@ -46,6 +45,7 @@ Result<HistoryFiles> HistoryFiles::open(std::filesystem::path directory, std::ui
   files.noun_ = std::move(noun);
   files.directory_ = std::move(directory);
   files.generation_ = generation;
+  files.file_bytes_ = file_bytes_for(volume_bytes(files.directory_));
   if (auto done = make_generation_directory(files.directory_); !done.has_value()) return fail(done.error());
   if (auto done = files.find(newest); !done.has_value()) return fail(done.error());
   return files;
@@ -68,7 +68,7 @@ Result<void> HistoryFiles::find(std::optional<std::uint64_t> newest) {
 }
 
 HistoryPlace HistoryFiles::add(std::uint64_t key, ByteView row) {
-  if (std::exchange(last_key_, key) != key && end_ >= file_bytes && added_.size() == 0) out_ = File();  // write() has flushed it
+  if (std::exchange(last_key_, key) != key && end_ >= file_bytes_ && added_.size() == 0) out_ = File();  // write() has flushed it
   if (!out_.is_open() && added_.size() == 0) {
     CONCLAVE_ASSERT_MSG(files_.empty() || files_.back() < key, "rows of history that do not ascend");
     files_.push_back(key);
@@ -94,7 +94,7 @@ Result<void> HistoryFiles::write() {
   end_ += bytes.size();
   written_ = true;
   added_.clear();
-  if (end_ < file_bytes) return {};
+  if (end_ < file_bytes_) return {};
   written_ = false;
   return out_.sync_data();
 }

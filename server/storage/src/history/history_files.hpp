@@ -64,6 +64,8 @@ class HistoryFiles {
 
   [[nodiscard]] const std::deque<std::uint64_t>& numbers() const { return files_; }
   [[nodiscard]] bool is_appended_to(std::uint64_t number) const { return out_.is_open() && files_.back() == number; }
+  /// The next row begins a new file when the newest is so long.
+  [[nodiscard]] std::uint64_t file_bytes() const { return file_bytes_; }
   /// Nothing in this file is referred to any more; it must not be appended to.
   void erase(std::uint64_t number);
   /// Rows with smaller keys are gone from the table.
@@ -85,6 +87,7 @@ class HistoryFiles {
   std::vector<std::uint64_t> erased_;
   File out_;               // the newest of files_; none before the first row is written
   std::uint64_t end_ = 0;  // of it
+  std::uint64_t file_bytes_ = 0;
   DirectBuffer added_;
   bool begun_ = false;    // since the last flush: its name may not be durable
   bool written_ = false;  // the same of bytes in it

@@ -19,8 +19,6 @@ constexpr std::size_t releases_per_step = 2048;
 constexpr std::size_t places_per_step = 16'384;
 /// A file is evacuated when at most one in so many bytes is live. That copies a value a third of a time, on average.
 constexpr std::uint64_t evacuate_at_one_in = 4;
-/// A pass reads all places, so it must free this much, and a sixteenth of all.
-constexpr std::uint64_t evacuate_dead_bytes_min = std::uint64_t{32} << 20;
 
 bool is_large(const mvcc::KeyValuePtr& kv) { return kv && kv->value().size() >= large_value_bytes; }
 std::string id_of(const mvcc::KeyValue& kv) { return codec::sortable(kv.mod_revision().value()).append(kv.key()); }
@@ -285,7 +283,8 @@ std::set<std::uint64_t> ValueStore::files_to_evacuate(const DiskRoom& room) cons
     files.insert(number);
     chosen = {chosen.live + usage.live, chosen.total + usage.total};
   }
-  if (chosen.total - chosen.live < std::max(evacuate_dead_bytes_min, room.low ? 0 : all / 16)) return {};
+  // A pass reads all places, so it must free half a file, and a sixteenth of all.
+  if (chosen.total - chosen.live < std::max(files_.file_bytes() / 2, room.low ? 0 : all / 16)) return {};
   return files;
 }
 

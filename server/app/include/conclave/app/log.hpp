@@ -27,6 +27,9 @@ class StreamLog final : public LogSink {
   std::mutex mutex_;  // keeps lines whole
 };
 
+/// Keeps writes to `stderr` and `stdout` from blocking (conclave/posix/queued_output.hpp). Call it before a log is made of them.
+void queue_log_output(LogFormat format, const std::string& member);
+
 /// RFC 3339, with microseconds.
 [[nodiscard]] std::string time_text(std::chrono::system_clock::time_point time);
 /// The lines themselves; `time` is such a text.

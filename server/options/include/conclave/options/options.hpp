@@ -95,8 +95,8 @@ struct Options {
   std::uint64_t http_threads = 0;                ///< zero: by the number of processors
   Duration history_retention = std::chrono::hours(1);
   Duration scrub_interval = std::chrono::days(1);  ///< zero: only on request, and after damage
-  std::uint64_t history_bytes = 2ULL << 30;
-  std::uint64_t preallocate_bytes = 64ULL << 20;
+  std::uint64_t history_bytes = 0;  ///< zero: by the size of the volume
+  std::uint64_t preallocate_bytes = 0;  ///< likewise
   std::uint64_t quota_bytes = 2ULL << 30;
   std::uint64_t memory_max = 0;  ///< zero: what the system lets the process have
   std::string backup_to;        ///< a directory or s3://BUCKET/PREFIX; empty: no continuous backup
