@@ -14,6 +14,7 @@
 #include <mutex>
 #include <string_view>
 #include <thread>
+#include <type_traits>
 #include <utility>
 
 #include "conclave/base/assert.hpp"
@@ -95,8 +96,9 @@ class OutputQueue {
 /// Never destroyed, because its thread may be blocked in a write when the process ends.
 std::atomic<OutputQueue*> output_queue = nullptr;
 
-template <int Descriptor>
-std::FILE* open_queued_stream(int buffering) {
+/// glibc lets a program replace its standard streams. In musl they are constants, and stay as they are.
+template <int Descriptor, class Stream>
+void queue_stream(Stream& standard, int buffering) {
   const auto push = [](void*, const char* bytes, std::size_t count) {
     output_queue.load()->push(Descriptor, {bytes, count});
     return static_cast<::ssize_t>(count);
@@ -104,7 +106,7 @@ std::FILE* open_queued_stream(int buffering) {
   std::FILE* const stream = ::fopencookie(nullptr, "w", {nullptr, push, nullptr, nullptr});
   CONCLAVE_ASSERT(stream != nullptr);
   std::setvbuf(stream, nullptr, buffering, 0);
-  return stream;
+  if constexpr (!std::is_const_v<Stream>) standard = stream;
 }
 
 }  // namespace
@@ -116,7 +118,7 @@ void queue_standard_error(DropNotice notice) {
     const SignalsBlocked blocked;  // the thread must not take a signal that the program waits for
     std::thread(&OutputQueue::run, output_queue.load()).detach();
   }
-  stderr = open_queued_stream<STDERR_FILENO>(_IONBF);  // glibc's manual allows this assignment
+  queue_stream<STDERR_FILENO>(stderr, _IONBF);
   std::atexit(drain_output);
   std::signal(SIGABRT, [](int number) {
     drain_output();
@@ -134,7 +136,7 @@ void queue_standard_error_of(const std::string& program) {
 void queue_standard_output() {
   CONCLAVE_ASSERT(output_queue != nullptr);
   std::fflush(stdout);
-  stdout = open_queued_stream<STDOUT_FILENO>(_IOLBF);
+  queue_stream<STDOUT_FILENO>(stdout, _IOLBF);
 }
 
 void drain_output() {

@@ -183,7 +183,11 @@ bool SessionCore::Parts::is_session_idle() const {
 void SessionCore::Parts::renew_leases(std::optional<LinkId> link) {
   std::vector<LeaseId> due = leases.take_due(shared.now);
   if (due.empty()) return;
-  if (leases.size() == 1 && due.front() == session && is_session_idle() && shared.options.may_end_session()) return lose_session();
+  if (leases.size() == 1 && due.front() == session && is_session_idle() && shared.options.may_end_session()) {
+    // It would also expire, but many expiries raise an alert.
+    if (link) shared.act(Send{*link, shared.encoder.session_close(shared.next_wire_id(), session)});
+    return lose_session();
+  }
   if (!link) {
     for (const LeaseId lease : due) leases.on_renewal_failed(lease, shared.now);
     return;

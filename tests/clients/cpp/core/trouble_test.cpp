@@ -278,6 +278,7 @@ TEST_CASE("an idle session is no longer renewed, unless something depends on it"
   if (reason == "a lease") bench.core.keep_alive(LeaseId(7), seconds(600), bench.now);
   bench.run(seconds(10));
   CHECK(bench.count("renew") == (reason == "none" ? 1 : 3));
+  CHECK(bench.count("close") == (reason == "none" ? 1 : 0));
   bench.put("b");
   CHECK(bench.count("open") == (reason == "none" ? 2 : 1));
 }
