@@ -103,6 +103,10 @@ EngineCluster::EngineCluster(World& world, Network& network, RaftOracle& raft, S
     const std::int64_t drift_ppm = draw_drift(swarm, draws);
     client::SessionOptions options = draw_options(swarm, draws);
     options.endpoints.insert(options.endpoints.end(), endpoints.begin(), endpoints.end());
+    options.may_end_session = [this, endpoint] {
+      shared_.store.end_requested(shared_.clients.at(endpoint)->core().session());
+      return true;
+    };
     shared_.clients[endpoint] = std::make_unique<SimClient>(shared_, endpoint, options, drift_ppm);
     workloads_.push_back(make(shared_, *shared_.clients[endpoint], history_));
   }

@@ -27,6 +27,10 @@ class Unit {
     options_.ping_interval = seconds(4);
     options_.silence_max = seconds(8);
     options_.session_ttl = seconds(60);
+    options_.may_end_session = [this] {
+      shared_.store.end_requested(client().core().session());
+      return true;
+    };
     shared.clients[endpoint_] = std::make_unique<SimClient>(shared, endpoint_, options_, 0);
   }
   Unit(const Unit&) = delete;

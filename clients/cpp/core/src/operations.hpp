@@ -52,8 +52,10 @@ class Operations {
   [[nodiscard]] std::size_t size() const { return operations_.size(); }
   [[nodiscard]] bool has_to_send() const { return !to_send_.empty(); }
   [[nodiscard]] bool wants_session() const;
-  /// When a write last ended; nothing while one may still be repeated under its sequence.
-  [[nodiscard]] std::optional<Instant> session_idle_since() const { return outstanding_.empty() ? std::optional(last_write_) : std::nullopt; }
+  /// When a write of `session` last ended. Nothing while one may still be repeated, and until flush() has seen the session.
+  [[nodiscard]] std::optional<Instant> idle_since(LeaseId session) const {
+    return session == sequence_session_ && outstanding_.empty() ? std::optional(last_write_) : std::nullopt;
+  }
   /// Something is under way on `link`.
   [[nodiscard]] bool awaits(LinkId link) const;
   /// This request is: it was not answered, given up or cancelled.

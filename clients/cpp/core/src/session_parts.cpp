@@ -176,7 +176,7 @@ void SessionCore::Parts::open_session(LinkId link) {
 
 /// A session only remembers the outcomes of writes that may be repeated, so without such writes nothing depends on it.
 bool SessionCore::Parts::is_session_idle() const {
-  const auto since = operations.session_idle_since();
+  const auto since = operations.idle_since(session);
   return since && shared.now - *since >= shared.options.session_idle_max && !operations.wants_session();
 }
 

@@ -283,6 +283,20 @@ TEST_CASE("an idle session is no longer renewed, unless something depends on it"
   CHECK(bench.count("open") == (reason == "none" ? 2 : 1));
 }
 
+TEST_CASE("a session that opens late is not idle at once") {
+  SessionOptions options = Bench::defaults();
+  options.session_idle_max = seconds(30);
+  Bench bench(options);
+  bench.answers_pings = true;
+  bench.hello();
+  bench.put("a", seconds(1));
+  bench.run(seconds(4));
+  bench.answer_opened(bench.last("open").id);
+  bench.run(seconds(1));
+  CHECK(bench.count("close") == 0);
+  CHECK(bench.count("renew") == 1);
+}
+
 TEST_CASE("leases that began at different moments come to be renewed together") {
   Bench bench;
   bench.answers_pings = true;
