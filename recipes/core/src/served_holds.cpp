@@ -83,9 +83,15 @@ Task<Result<std::optional<Compare>>> proof_of_waiting(Attempt attempt, HoldReque
   previous.max_create = place->token().prev();
   previous.limit = 1;
   if (previous.max_create.is_zero()) co_return std::nullopt;
-  auto reading = execute<RangeResult>(*attempt.store, newest(std::move(previous)), call);
-  const auto found = co_await std::move(reading);
-  if (!found) co_return fail(found.error());
+  // Both in one read: another attempt may have withdrawn the place before its predecessors went.
+  Read read;
+  read.query = Txn().when(Compare::create_revision_is(place->key(), place->token())).then(std::move(previous));
+  auto reading = execute<TxnResult>(*attempt.store, std::move(read), call);
+  auto seen = co_await std::move(reading);
+  if (!seen) co_return fail(seen.error());
+  if (!seen->succeeded) co_return Compare::missing(place->key());
+  const auto found = result_at<RangeResult>(seen->results, 0);
+  if (!found) co_return unexpected_response();
   if (found->kvs.empty()) co_return std::nullopt;
   co_return Compare::create_revision_is(found->kvs[0].key, found->kvs[0].create_revision);
 }
