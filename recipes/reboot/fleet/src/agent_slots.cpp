@@ -56,14 +56,15 @@ Task<Result<bool>> Agent::look_behind(Self self, Call call) {
 }
 
 /// Removes the machine's old identity from its old group, where it would count as unhealthy. Its presence there must expire first.
+/// The first try does not wait for that, because the machine may reboot again soon, and the next daemon knows nothing of this.
 Detached Agent::forget_behind(Self self, Group group, std::string machine) {
   Store& store = group.store();
-  for (int tries = 0; tries < forget_tries_max && !self->stop_->raised(); ++tries) {
-    auto resting = pause(store, self->options_.presence_ttl, Call{Instant::max(), self->stop_});
-    (void)co_await std::move(resting);
+  for (int tries = 0; tries <= forget_tries_max && !self->stop_->raised(); ++tries) {
     auto forgetting = group.forget(machine, "locksmithd", Call{store.now() + seconds(10), self->stop_});
     Result<bool> forgotten = co_await std::move(forgetting);
     if (forgotten) co_return;
+    auto resting = pause(store, self->options_.presence_ttl, Call{Instant::max(), self->stop_});
+    (void)co_await std::move(resting);
   }
 }
 
