@@ -178,14 +178,16 @@ TEST_CASE("the zones world keeps its rules, and really removes, replaces, rejoin
 TEST_CASE("the disasters world keeps its rules, and really recovers, refuses, yields and evicts", "[long]") {
   SiteReport report;
   const Scenario counted = [&](World& world, const RunOptions& options) { run_disasters(world, options, report); };
-  for (std::uint64_t seed = 1; seed <= 280; ++seed) {
+  const auto rarest = [&] {
+    return std::min({report.from_members, report.from_backups, report.unattended, report.refusals, report.yields, report.contests, report.evictions,
+                     report.choices, report.repairs, report.machine_losses, report.clients_moved});
+  };
+  // Which seeds meet which case changes with any change to the timing of a member.
+  for (std::uint64_t seed = 1; seed <= 280 || (seed <= 400 && rarest() < 20); ++seed) {
     CAPTURE(seed);
     REQUIRE(run_once(counted, seed, RunOptions{}).violation.value_or("") == "");
   }
-  for (const std::uint64_t count :
-       {report.from_members, report.from_backups, report.unattended, report.refusals, report.yields, report.contests, report.evictions,
-        report.choices, report.repairs, report.machine_losses, report.clients_moved})
-    CHECK(count >= 20);
+  CHECK(rarest() >= 20);
   for (const std::uint64_t count : {report.forced, report.drills, report.restores_recovered}) CHECK(count >= 5);
   CHECK(report.given_up_by_mode.size() == 8);
   CHECK(report.clients_stranded * 10 <= report.clients_moved);
