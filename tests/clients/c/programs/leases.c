@@ -63,11 +63,11 @@ static void kept_until_it_is_revoked(conclave_client* client) {
   options.on_state = on_state;
   options.user = &mine;
   conclave_lease* lease = NULL;
-  WORKS(conclave_lease_open(client, 10000, &options, 20000, &lease, &error));
+  WORKS(conclave_lease_open(client, 30000, &options, 20000, &lease, &error));
   const conclave_lease_id id = conclave_lease_id_of(lease);
-  CHECK(id != 0 && conclave_lease_ttl_ms(lease) == 10000);
+  CHECK(id != 0 && conclave_lease_ttl_ms(lease) == 30000);
   CHECK(conclave_lease_state_of(lease) == CONCLAVE_LEASE_ALIVE);
-  CHECK(conclave_lease_certain_for_ms(lease) > 5000 && conclave_lease_certain_for_ms(lease) < 10000);
+  CHECK(conclave_lease_certain_for_ms(lease) > 15000 && conclave_lease_certain_for_ms(lease) < 30000);
   put_on(client, "l/kept", id);
 
   conclave_reply* reply = NULL;
@@ -75,7 +75,7 @@ static void kept_until_it_is_revoked(conclave_client* client) {
   const conclave_lease_info* info = conclave_reply_lease(reply, 0);
   CHECK(info->id == id && strcmp(info->owner, "me") == 0 && strcmp(info->note, "a test") == 0 && !info->session);
   CHECK(info->key_count == 1 && info->keys_size == 1 && same(info->keys[0], "l/kept"));
-  CHECK(info->remaining_ms > 0 && info->remaining_ms <= 10000);
+  CHECK(info->remaining_ms > 0 && info->remaining_ms <= 30000);
   conclave_reply_free(reply);
 
   bool listed = false;
@@ -151,10 +151,10 @@ static void on_open(void* user, const conclave_error* error, conclave_lease* lea
 static void opened_by_a_callback(conclave_client* client) {
   opened mine;
   box_init(&mine.box);
-  CHECK(conclave_lease_open_async(client, 10000, NULL, 20000, on_open, &mine) == CONCLAVE_OK);
+  CHECK(conclave_lease_open_async(client, 30000, NULL, 20000, on_open, &mine) == CONCLAVE_OK);
   box_await(&mine.box, 1);
   CHECK(mine.error.code == CONCLAVE_OK && conclave_lease_state_of(mine.lease) == CONCLAVE_LEASE_ALIVE);
-  CHECK(conclave_lease_certain_for_ms(mine.lease) > 5000);
+  CHECK(conclave_lease_certain_for_ms(mine.lease) > 15000);
   conclave_lease_free(mine.lease);
   CHECK(conclave_lease_open_async(client, 1, NULL, 20000, on_open, &mine) == CONCLAVE_OK);
   box_await(&mine.box, 2);
@@ -183,9 +183,10 @@ static void a_lease_may_outlive_its_client(const char* endpoints) {
 int main(int argc, char** argv) {
   CHECK(argc == 2);
   conclave_client* const client = open_client(argv[1]);
+  /* First, because a kept lease counts from the call that opens it, and a program's first call takes seconds under valgrind. */
+  leases_that_nobody_keeps(client);
   kept_until_it_is_revoked(client);
   freeing_revokes_and_releasing_does_not(client);
-  leases_that_nobody_keeps(client);
   opened_by_a_callback(client);
   a_lease_of_a_century_is_alive(client);
   CHECK(conclave_client_free(client) == CONCLAVE_OK);
