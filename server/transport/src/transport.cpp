@@ -19,8 +19,7 @@
 namespace conclave::transport {
 namespace {
 
-/// Socket handlers in one pass, so that a flood on the sockets cannot keep the engine from running.
-constexpr int handlers_per_pass_max = 4096;
+/// So that a flood on the sockets cannot keep the engine from running.
 constexpr Duration socket_time_per_pass_max = milliseconds(2);
 /// However far the next deadline is, the loop looks up this often.
 constexpr Duration sleep_max = seconds(1);
@@ -121,10 +120,12 @@ void Transport::Parts::wait_for_signal() {
   });
 }
 
+/// The clock is read after every handler, because one step of a TLS handshake can take the whole time. If several delayed the
+/// responses, further clients would take the member for silent, and answer with further handshakes.
 void Transport::Parts::drain_sockets() {
   const Instant until = clock() + socket_time_per_pass_max;
-  for (int i = 0; i < handlers_per_pass_max && hub.io.poll_one() != 0; ++i) {
-    if ((i & 63) == 63 && clock() >= until) return;
+  while (hub.io.poll_one() != 0) {
+    if (clock() >= until) return;
   }
 }
 

@@ -1,4 +1,7 @@
 /// Whether the sockets or what happened in this process comes first.
+#include <algorithm>
+#include <asio/io_context.hpp>
+#include <asio/post.hpp>
 #include <cstdint>
 #include <memory>
 #include <thread>
@@ -70,7 +73,39 @@ class Follower final : public transport::Driven {
   bool asked_again_ = false;
 };
 
+/// Queues handlers that each take as long as a TLS handshake does on a slow processor.
+class SlowHandlers final : public transport::Driven {
+ public:
+  int most_in_one_pass() {
+    auto opened = transport::Transport::open(config_of(1), log_);
+    if (!opened.has_value()) FAIL(opened.error().message());
+    for (int i = 0; i < left_; ++i) asio::post((*opened)->io(), [this] { compute(); });
+    REQUIRE((*opened)->run(*this));
+    return most_;
+  }
+
+ private:
+  void compute() {
+    const Instant until = transport::Transport::clock() + milliseconds(3);
+    while (transport::Transport::clock() < until) std::this_thread::yield();
+    --left_;
+    most_ = std::max(most_, ++in_pass_);
+  }
+  void deliver(engine::Event) override {}
+  void run_once(Instant) override { in_pass_ = 0; }
+  [[nodiscard]] Instant next_deadline() const override { return {}; }
+  [[nodiscard]] bool finished() const override { return left_ == 0; }
+  [[nodiscard]] transport::MemberNow now() const override { return {}; }
+
+  RecordingLog log_;
+  int left_ = 20;
+  int in_pass_ = 0;
+  int most_ = 0;
+};
+
 }  // namespace
+
+TEST_CASE("the engine runs between slow socket handlers") { CHECK(SlowHandlers().most_in_one_pass() == 1); }
 
 TEST_CASE("a follower deals with its own news before it looks at its sockets") {
   CHECK(Follower().run() == std::vector<Pass>{{Heard::own_news}, {Heard::request}});
