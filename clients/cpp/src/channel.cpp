@@ -153,6 +153,7 @@ void Channel::on_connect(std::size_t index, const asio::error_code& error) {
 }
 
 void Channel::start_tls() {
+  handlers_.handshake_started();
   const std::string& name = tls_->server_name.empty() ? host_ : tls_->server_name;
   secure_.emplace(socket_, tls_->context->connecting(name).release());
   secure_->async_handshake(asio::ssl::stream_base::client, [self = shared_from_this()](const asio::error_code& error) {

@@ -36,6 +36,7 @@ class Channel : public std::enable_shared_from_this<Channel> {
     std::function<void(const protocol::Frame&)> frame;
     std::function<void()> frames_end;          ///< after the last frame of what was read at once
     std::function<void(const Error&)> closed;  ///< once; not after close()
+    std::function<void()> handshake_started = [] {};
   };
 
   Channel(asio::io_context& io, net::Lookups& lookups, std::shared_ptr<TlsSetup> tls, Handlers handlers);

@@ -343,6 +343,7 @@ void Client::Impl::connect(const client::Connect& to) {
   const client::LinkId link = to.link;
   client::Channel::Handlers handlers;
   handlers.resolved = [this, endpoint = to.endpoint](net::Lookups::Endpoints& addresses) { rotate(endpoint, addresses); };
+  handlers.handshake_started = [this, link] { core->on_handshake_started(link); };
   handlers.connected = [this, link] {
     core->on_connected(link, now());
     pump();

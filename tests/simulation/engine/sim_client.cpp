@@ -213,6 +213,7 @@ void SimClient::connected(std::uint64_t number) {
   if (!door.is_open()) return lost(number);
   link.up = true;
   link.connection = door.accept(endpoint_, number);
+  if (endpoint_ % 2 == 0) core_->on_handshake_started(client::LinkId(number % links_of_a_life));  // as with TLS
   core_->on_connected(client::LinkId(number % links_of_a_life), now());
   pump();
 }

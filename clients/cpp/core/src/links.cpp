@@ -15,6 +15,7 @@ constexpr Duration abandoned_max = seconds(3);
 constexpr Duration second_try_after = milliseconds(250);  // a member that is slower is not waited for alone
 constexpr Duration outage_told_after = seconds(1);        // a change of leader or a restart is none
 constexpr Duration same_address_again_after = milliseconds(500);
+constexpr Duration same_member_again_after = seconds(4);  // its machine may have restarted without closing the connection
 constexpr Duration revision_asked_every = milliseconds(50);
 constexpr Duration zone_awaited_for = milliseconds(250);
 constexpr Duration leader_wanted_for = seconds(5);
@@ -26,8 +27,12 @@ constexpr Duration overdue_max = seconds(30);  // longer than a member waits for
 // client should have arrived at one of them by then.
 constexpr Duration waiting_ping_after = milliseconds(250);
 constexpr Duration silent_after = milliseconds(750);
-// A large request on a slow network looks like silence, too. Its repeat must get the whole of silence_max.
+// A large request on a slow network looks like silence, too. Its repeat must get the whole of silence_max. So must a member that is
+// short of processor time, because each search for another one costs all members handshakes.
 constexpr Duration patient_for = seconds(5);
+// If all clients closed their links during a stall of the whole cluster, their handshakes would cause the next stall.
+constexpr Duration costly_link_grace = seconds(10);
+constexpr Duration costly_return_within = seconds(30);  // nor may they all return together to a leader that was silent
 }  // namespace
 
 std::optional<LinkId> Links::serving() const { return main_ ? std::optional(main_->id) : std::nullopt; }
@@ -52,14 +57,15 @@ std::vector<std::string> Links::endpoints_to_try() const {
 Instant Links::free_from(const std::string& endpoint) const {
   const bool serves = main_ && main_->endpoint == endpoint;
   std::size_t in_use = serves ? 1 : 0;
-  Instant newest = serves ? stalled_from().value_or(shared_.now) : Instant{};
+  const auto pause = [](bool at_member) { return at_member ? same_member_again_after : same_address_again_after; };
+  Instant again = serves ? stalled_from().value_or(shared_.now) + pause(main_->costly && addresses_.size() > 1) : Instant{};
   for (const Attempt& attempt : attempts_) {
     if (attempt.endpoint != endpoint) continue;
     ++in_use;
-    newest = std::max(newest, attempt.since);
+    again = std::max(again, attempt.since + pause(attempt.at_member));
   }
   if (in_use < address_count(endpoint)) return {};
-  return shared_.options.fail_fast ? Instant::max() : newest + same_address_again_after;
+  return shared_.options.fail_fast ? Instant::max() : again;
 }
 
 /// Only after next_try() has found that there is one.
@@ -118,8 +124,10 @@ void Links::on_waiting(bool waiting) {
 
 /// When the serving member counts as silent, unless it answers before.
 std::optional<Instant> Links::silent_from() const {
-  if (!main_ || !main_->unanswered_since) return std::nullopt;
-  return std::max(*main_->unanswered_since + silent_after, patient_until_);
+  if (!main_) return std::nullopt;
+  const Instant latest = main_->last_received + shared_.options.silence_max;
+  if (!main_->unanswered_since) return latest;
+  return std::min(latest, std::max(*main_->unanswered_since + silent_after, patient_until_));
 }
 
 /// When to look for a member to replace the serving one, because that is silent or lets requests wait for a leader.
@@ -271,10 +279,15 @@ void Links::allow_for_own_pause() {
   }
 }
 
+/// A costly link that is silent stays for a while, unless another one takes over.
+Instant Links::dead_from(const Link& link) const {
+  const bool stays = link.costly && serving() == link.id && !shared_.options.fail_fast;
+  return link.last_received + shared_.options.silence_max + (stays ? costly_link_grace : Duration());
+}
+
 /// Why a link is to be given up: it is silent, or it retired long ago.
 std::optional<Error> Links::fault_of(const Link& link) const {
-  if (shared_.now - link.last_received >= shared_.options.silence_max)
-    return Error{Errc::connection_lost, link.endpoint + " stopped responding"};
+  if (is_due(dead_from(link))) return Error{Errc::connection_lost, link.endpoint + " stopped responding"};
   if (retired_ && retired_->id == link.id && shared_.now >= link.until)
     return Error{Errc::connection_lost, link.endpoint + " did not respond to all pending requests"};
   return std::nullopt;
@@ -282,7 +295,10 @@ std::optional<Error> Links::fault_of(const Link& link) const {
 
 void Links::check(const std::optional<Link>& link) {
   if (!link) return;
-  if (const std::optional<Error> fault = fault_of(*link)) cut(link->id, *fault);
+  if (const std::optional<Error> fault = fault_of(*link)) return cut(link->id, *fault);
+  if (useless_since_ || !is_due(link->last_received + shared_.options.silence_max)) return;
+  note_use(false);
+  shared_.last_link_error = link->endpoint + " stopped responding";
 }
 
 /// Ends the attempts that take too long, and those for a replacement that the serving member no longer needs.
@@ -298,12 +314,13 @@ void Links::check_attempts() {
   }
 }
 
-/// The attempt counts as failed, but one for each endpoint stays open. Otherwise a distant or overloaded member, whose every
-/// handshake takes longer than the connect timeout, could never be reached.
+/// The attempt counts as failed, but it stays open if it waits at a member or is the first for its endpoint. Otherwise a distant or
+/// overloaded member, whose every handshake takes longer than the connect timeout, could never be reached.
 void Links::time_out(const Attempt& attempt) {
   const Error why{Errc::not_sent, attempt.endpoint + " did not respond within the connect timeout"};
   const auto stays_open = [&](const Attempt& one) { return one.overdue && one.endpoint == attempt.endpoint; };
-  if (shared_.options.fail_fast || attempt.hello || std::ranges::any_of(attempts_, stays_open)) return cut(attempt.id, why);
+  const bool is_spare = !attempt.at_member && std::ranges::any_of(attempts_, stays_open);
+  if (shared_.options.fail_fast || attempt.hello || attempt.overdue || is_spare) return cut(attempt.id, why);
   Attempt& kept = *find_attempt(attempt.id);
   kept.overdue = true;
   kept.until = shared_.now + overdue_max;
@@ -412,6 +429,7 @@ void Links::move_if_useful() {
 }
 
 void Links::want_leader() {
+  next_move_ = std::min(next_move_, shared_.now + move_pause);
   if (shared_.options.zone.empty()) return;
   if (shared_.now >= leader_wanted_until_) next_move_ = shared_.now;
   leader_wanted_until_ = shared_.now + leader_wanted_for;
@@ -422,6 +440,14 @@ bool Links::looks_for_zone() {
   if (!zone_deadline_) zone_deadline_ = shared_.now + zone_awaited_for;
   const auto leads_there = [this](const Attempt& attempt) { return is_in_zone(attempt.target); };
   return shared_.now < *zone_deadline_ && (addresses_.empty() || std::ranges::any_of(attempts_, leads_there));
+}
+
+/// One or two unknown addresses may be load balancers, which also accept connections for a member that is dead.
+void Links::on_handshake_started(LinkId id) {
+  Attempt* const attempt = find_attempt(id);
+  if (attempt == nullptr) return;
+  const auto is_there = [&](const auto& member) { return member.second == attempt->endpoint; };
+  attempt->at_member = targets() >= 3 || std::ranges::count_if(addresses_, is_there) == 1;
 }
 
 void Links::on_connected(LinkId id) {
@@ -509,12 +535,15 @@ void Links::take_over(const Attempt& attempt, const protocol::ServerHello& hello
   if (main_) next_move_ = shared_.now + move_pause;
   if (is_due(stalled_from())) {
     avoid(main_->member, failed_avoided_for);
+    if (main_->costly && is_due(silent_from())) next_move_ = shared_.now + shared_.prng.between(move_pause, costly_return_within);
     if (is_due(silent_from())) patient_until_ = shared_.now + patient_for;
     retire(LinkNews::Kind::stalled, retired_max);
   } else if (main_) {
     retire(LinkNews::Kind::retired, retired_max);
   }
+  if (attempt.at_member && shared_.now - attempt.since >= silent_after) patient_until_ = shared_.now + patient_for;
   main_ = Link{attempt.id, attempt.endpoint, hello.member, hello.features, false, shared_.now, shared_.now};
+  main_->costly = attempt.at_member;
   ++connections_;
   requests_max_ = std::max<std::uint32_t>(1, hello.requests_max);
   if (!hello.leader.is_zero()) return on_leader(hello.leader);
@@ -585,7 +614,8 @@ std::optional<Instant> Links::next_deadline() const {
   for (const std::optional<Link>* link : {&main_, &retired_}) {
     if (!*link) continue;
     consider(next_ping(**link));
-    consider((*link)->last_received + shared_.options.silence_max);
+    const Instant silent = (*link)->last_received + shared_.options.silence_max;
+    consider(silent > shared_.now ? silent : dead_from(**link));
   }
   return earliest;
 }

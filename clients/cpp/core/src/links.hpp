@@ -35,6 +35,7 @@ class Links {
 
   void on_time();
   void on_resolved(const std::string& endpoint, std::size_t addresses) { address_counts_[endpoint] = addresses; }
+  void on_handshake_started(LinkId link);
   void on_connected(LinkId link);
   /// Handles handshake, ping and farewell frames; for others only notes that the link lives.
   void on_control_frame(LinkId link, const protocol::Frame& frame);
@@ -99,6 +100,7 @@ class Links {
     std::optional<Instant> ask_at{};
     Lineage foreign{};  ///< the other cluster that has answered, if any
     bool overdue = false;  ///< the connect timeout has passed; it holds up no other attempt, but may still succeed
+    bool at_member = false;  ///< its TLS handshake waits at a member, where another one would only queue behind it
   };
   struct Link {
     LinkId id;
@@ -112,6 +114,7 @@ class Links {
     std::optional<Instant> waiting_since{};     ///< responses have been due without a break; restarts when the leader is lost
     std::optional<Instant> unanswered_since{};  ///< a response was due then, and nothing has been received since
     Instant until{};                            ///< retired: for how long at most
+    bool costly = false;                        ///< a replacement would cost a member a TLS handshake
   };
 
   void start(const std::string& endpoint, MemberId target);
@@ -134,6 +137,7 @@ class Links {
   void on_attempt_failed(const Attempt& attempt, const Error& why);
   void fail_attempt(const Error& why, bool lasted);
   void back_off();
+  [[nodiscard]] Instant dead_from(const Link& link) const;
   [[nodiscard]] std::optional<Error> fault_of(const Link& link) const;
   void check(const std::optional<Link>& link);
   void check_attempts();

@@ -90,6 +90,8 @@ void SessionCore::on_resolved(const std::string& endpoint, std::size_t addresses
   parts_->unsettled = true;
 }
 
+void SessionCore::on_handshake_started(LinkId link) { parts_->links.on_handshake_started(link); }
+
 void SessionCore::on_connected(LinkId link, Instant now) {
   parts_->shared.now = std::max(parts_->shared.now, now);
   parts_->links.on_connected(link);

@@ -1,3 +1,5 @@
+#include <algorithm>
+
 #include "conclave/test/catch.hpp"
 #include "fake_server.hpp"
 
@@ -150,6 +152,78 @@ TEST_CASE("a name whose first three addresses are silent leads to the fourth wit
   bench.hello(4, 4);
   CHECK(bench.core.connected());
   CHECK(bench.links.size() == 1);
+}
+
+TEST_CASE("members that are slow to finish a TLS handshake get few further ones") {
+  const bool balanced = GENERATE(false, true);
+  Bench bench(balanced ? behind_one_name() : Bench::defaults());
+  const auto run = [&](Duration time) {
+    for (const Instant until = bench.now + time; bench.now < until; bench.run(milliseconds(10))) bench.core.on_handshake_started(bench.link);
+  };
+  run(milliseconds(3'900));
+  CHECK(bench.connects.size() == (balanced ? 8 : 3));
+  run(seconds(4));
+  if (!balanced) CHECK(bench.connects.size() == 6);
+  run(seconds(100));
+  CHECK(bench.links.size() <= 27);
+  bench.hello();
+  CHECK(bench.links.size() == 1);
+}
+
+TEST_CASE("a member whose TLS handshake was slow is not left for one slow response") {
+  const bool slow = GENERATE(false, true);
+  Bench bench;
+  const LinkId first = bench.link;
+  bench.core.on_handshake_started(first);
+  bench.run(milliseconds(slow ? 1'000 : 100));
+  bench.over(first, [&] { bench.hello(); });
+  const std::size_t before = bench.connects.size();
+  bench.put("a");
+  bench.run(seconds(2));
+  CHECK((bench.connects.size() == before) == slow);
+}
+
+TEST_CASE("a TLS connection outlasts a stall of all members, which is still reported") {
+  Bench bench;
+  const LinkId first = bench.link;
+  bench.core.on_handshake_started(first);
+  bench.hello();
+  bench.run(milliseconds(3'010));
+  REQUIRE(bench.connects.size() == 2);
+  bench.run(seconds(2));
+  REQUIRE(bench.outages.size() == 1);
+  CHECK_THAT(bench.outages.back().why, Catch::Contains("stopped responding"));
+  REQUIRE_FALSE(bench.is_closed(first));
+  SECTION("its member responds first") {
+    bench.over(first, [&] { bench.say_leader(); });
+    CHECK(bench.links.size() == 1);
+    CHECK_FALSE(bench.is_closed(first));
+    CHECK(bench.outages.back().over);
+  }
+  SECTION("another member responds first") {
+    bench.hello(2, 2);
+    CHECK(bench.is_closed(first));
+    CHECK(bench.outages.back().over);
+  }
+  SECTION("none responds") {
+    bench.run(seconds(8));
+    CHECK(bench.is_closed(first));
+  }
+}
+
+TEST_CASE("a silent leader gets no further TLS handshake at once, and its client returns later") {
+  Bench bench;
+  const std::string leader = bench.connects.front();
+  bench.core.on_handshake_started(bench.link);
+  bench.hello();
+  bench.answer_members(bench.last("members").id, {{1, leader}, {2, "m2:1"}});
+  bench.put("a");
+  bench.run(seconds(4));
+  bench.hello(2, 1);
+  CHECK(std::ranges::count(bench.connects, leader) == 1);
+  bench.answers_pings = true;
+  bench.run(seconds(31));
+  CHECK(bench.connects.back() == leader);
 }
 
 }  // namespace conclave::client::test

@@ -40,7 +40,7 @@ struct SessionOptions {
   /// Asked for each login with a password, so that it may have changed. Empty: a certificate proves who asks.
   std::function<Result<std::string>()> password;
   std::string zone{};  ///< with follow_leader: prefer the members of this zone to the leader; empty: none
-  /// A client that keeps no lease and has sent no write for so long lets its session expire. Its next write opens another.
+  /// A client that keeps no lease and has sent no write for so long closes its session. Its next write opens another.
   Duration session_idle_max = std::chrono::minutes(2);
   std::function<bool()> may_end_session = [] { return true; };  ///< asked just before that
 };
@@ -120,6 +120,8 @@ class SessionCore {
   // --- The network ----------------------------------------------------------------------------------------------------------------
   /// The host of `endpoint` has so many addresses. The glue tries another one with each Connect, so each counts as an endpoint.
   void on_resolved(const std::string& endpoint, std::size_t addresses);
+  /// The TCP connection is up, and its TLS handshake begins.
+  void on_handshake_started(LinkId link);
   /// The link is up, TLS included; the core sends its hello.
   void on_connected(LinkId link, Instant now);
   void on_frame(LinkId link, const protocol::Frame& frame, Instant now);
