@@ -53,6 +53,22 @@ TEST_CASE("a leader without a quorum grants no linearizable read, but serves its
   CHECK(value_of(bench.response(leader, local)) == "1");
 }
 
+TEST_CASE("a read waits for a leader that is no slower than a long election timeout allows") {
+  Bench bench(3, [](Config& config) { config.election_timeout = seconds(5); });
+  bench.run(seconds(20));
+  const std::size_t leader = bench.elect();
+  const std::size_t follower = (leader + 1) % 3;
+  bench.write(leader, "put a 1");
+  bench.run(milliseconds(300));
+  bench[leader].paused = true;
+  const RequestId get = bench.get(follower, "a");
+  bench.run(seconds(4));
+  REQUIRE(bench.reply(follower, get) == nullptr);
+  bench[leader].paused = false;
+  bench.run(seconds(1));
+  CHECK(value_of(bench.response(follower, get)) == "1");
+}
+
 TEST_CASE("a read for at least a revision waits until the member has it") {
   Bench bench(1);
   bench.elect();

@@ -306,10 +306,13 @@ std::optional<Result<mvcc::ResponseBody>> Reads::read_at_once(const ReadRequest&
   return unless_long(std::move(result));
 }
 
+/// A refusal sends the client to another member. That only adds load while the leader is no slower than its election timeout allows.
 void Reads::expire_patience() {
+  const Config& config = context_.config;
+  const Duration patience = std::max(config.forward_patience, context_.core.leader() ? 2 * config.election_timeout : Duration());
   const auto expire = [&](Group& group, Errc code, const char* text) {
     for (auto it = group.begin(); it != group.end();) {
-      if (context_.now - it->since < context_.config.forward_patience) {
+      if (context_.now - it->since < patience) {
         ++it;
         continue;
       }
