@@ -155,7 +155,8 @@ void Engine::Parts::work() {
     if (!carry_out_ready()) break;
   }
   allow_on_disk();
-  if (is_apply_blocked() && context.machine->meta().applied_term == context.core.term()) reads.confirm_unapplied();
+  // During an install, the log lacks entries that the state has not applied.
+  if (is_apply_blocked() && !installing) reads.confirm_unapplied();
   if (long_apply) return;
   proposals.forward_queued();
   reads.answer();

@@ -151,7 +151,7 @@ void Engine::Parts::handle_request(ClientAsked& asked) {
     return;
   }
   std::visit(Overload{
-                 [&](LoginRequest& login) { accounts.login(connection, request, std::move(login)); },
+                 [&](LoginRequest& login) { accounts.login(connection, request, std::move(login), long_apply != nullptr); },
                  [&](AccessRequest& change) { accounts.change(connection, request, std::move(change)); },
                  [&](WriteRequest& write) {
                    const std::uint64_t flow = context.usage.flow_of(connection, asked.port);

@@ -1,5 +1,7 @@
 #include "long_apply.hpp"
 
+#include <algorithm>
+
 #include "conclave/base/assert.hpp"
 #include "parts.hpp"
 
@@ -100,9 +102,16 @@ bool Engine::Parts::keeps_leases_alive(const Event& event) const {
     return std::holds_alternative<LeaseQuery>(said->message) || std::holds_alternative<LeaseAnswer>(said->message);
   const auto* const asked = std::get_if<ClientAsked>(&event);
   if (asked == nullptr || !context.clients.contains(asked->connection)) return std::holds_alternative<ClientConnected>(event);
-  // The gateway replaces its connections each minute. Its login is their first request, so it overtakes nothing.
-  if (const auto* login = std::get_if<LoginRequest>(&asked->body))
-    return login->user.empty() && context.usage.client_of(asked->connection)->usage.protocol != ClientProtocol::native;
+  if (const auto* login = std::get_if<LoginRequest>(&asked->body)) {
+    // The gateway replaces its connections each minute. Its login is their first request, so it overtakes nothing.
+    if (context.usage.client_of(asked->connection)->usage.protocol != ClientProtocol::native) return login->user.empty();
+    // A native holder logs in again when it moves here. Requests that it sent before must keep their identity.
+    const auto is_earlier_request = [&](const Event& other) {
+      const auto* const earlier = std::get_if<ClientAsked>(&other);
+      return earlier != nullptr && earlier->connection == asked->connection;
+    };
+    return accounts.accepts_locally(asked->connection, *login) && std::ranges::none_of(deferred, is_earlier_request);
+  }
   const auto* const write = std::get_if<WriteRequest>(&asked->body);
   return write != nullptr && write->is_renewal && write->accepts_ages && !write->has_session;
 }

@@ -18,7 +18,12 @@ class Secured {
   explicit Secured(const std::string& secret = "secret", bool old_member = false)
       : members(old_member ? 4 : 3),
         bench(
-            members, [&](Config& config) { config.login_secret = secret; }, old_member ? 1 : 0, true) {
+            members,
+            [&](Config& config) {
+              config.login_secret = secret;
+              config.long_apply_keys = 5;
+            },
+            old_member ? 1 : 0, true) {
     if (old_member) announce_fifth(MachineVersion(4));
     leader = bench.elect();
     follower = (leader + 1) % 3;
@@ -318,6 +323,34 @@ TEST_CASE("an old password that a member without a leader accepts gives nothing 
   CHECK(cluster.bench.refusal(alone, read) == Errc::unauthenticated);
   CHECK(cluster.bench.refusal(alone, put).has_value());
   CHECK(cluster.bench[cluster.leader].engine->machine().key_count() == 0);
+}
+
+TEST_CASE("during a long entry a token or a certificate logs in, but overtakes no request") {
+  Secured cluster;
+  const std::size_t node = cluster.follower;
+  const std::string token = cluster.log_in(cluster.leader);
+  cluster.change_ann(mvcc::AccessVerb::user_add);
+  cluster.connect_with_certificate(node, "ann");
+  for (int key = 0; key < 10; ++key) {
+    cluster.bench.write(cluster.leader, "put k" + std::to_string(key) + " x");
+    cluster.finish();
+  }
+  cluster.bench.write(cluster.leader, "scan");
+  cluster.bench.run(milliseconds(200));
+  REQUIRE(cluster.bench[node].engine->is_applying_long());
+  const auto logs_in = [&](const LoginRequest& login) {
+    const RequestId request = cluster.bench.ask(node, login);
+    cluster.finish();
+    return cluster.logged_in(node, request) != nullptr;
+  };
+  SECTION("a token") { CHECK(logs_in({{}, {}, token})); }
+  SECTION("a certificate") { CHECK(logs_in({"ann", {}, {}})); }
+  SECTION("another user's certificate") { CHECK_FALSE(logs_in({"root", {}, {}})); }
+  SECTION("a wrong token") { CHECK_FALSE(logs_in({{}, {}, token + "0"})); }
+  SECTION("after a write") {
+    cluster.bench.write(node, "put a 1");
+    CHECK_FALSE(logs_in({{}, {}, token}));
+  }
 }
 
 TEST_CASE("a certificate does not replace a password") {

@@ -150,4 +150,22 @@ TEST_CASE_METHOD(RenewalBench,
   CHECK(age_of(follower, LeaseId(12345)) == std::nullopt);
 }
 
+TEST_CASE_METHOD(RenewalBench, "a leader that is elected during a long entry gives the ages of leases") {
+  const LeaseId lease = grant(10);
+  const LeaseId revoked = grant(30);
+  bench.run(seconds(2));
+  bench.write(leader, "scan");
+  bench.write(leader, "revoke " + to_string(revoked));
+  bench.run(milliseconds(200));
+  bench[leader].cut_off = true;
+  bench.run(seconds(4));
+  for (const std::size_t node : {follower, (leader + 2) % 3}) {
+    REQUIRE(bench[node].engine->is_applying_long());
+    const auto age = age_of(node, lease);
+    REQUIRE(age.has_value());
+    CHECK((*age >= seconds(2) && *age <= seconds(3)));
+    CHECK(age_of(node, revoked) == seconds(30));
+  }
+}
+
 }  // namespace conclave::engine::test

@@ -29,8 +29,13 @@ void Accounts::on_closed(ConnectionId connection) {
 
 // --- Logins ---
 
+bool Accounts::accepts_locally(ConnectionId connection, const LoginRequest& login) const {
+  if (!login.token.empty()) return tokens_.verify(login.token).has_value() && !(tokens_.issues_legacy() && tokens_.legacy_may_be_over());
+  return login.password.empty() && context_.machine->user(login.user) != nullptr && certificates_.logs_in_as(connection, login.user);
+}
+
 /// A member may not have applied a new user or password yet, so it makes a linearizable read before it rejects a login.
-void Accounts::login(ConnectionId connection, RequestId request, LoginRequest login) {
+void Accounts::login(ConnectionId connection, RequestId request, LoginRequest login, bool locally) {
   if (!login.token.empty()) return login_by_token(connection, request, std::move(login.token));
   if (login.user.empty()) return reply_current_user(connection, request);
   // If access control was never configured, the password is ignored even without a leader.
@@ -38,9 +43,8 @@ void Accounts::login(ConnectionId connection, RequestId request, LoginRequest lo
     return accept_unverified(connection, request, login.user);
   // A password that has since been changed gains only this member's old state: every later request is checked against the
   // credential, and whatever needs a leader is checked on a current state.
-  if (context_.machine->access().enabled &&
-      ((context_.health.is_leaderless() && !context_.core.leader()) || proposals_.is_quorum_exhausted()))
-    return check_password(connection, request, login, true);
+  const bool cannot_read = (context_.health.is_leaderless() && !context_.core.leader()) || proposals_.is_quorum_exhausted();
+  if (locally || (context_.machine->access().enabled && cannot_read)) return check_password(connection, request, login, true);
   reads_.ask_then(connection, request, {},
                   [this, connection, request, login = std::move(login)] { check_password(connection, request, login, false); });
 }

@@ -29,7 +29,10 @@ class Accounts {
   /// A connection that has a watch keeps its token in use.
   void tick(const WatchFeed& watches);
 
-  void login(ConnectionId connection, RequestId request, LoginRequest login);
+  /// Whether this member's state, which may be outdated, accepts the login's token or the connection's certificate.
+  [[nodiscard]] bool accepts_locally(ConnectionId connection, const LoginRequest& login) const;
+  /// `locally` skips the linearizable read before a user is looked up. It requires accepts_locally() if the login names one.
+  void login(ConnectionId connection, RequestId request, LoginRequest login, bool locally);
   void change(ConnectionId connection, RequestId request, AccessRequest change);
   void on_password_done(PasswordDone& done);
 

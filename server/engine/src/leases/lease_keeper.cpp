@@ -83,13 +83,15 @@ void LeaseKeeper::expire_due() {
   next_expiry_ = context_.now + context_.config.expire_interval;
 }
 
-bool LeaseKeeper::find_ending(const raft::EntryId& last) {
+bool LeaseKeeper::scan_unapplied(const raft::EntryId& last) {
   if (ending_as_of_ == last) return true;
   ending_.clear();
+  newest_stamp_ = {};
   for (const raft::EntryPtr& entry : context_.core.unapplied()) {
     Arena arena;
     const auto batch = batch_of(*entry, *context_.machine, context_.ports.batches, arena);
     if (!batch) return false;
+    newest_stamp_ = std::max(newest_stamp_, batch->stamp);
     for (const mvcc::Command& command : batch->commands)
       for (const LeaseId id : leases_ended_by(command.body)) ending_.insert(id);
   }
@@ -100,11 +102,12 @@ bool LeaseKeeper::find_ending(const raft::EntryId& last) {
 LeaseAges LeaseKeeper::ages_of(const mvcc::Caller& caller, std::span<const LeaseId> ids) {
   CONCLAVE_ASSERT(context_.core.is_leader());
   const mvcc::Machine& machine = *context_.machine;
-  // No stamp that can still commit is later than this leader's clock.
-  const milliseconds ahead = mutants::age_by_applied_stamp ? milliseconds() : std::max(time(), known()) - machine.stamp();
   const raft::Status raft = context_.core.status();
   const bool is_behind = machine.applied() < raft.committed;
-  if (is_behind && !find_ending({raft.term, raft.last})) return {};
+  if (is_behind && !scan_unapplied({raft.term, raft.last})) return {};
+  // A stamp that can still be applied is no later than this leader's clock, unless an earlier leader left it in the log.
+  const ClusterTime latest = std::max({time(), known(), is_behind ? newest_stamp_ : ClusterTime()});
+  const milliseconds ahead = mutants::age_by_applied_stamp ? milliseconds() : latest - machine.stamp();
   LeaseAges ages;
   for (const LeaseId id : ids) {
     const auto lease = machine.lease(id, false);

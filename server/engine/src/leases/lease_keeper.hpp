@@ -31,14 +31,14 @@ class LeaseKeeper {
   void hold() { clock_.skip_to(context_.now); }
   /// The stamp for an entry proposed now.
   [[nodiscard]] ClusterTime time() const { return clock_.running() ? clock_.time() : known(); }
-  /// Requires a leader whose read round was confirmed after the leases were asked for, and that has applied an entry of its term
+  /// Requires a leader whose read round was confirmed after the leases were asked for, and whose log continues its state
   /// (decision 0304). While committed entries are not applied, the result omits the leases that the state does not vouch for.
   [[nodiscard]] LeaseAges ages_of(const mvcc::Caller& caller, std::span<const LeaseId> ids);
 
  private:
   [[nodiscard]] ClusterTime known() const;
-  /// Fills ending_ from the log up to `last`. False: an entry does not decode.
-  [[nodiscard]] bool find_ending(const raft::EntryId& last);
+  /// Fills ending_ and newest_stamp_ from the log up to `last`. False: an entry does not decode.
+  [[nodiscard]] bool scan_unapplied(const raft::EntryId& last);
   void expire_due();
   void write_time_if_due();
 
@@ -46,6 +46,7 @@ class LeaseKeeper {
   Proposals& proposals_;
   ClusterClock clock_;
   std::set<LeaseId> ending_;  ///< leases that entries after the applied one may end
+  ClusterTime newest_stamp_;  ///< of those entries
   raft::EntryId ending_as_of_;
   bool expiring_ = false;  ///< one expire command at a time
   Instant next_expiry_{};
