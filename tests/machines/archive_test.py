@@ -69,7 +69,7 @@ class Archive(ProductionPage):
     def start_fleet(self, guest):
         _, install, start = START_PROGRAMS.splitlines()
         self.install_bundle(guest, install)
-        guest.run(SLOW_PROGRAMS, locksmith_settings(HEALTH_COMMAND="command -v conclavectl").encode())
+        guest.run(SLOW_PROGRAMS, locksmith_settings(HEALTH_COMMAND="command -v conclavectl", HEALTH_INTERVAL="15s").encode())
         guest.write({"/etc/nginx/conf.d/web.conf": "server { listen 8080; return 200; }\n"})
         guest.run(f"systemctl enable --now nginx\n{start}\n{SERVICE_FILE}")
         guest.run("systemctl enable --now locksmithd")
@@ -119,7 +119,8 @@ class Archive(ProductionPage):
         self.await_release()
         writes.stop()
         events = [(report.host, report.text) for report in self.recorder.reports("event") if report.text in ("drain", "reboot", "return")]
-        self.assertEqual(events, [(host, event) for host in dict(events) for event in ("drain", "reboot", "return")])
+        with self.subTest("one drain each"):  # a run is too slow to repeat for the later checks
+            self.assertEqual(events, [(host, event) for host in dict(events) for event in ("drain", "reboot", "return")])
         self.assertFalse(boots & {guest.boot_id() for guest in self.guests})
         self.assertEqual((writes.failures, self.job("long")["phase"]), ([], "succeeded"))
         self.assertEqual(len(self.call("conclavectl", "get", "shop/load/", "--prefix", "--keys-only").split()), len(writes.results))

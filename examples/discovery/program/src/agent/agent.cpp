@@ -22,8 +22,8 @@ namespace conclave::discovery {
 namespace {
 
 constexpr std::chrono::milliseconds hand_over_timeout{10'000};
-/// Outlasts an election.
-constexpr std::chrono::milliseconds guard_timeout{5000};
+/// As long as locksmithd gives its own checks, because a question that times out undoes a drain.
+constexpr std::chrono::milliseconds guard_timeout{10'000};
 /// Enough to share the cluster's disk syncs, and few enough that lease renewals do not wait behind them.
 constexpr std::size_t concurrent_hand_overs = 128;
 /// A service that has never been healthy is probably starting, so it is checked at least this often.
