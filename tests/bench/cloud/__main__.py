@@ -11,6 +11,7 @@ A row's name has the load, the client (native, grpc), and the members that the c
 
 The floor is one commit, which is a flush and a round trip as measured in the same run.
 A get's floor has no flush, and a follower's has one round trip more.
+The processor time is that of all members for one request. It includes the login, so compare runs of several seconds.
 """
 import argparse
 import json

@@ -39,7 +39,8 @@ ROWS = [
     *(Row("new process", "first-lock", client, at) for client in CLIENTS for at in ("leader", "follower")),
 ]
 COLUMNS = {"rate": ("per second", ",.0f"), "p50": ("p50, ms", ".2f"), "p99": ("p99, ms", ".2f"), "floor": ("floor, ms", ".2f"),
-           "floors": ("p50 / floor", ".2f"), "share": ("rate / floor's", ".2f"), "to_etcd": ("speed / etcd's", ".2f"), "entries": ("log entries", "g")}
+           "floors": ("p50 / floor", ".2f"), "share": ("rate / floor's", ".2f"), "to_etcd": ("speed / etcd's", ".2f"), "entries": ("log entries", "g"),
+           "processor": ("processor, µs", ",.0f")}
 
 
 def with_ratios(row: Row, own: Round, etcd: Round) -> Figures:

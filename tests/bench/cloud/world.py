@@ -11,7 +11,7 @@ import time
 import timeit
 from typing import Any
 
-from harness import TIMEOUT, Failure, wait_for
+from harness import TIMEOUT, Failure, processes, wait_for
 from harness.golang import DEBIAN, TREE
 from harness.web import encode
 
@@ -26,6 +26,7 @@ TIME_FLUSHES = """import os, sys, timeit
 with open(sys.argv[1], "wb", buffering=0) as probe:
     print(timeit.repeat(lambda: (probe.write(bytes(300)), os.fdatasync(probe)), number=1, repeat=100))"""
 FLUSH_MS, ROUND_TRIP_MS = 3, 1
+WARM_UP_SECONDS = 0.3
 PASSWORD = "three zones of a cloud"
 LOGIN = ["--cacert", "ca.pem", "--user", "bench", "--password-file", "password"]
 LOAD_ENVIRONMENT = {"GOMAXPROCS": "1", "GOGC": "400", "PATH": os.defpath}  # leaves more processor time to the members
@@ -114,11 +115,17 @@ class World:
         command = [self._tools.etcdload(), "--connections", "1"]
         if row.client == "native":
             command = [str(TREE / "build/bin/conclave-bench"), *(["--no-follow-leader"] if row.at == "follower" else [])]
-        flags = f"--workload {row.load} --clients {row.callers} --rate {row.rate} --keys 1000 --duration {self._options.seconds} --warm-up 0.3 --json"
+        flags = f"--workload {row.load} --clients {row.callers} --rate {row.rate} --keys 1000 --duration {self._options.seconds} --warm-up {WARM_UP_SECONDS} --json"
+        before = self._processor_seconds()
         report = json.loads(self._output([*command, *LOGIN, "--endpoints", self._endpoints(row), *flags.split()]))
         if report["errors"] or not report["operations"]:
             raise Failure(f"{row.name} failed: {report}")
-        return {"rate": report["ops_per_second"], "p50": report["p50_us"] / 1e3, "p99": report["p99_us"] / 1e3}
+        requests = report["ops_per_second"] * (self._options.seconds + WARM_UP_SECONDS)
+        return {"rate": report["ops_per_second"], "p50": report["p50_us"] / 1e3, "p99": report["p99_us"] / 1e3,
+                "processor": (self._processor_seconds() - before) / requests * 1e6}
+
+    def _processor_seconds(self) -> float:
+        return sum(processes.processor_seconds(member.process.pid) for member in self._bed.members.values())
 
     def _recipe_command(self, row: Row) -> list[str]:
         program = str(TREE / "build/bin/conclave-handover-bench") if row.client == "native" else self._tools.served()
