@@ -86,7 +86,11 @@ check_not_older() {
 
 # Copies the archive into the current directory. It is the copy that is checked, so the original cannot change afterwards.
 stage() {
-  local problems
+  local file problems
+  [ -s "$archive/SHA256SUMS" ] || refuse "$archive/SHA256SUMS is empty; unpack the archive again"
+  while read -r file; do
+    [ -e "$archive/$file" ] || refuse "$archive lacks $file; unpack the archive again"
+  done < <(archive_files)
   problems=$(cd "$archive" && archive_files | xargs -d '\n' cp --parents -t "$staging" 2>&1) ||
     refuse "cannot copy the archive to $target: ${problems%%$'\n'*}"
   problems=$(sha256sum --check --strict --quiet "$archive/SHA256SUMS" 2>&1) ||

@@ -28,6 +28,8 @@ Result<Report> run_installer(const char* action, const Arguments& arguments) {
                                 {.capture_bytes_max = output_bytes_max});
   if (!ran) return fail(ran.error());
   if (ran->status == 0) {
+    // A script that was cut short ends before its last lines, which do all the work.
+    if (ran->output.empty()) return invalid(shipped_file(installer_script).string() + " is incomplete; unpack the archive again");
     Report lines = absl::StrSplit(ran->errors + ran->output, '\n', absl::SkipEmpty());
     return lines;
   }
@@ -42,7 +44,9 @@ bool runs_from_archive() { return !shipped_file(installer_script).empty() && !sh
 
 Result<Report> install_archive(const Arguments& arguments) {
   if (!runs_from_archive())
-    return invalid("name the folder of a bundle; to install or upgrade the programs, run bin/conclavectl of an unpacked archive");
+    return invalid(
+        "name the folder of a bundle; to install or upgrade the programs, run bin/conclavectl of an unpacked archive, "
+        "or unpack the archive again if this is one");
   return run_installer(arguments.directory.empty() ? "install" : "install-for-bundle", arguments);
 }
 

@@ -245,7 +245,12 @@ class SmallArchive(Installation):
         damaged = self.write("archive/bin/locksmithd", "fir")
         self.assert_refused(INSTALL, "bin/locksmithd: FAILED")
         damaged.unlink()
-        self.assert_refused(INSTALL, "bin/locksmithd")
+        self.assert_refused(INSTALL, "lacks bin/locksmithd")
+        for name in ("archive/SHA256SUMS", "archive/libexec/conclave/installer"):
+            whole = self.read(name)
+            self.write(name, "")
+            self.assert_refused(INSTALL, "unpack the archive again")
+            self.write(name, whole)
         for name in ("cmp", "nsenter"):
             (self.root / "usr/bin" / name).unlink()
         self.assert_refused(INSTALL, "commands first: cmp nsenter")
