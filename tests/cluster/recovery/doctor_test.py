@@ -148,7 +148,7 @@ class LostQuorum(Disasters):
         self.group.launch(self.n2, self.n3)
         for member in (self.n2, self.n3):
             member.await_output("a recovery has replaced the timeline")
-        self.await_problem("if you can start n1, do that first")
+        self.await_problem("if you can start n1 with the old data, do that first")
         self.n1.launch()
         self.follow_the_doctor()
 

@@ -288,7 +288,7 @@ TEST_CASE_METHOD(Outage, "a recovery remembers the number of voters, and does no
   survey.answers.insert(survey.answers.begin(), {"n0", "timed out"});
   survey.recorded = {{"n1", "a:1"}, {"n2", "b:1"}, {"n3", "c:1"}};
   survey.reached = {survey.recorded.front()};
-  CHECK(diagnose(survey).problem.ends_with("if you can start n2, n3, do that first"));
+  CHECK(diagnose(survey).problem.ends_with("if you can start n2, n3 with the old data, do that first"));
   CHECK(diagnose(survey).voters == 3);
   survey.former_voters = 5;
   CHECK(diagnose(survey).voters == 5);

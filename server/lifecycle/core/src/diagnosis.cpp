@@ -405,7 +405,7 @@ void Examination::advise_recovery(const VoterCensus& voters) {
                                             std::to_string(voters.running.size() + voters.stopped.size());
   if (is_replaced()) losses.emplace_back("any write of the timeline that had replaced it");
   if (!silent.empty()) losses.push_back("any later write on " + listing(silent) + ", which did not respond");
-  if (!startable.empty()) problem += "; if you can start " + listing(startable) + ", do that first";
+  if (!startable.empty()) problem += "; if you can start " + listing(startable) + " with the old data, do that first";
   for (const PeerAnswer& answer : survey_.answers)
     if (answer.report && answer.report->state == MemberState::damaged)
       losses.push_back("any later write on " + answer.name + ", whose data is damaged");
