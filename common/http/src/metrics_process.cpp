@@ -50,10 +50,13 @@ void MetricsPage::process() {
   ::getrlimit(RLIMIT_NOFILE, &descriptors);
   const auto page = static_cast<double>(::sysconf(_SC_PAGESIZE));
   const auto tick = static_cast<double>(::sysconf(_SC_CLK_TCK));
+  double virtual_pages = 0;
+  double resident_pages = 0;
+  std::ifstream("/proc/self/statm") >> virtual_pages >> resident_pages;  // QEMU gives zeros for these in /proc/self/stat
   counter("process_cpu_seconds_total", "Total user and system CPU time in seconds",
           in_seconds(usage.ru_utime) + in_seconds(usage.ru_stime));
-  gauge("process_resident_memory_bytes", "Resident memory size in bytes", stat_field(24) * page);
-  gauge("process_virtual_memory_bytes", "Virtual memory size in bytes", stat_field(23));
+  gauge("process_resident_memory_bytes", "Resident memory size in bytes", resident_pages * page);
+  gauge("process_virtual_memory_bytes", "Virtual memory size in bytes", virtual_pages * page);
   gauge("process_open_fds", "Number of open file descriptors", open_descriptors());
   gauge("process_max_fds", "Maximum number of open file descriptors", static_cast<double>(descriptors.rlim_cur));
   gauge("process_threads", "Number of threads", stat_field(20));

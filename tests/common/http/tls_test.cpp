@@ -26,7 +26,6 @@ const Certificates& certificates() {
 http::Options with_tls(bool require) {
   http::Options options;
   options.tls = {certificates().cert("server"), certificates().key("server"), certificates().cert("ca"), require};
-  options.limits.handshake_deadline = milliseconds(400);
   return options;
 }
 
@@ -97,7 +96,9 @@ TEST_CASE("where a certificate is demanded nobody comes in without") {
 }
 
 TEST_CASE("plain text and silence on a TLS port harm nobody") {
-  Site site(with_tls(false));
+  http::Options options = with_tls(false);
+  options.limits.handshake_deadline = milliseconds(400);
+  Site site(options);
   RawHttp plain(site.port());
   plain.send(http_request("GET", "/hello"));
   CHECK(plain.is_closed());
