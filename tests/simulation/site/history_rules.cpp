@@ -34,6 +34,26 @@ bool names_writes_of(const lifecycle::Diagnosis& diagnosis, const std::string& n
          std::string::npos;
 }
 
+bool is_named_unseen(const lifecycle::Diagnosis& diagnosis, const std::string& name) {
+  return std::ranges::any_of(diagnosis.unseen, [&](const std::string& unseen) { return unseen.starts_with(name); });
+}
+
+/// A survey cannot name a member that joined after every copy that it sees. It has still warned of that member's keys if they are
+/// all on the silent members that it does name.
+bool is_covered_by_unseen(const Site& site, const lifecycle::Findings& findings, const SavedState& copy, const std::string& name,
+                          std::vector<KeptKey> kept) {
+  const auto has_name = [&](const auto& one) { return one.name == name; };
+  if (std::ranges::any_of(findings.survey.answers, has_name) || std::ranges::any_of(findings.survey.recorded, has_name))
+    return false;
+  for (const auto& other : site.machines) {
+    if (other->directory() == nullptr || other->directory()->damaged || !is_named_unseen(findings.diagnosis, other->listed().name))
+      continue;
+    const SavedState named = committed_state(site, *other->directory());
+    kept.insert(kept.end(), named.keys.begin(), named.keys.end());
+  }
+  return endangered_key(copy, kept).empty();
+}
+
 void check_revisions(const Site& site, const ListedMachine& machine, const lifecycle::Diagnosis& diagnosis, Revision first) {
   require(first.value() < std::uint64_t{1} << 53U, [&] { return "a recovery begins at revision " + to_string(first); });
   for (const ClusterLife& life : site.oracle.lives()) {
@@ -60,11 +80,11 @@ void check_recovery(const Site& site, const ListedMachine& machine, const lifecy
   for (const auto& other : site.machines) {
     const std::string& name = other->listed().name;
     if (other->directory() == nullptr || other->directory()->damaged || site.world.now() - other->changed() < survey_span) continue;
-    const bool is_unseen =
-        std::ranges::any_of(diagnosis.unseen, [&](const std::string& unseen) { return unseen.starts_with(name); });
+    const bool is_unseen = is_named_unseen(diagnosis, name);
     require(other->engine() == nullptr || !other->engine()->core().is_leader() || (is_unseen && !is_unattended),
             [&] { return machine.listed().name + " recovers although " + name + " leads"; });
-    check_copy(committed_state(site, *other->directory()), name, is_unseen);
+    const SavedState copy = committed_state(site, *other->directory());
+    check_copy(copy, name, is_unseen || is_covered_by_unseen(site, findings, copy, name, source.keys));
   }
   const bool names_backup = std::ranges::count(diagnosis.unseen, lifecycle::the_backup) != 0;
   require(findings.survey.backup_problem.empty() || names_backup,
