@@ -51,6 +51,7 @@ test_arm64_mixed() {
 }
 
 test_arm64_unit() {
+  export CONCLAVE_TEST_EMULATED=1
   prepare_tests "the unit tests" -L unit -R "${1:-.}"
   run_group unit "$CMAKE_BUILD_PARALLEL_LEVEL" -L unit -R "${1:-.}"
   summarize

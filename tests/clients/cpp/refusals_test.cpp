@@ -143,6 +143,10 @@ TEST_CASE("in a forked child every call on the parent's client fails at once, an
 
 #ifndef __SANITIZE_THREAD__  // which ends a process that starts a thread after it forked with several
 TEST_CASE("a forked child may open a client of its own, also when a callback made it") {
+  if (std::getenv("CONCLAVE_TEST_EMULATED") != nullptr) {
+    std::puts("skipped: a client in a forked child, because QEMU 7.2 aborts when such a child starts a thread");
+    return;
+  }
   Client parent = open_to_nobody();
   const auto own = [] {
     Client client = open_to_nobody();

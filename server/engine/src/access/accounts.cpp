@@ -30,8 +30,10 @@ void Accounts::on_closed(ConnectionId connection) {
 // --- Logins ---
 
 bool Accounts::accepts_locally(ConnectionId connection, const LoginRequest& login) const {
-  if (!login.token.empty()) return tokens_.verify(login.token).has_value() && !(tokens_.issues_legacy() && tokens_.legacy_may_be_over());
-  return login.password.empty() && context_.machine->user(login.user) != nullptr && certificates_.logs_in_as(connection, login.user);
+  if (!login.token.empty())
+    return tokens_.verify(login.token).has_value() && !(tokens_.issues_legacy() && tokens_.legacy_may_be_over());
+  return login.password.empty() && context_.machine->user(login.user) != nullptr &&
+         certificates_.logs_in_as(connection, login.user);
 }
 
 /// A member may not have applied a new user or password yet, so it makes a linearizable read before it rejects a login.

@@ -158,7 +158,8 @@ TEST_CASE("members that are slow to finish a TLS handshake get few further ones"
   const bool balanced = GENERATE(false, true);
   Bench bench(balanced ? behind_one_name() : Bench::defaults());
   const auto run = [&](Duration time) {
-    for (const Instant until = bench.now + time; bench.now < until; bench.run(milliseconds(10))) bench.core.on_handshake_started(bench.link);
+    for (const Instant until = bench.now + time; bench.now < until; bench.run(milliseconds(10)))
+      bench.core.on_handshake_started(bench.link);
   };
   run(milliseconds(3'900));
   CHECK(bench.connects.size() == (balanced ? 8 : 3));
@@ -192,7 +193,7 @@ TEST_CASE("a TLS connection outlasts a stall of all members, which is still repo
   REQUIRE(bench.connects.size() == 2);
   bench.run(seconds(2));
   REQUIRE(bench.outages.size() == 1);
-  CHECK_THAT(bench.outages.back().why, Catch::Contains("stopped responding"));
+  CHECK(bench.outages.back().why.ends_with("stopped responding"));
   REQUIRE_FALSE(bench.is_closed(first));
   SECTION("its member responds first") {
     bench.over(first, [&] { bench.say_leader(); });
