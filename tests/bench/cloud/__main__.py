@@ -40,7 +40,7 @@ def command_line() -> argparse.ArgumentParser:
                         help="Folder of conclaved and conclavectl; repeat it to compare builds (default: build/bin)")
     parser.add_argument("--work", type=absolute, default=TREE / "build/bench-cloud", metavar="DIR", help="Folder for logs (default: build/bench-cloud)")
     parser.add_argument("--inside", choices=SYSTEMS, help=argparse.SUPPRESS)
-    parser.add_argument("--bin", type=absolute, help=argparse.SUPPRESS)
+    parser.add_argument("--bin", type=absolute, default=TREE / "build/bin", help=argparse.SUPPRESS)
     return parser
 
 
