@@ -88,17 +88,21 @@ void release_free_memory() {
 
 void MemoryGuard::reserve_for_deleting(std::uint64_t keys, std::uint64_t key_bytes) {
   // A deleted key stays in memory until its history is written. Meanwhile it also has a tombstone with a copy of the key, which the
-  // allocator rounds up by as much as a quarter, its events, and a place among the rows to write.
+  // allocator rounds up by as much as a quarter, its events, and a place among the rows to write. The rest is for the copies that
+  // the state thread has yet to make when it lags behind a fast writer.
   constexpr std::uint64_t bytes_per_key = 150;
-  reserved_ = keys * bytes_per_key + key_bytes + key_bytes / 4;
+  reserved_ = keys * bytes_per_key + 2 * key_bytes;
 }
 
 std::optional<engine::MemorySpace> MemoryGuard::poll(Instant now) {
   if (bytes_max_ == 0 || now < next_poll_) return std::nullopt;
-  next_poll_ = now + milliseconds(100);
   if (low_) give_back_();
   const std::uint64_t mark = bytes_max_ / 16 * (low_ ? 13 : 14);
-  const bool low = used_() + reserved_ >= mark;
+  const std::uint64_t needed = used_() + reserved_;
+  const bool low = needed >= mark;
+  // In 100 ms a fast writer adds tens of megabytes, which is more than a small member has above its mark.
+  constexpr std::uint64_t near_bytes = std::uint64_t{64} << 20U;
+  next_poll_ = now + milliseconds(!low && mark - needed < near_bytes ? 2 : 100);
   if (low == low_) return std::nullopt;
   low_ = low;
   return engine::MemorySpace{low};

@@ -34,7 +34,7 @@ class MemoryGuard {
 
   /// Counts the memory that deleting these keys at once would take as used, since deleting is the way out of low memory.
   void reserve_for_deleting(std::uint64_t keys, std::uint64_t key_bytes);
-  /// Returns the new state if it has changed. Measures ten times a second at most.
+  /// Returns the new state if it has changed. Measures ten times a second, and more often just below the mark.
   [[nodiscard]] std::optional<engine::MemorySpace> poll(Instant now);
 
  private:
