@@ -157,12 +157,14 @@ def calm(fleet: Fleet) -> None:
     def away(count: int, seconds: float) -> None:
         for node in others[:count]:
             node.pause()
-        until = time.monotonic() + seconds
-        while time.monotonic() < until:
-            assert fleet.roles() == before
-            time.sleep(0.5)
+        # No command runs meanwhile: a slow one would prolong the pause. A replacement would still show afterwards.
+        time.sleep(seconds)
         for node in others[:count]:
             node.resume()
+        assert fleet.roles(endpoints=fleet[leader].endpoint) == before
+        # Unless the leader hears from them, the next pause only continues this one.
+        fleet.ctl("put", "back", count)
+        fleet.await_members(**before)
 
     away(1, DELAY_SECONDS - 3)
     away(2, 2 * DELAY_SECONDS)
