@@ -89,9 +89,9 @@ void release_free_memory() {
 void MemoryGuard::reserve_for_deleting(std::uint64_t keys, std::uint64_t key_bytes) {
   // A deleted key stays in memory until its history is written. Meanwhile it also has a tombstone with a copy of the key, which the
   // allocator rounds up by as much as a quarter, its events, and a place among the rows to write. The rest is for the copies that
-  // the state thread has yet to make when it lags behind a fast writer.
+  // the state thread has yet to make when it lags behind a fast writer, or replays the log.
   constexpr std::uint64_t bytes_per_key = 150;
-  reserved_ = keys * bytes_per_key + 2 * key_bytes;
+  reserved_ = keys * bytes_per_key + 3 * key_bytes;
 }
 
 std::optional<engine::MemorySpace> MemoryGuard::poll(Instant now) {

@@ -108,6 +108,8 @@ storage::Options storage_settings(const Options& options, const lifecycle::Ident
   settings.scrub_interval = options.scrub_interval;
   const std::uint64_t memory = memory_of(options);
   settings.cache_bytes = scaled_to(2 * memory, cache_bytes);  // it must hold several transactions of the state thread
+  settings.keep_log_bytes = scaled_to(memory, memory_log_bytes);
+  settings.chunk_bytes = scaled_to(4 * memory, settings.chunk_bytes);
   settings.dirty_bytes_max = scaled_to(memory, settings.dirty_bytes_max);
   settings.machine.history_window_bytes = scaled_to(memory, settings.machine.history_window_bytes);
   settings.log_file_bytes =

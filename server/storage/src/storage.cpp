@@ -30,8 +30,6 @@
 namespace conclave::storage {
 namespace {
 
-constexpr std::size_t keep_log_bytes = 8 << 20;  // of entries that the state already holds: for followers that are a little behind
-
 std::string config_of(const Options& options) {
   return "create,config_base=false,use_environment=false,mmap=false,statistics=(none),session_max=64"
          ",cache_size=" +
@@ -161,7 +159,7 @@ Result<Found> read_all(const Options& options, Ground& ground) {
   if (!stored.has_value()) return fail(stored.error());
   found.settled = *stored ? (*stored)->applied : Index();
   if (options.batches != nullptr) found.settled = std::max(found.settled, std::min(ground.mark.settled(), head->last.index));
-  AsyncWork<Result<RecoveredLog>> recovering([&] { return recover_log(*ground.segments, *found.index, found.settled, keep_log_bytes); });
+  AsyncWork<Result<RecoveredLog>> recovering([&] { return recover_log(*ground.segments, *found.index, found.settled, options.keep_log_bytes); });
   auto machine = load_machine(*table, options.machine, &found.damage);
   if (!machine.has_value()) return fail(machine.error());
   found.machine = std::move(*machine);
@@ -391,6 +389,7 @@ Result<Opened> Storage::open(Options options, LogSink& log, Sink sink) {
     return fail(found.error());
   }
   if (options.batches != nullptr) {
+    options.release_free_memory();  // the loading threads' buffers, which a large delete could not use
     // Where this fails the table may be half written: the connection is abandoned.
     auto done = catch_up(*found->index, found->settled, *options.batches, *found->machine, *found->state, ground->disk, options.dirty_bytes_max);
     if (!done.has_value()) return fail(done.error());

@@ -83,6 +83,8 @@ IoResult Stream::read(std::span<char> into) {
     return {IoState::done, count, {}};
   }
   if (ssl_ != nullptr) {
+    // Else each record costs two system calls. Not before the first read, whose caller may wait for the socket.
+    SSL_set_read_ahead(ssl_.get(), 1);
     ERR_clear_error();
     const int result = SSL_read(ssl_.get(), into.data(), static_cast<int>(std::min(into.size(), tls_bytes_per_call_max)));
     if (result > 0) return {IoState::done, static_cast<std::size_t>(result), {}};

@@ -30,10 +30,15 @@ class SmallMachine(TestCase):
             self.client.txn([], [conclave.Put(f"big/{next(self.numbers)}/".ljust(key_bytes, "k"), "v" * 40) for _ in range(100)])
 
     def check_deletion_fits(self, key_bytes):
+        def fill():
+            with self.assertRaises(conclave.NoSpaceError):
+                self.put_keys(2_000_000, key_bytes)
+            return int(self.cluster.call(0, "/v3/kv/range", {"key": "YmlnLw==", "range_end": "YmlnMA==", "count_only": True})["count"])
+
         limit = 96 * MIB
         self.start("--memory-max", limit)
-        with self.assertRaises(conclave.NoSpaceError):
-            self.put_keys(2_000_000, key_bytes)
+        # A fast writer's buffers count too, so the first refusal may pass.
+        wait_for("the member is full", lambda: fill() * (key_bytes + 200) > limit // 8)
         watchers = self.own(Group())
         for prefix in "b", "bi", "big", "big/", "big/1", "big/2":  # each different watch could take a copy of the events
             watchers.spawn(f"watch-{prefix.replace('/', '-')}", [self.cluster.program("conclavectl"), "--endpoints", self.member.endpoint, "watch", "--prefix", prefix])

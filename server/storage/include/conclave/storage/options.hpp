@@ -51,6 +51,7 @@ struct Options {
 
   std::size_t cache_bytes = 128 << 20;     ///< of WiredTiger
   std::size_t log_file_bytes = 64 << 20;   ///< of one segment of the log
+  std::size_t keep_log_bytes = 8 << 20;    ///< of applied entries that a start keeps in memory, for followers that lag a little
   std::size_t group_bytes_max = 16 << 20;  ///< of log writes that share a flush; at least one write
   std::size_t chunk_bytes = 1 << 20;       ///< of state rows written in one go; between two the state thread does other work
   /// Writing starts before the checkpoint when history beyond a quarter of it waits in memory, or rows whose places in the list
@@ -66,7 +67,8 @@ struct Options {
   std::function<void()> on_log_thread;
   /// The same of the threads that write state and history: WiredTiger's are children of one that called it.
   std::function<void()> on_background_thread;
-  /// Called between the end of a large state in memory and the loading of the snapshot that replaces it.
+  /// Called between the end of a large state in memory and the loading of the snapshot that replaces it, and after the
+  /// loading at a start.
   std::function<void()> release_free_memory = [] {};
 };
 
