@@ -12,7 +12,8 @@ namespace {
 
 struct CommandWriter {
   using Writer = protocol::OpWriter<mvcc::Op>;
-  Writer writer;
+  Builder& builder;
+  Writer writer{builder};
 
   Writer::Command operator()(const mvcc::Op& op) { return std::visit(*this, op.body); }
   Writer::Command operator()(const mvcc::PutOp& op) { return writer.command(op); }
@@ -22,24 +23,30 @@ struct CommandWriter {
   Writer::Command operator()(const mvcc::LeaseRevoke& revoke) { return writer.lease_revoke(revoke); }
   Writer::Command operator()(const mvcc::LeaseRenew& renew) { return writer.lease_renew(renew); }
   Writer::Command operator()(const mvcc::Compact& compact) { return writer.compact(compact); }
+  Writer::Command operator()(const mvcc::SessionOpen& open) {
+    const auto ttl = static_cast<std::uint64_t>(open.ttl.count());
+    return {wire::CommandBody::SessionOpen,
+            wire::CreateSessionOpen(builder, open.nonce, ttl, bytes_of(builder, open.owner)).Union()};
+  }
   template <class Other>
   Writer::Command operator()(const Other&) {
-    CONCLAVE_ASSERT(!"a range, which is a read, or a command that no client without a session gives");
+    CONCLAVE_ASSERT(!"a range, which is a read, or a command that no HTTP client gives");
     return {};
   }
 };
 
 }  // namespace
 
-Bytes encode_command(const mvcc::CommandBody& body, std::span<const mvcc::Guard> guards) {
+Bytes encode_command(const mvcc::CommandBody& body, std::span<const mvcc::Guard> guards, const WriteId& id) {
   Builder builder(256);
-  CommandWriter writer{CommandWriter::Writer(builder)};
+  CommandWriter writer{builder};
   const auto [kind, offset] = std::visit(writer, body);
   std::vector<flatbuffers::Offset<wire::Guard>> offsets;
   for (const mvcc::Guard& guard : guards)
     offsets.push_back(wire::CreateGuard(builder, guard.lease.value(), bytes_of(builder, guard.key), guard.create_revision.value()));
   const auto list = guards.empty() ? 0 : builder.CreateVector(offsets);
-  builder.Finish(wire::CreateWriteRequest(builder, 0, 0, 0, list, kind, offset));
+  builder.Finish(
+      wire::CreateWriteRequest(builder, id.session.value(), id.sequence.value(), id.first_outstanding.value(), list, kind, offset));
   return Bytes::copy_of(view_of(builder));  // readers need it at a multiple of 8, where a built buffer need not stand
 }
 

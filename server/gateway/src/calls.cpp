@@ -7,7 +7,7 @@ namespace conclave::gateway {
 namespace {
 
 /// In the words that clients compare.
-const ApiError request_too_large{Code::invalid_argument, "etcdserver: request is too large"};
+const ApiError request_too_large{Code::invalid_argument, "etcdserver: request is too large", Errc::too_large};
 
 /// It is the whole that is too much, or one key.
 ApiError undecodable(const Error& error, std::size_t command_bytes, const mvcc::Limits& limits) {

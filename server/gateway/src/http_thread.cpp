@@ -36,7 +36,8 @@ std::string version_answer(std::string_view conclave_version) {
 }
 
 void refuse(const http::ExchangePtr& exchange, const ApiError& why) {
-  exchange->reply({static_cast<int>(http_status(why.code)), error_body(why), "application/json", {}});
+  const std::string body = error_body(why, error_fields_for(exchange->request().head));
+  exchange->reply({static_cast<int>(http_status(why.code)), body, "application/json", {}});
 }
 
 /// Served recipes decide for themselves, because their timeout is in the body.
@@ -56,7 +57,7 @@ HttpThread::HttpThread(Common& common, std::size_t number)
       io(*thread.io()),
       link(io, number, common.deliver, settings.limits, common.last_header),
       inbox(io, link),
-      recipe_thread{io, common.waiting_recipe_calls, core::served::AbandonedWaits([&log = common.log] {
+      recipe_thread{io, lineage, common.waiting_recipe_calls, core::served::AbandonedWaits([&log = common.log] {
                       log.warning("too many callers have hung up while waiting; further places stay until their leases end");
                     })},
       prng((std::uint64_t{std::random_device()()} << 32U) | std::random_device()()),

@@ -6,11 +6,18 @@
 
 #include "conclave/base/lineage.hpp"
 #include "conclave/gateway_core/api_error.hpp"
+#include "conclave/http_core/message.hpp"
 
 namespace conclave::gateway {
 
 /// HTTP has no handshake, so each request may name the cluster and timeline that it is meant for (docs/use/served-recipes.md).
 inline constexpr const char* timeline_header = "Conclave-Timeline";
+
+/// No client of etcd sends that header, or calls a recipe.
+[[nodiscard]] inline ErrorFields error_fields_for(const http::RequestHead& head) {
+  const bool is_ours = head.fields.find(timeline_header) != nullptr || head.path.starts_with("/recipes/");
+  return is_ours ? ErrorFields::conclave : ErrorFields::etcd;
+}
 
 /// The header's value in the response to such a request.
 [[nodiscard]] std::string timeline_header_value(const Lineage& own);

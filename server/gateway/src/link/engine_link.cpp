@@ -54,7 +54,9 @@ Result<engine::ClientBody> request_with_prefix(const KeyNamespace& space, engine
   const auto* op = std::get_if<mvcc::Op>(&command->body);
   if (op == nullptr && command->guards.empty()) return body;  // the command has no keys
   const mvcc::CommandBody prefixed = op == nullptr ? command->body : space.add_prefix(*op, keep);
-  return codec::decode_request(protocol::FrameKind::write, codec::encode_command(prefixed, space.add_prefix(command->guards, keep)), limits);
+  const codec::WriteId id{command->envelope.session, command->envelope.sequence, command->envelope.first_outstanding};
+  const Bytes bytes = codec::encode_command(prefixed, space.add_prefix(command->guards, keep), id);
+  return codec::decode_request(protocol::FrameKind::write, bytes, limits);
 }
 
 /// Strips the prefix from encoded events. Bytes that cannot be decoded are returned unchanged.

@@ -1,7 +1,6 @@
 #include "engine_forms.hpp"
 
 #include "conclave/codec/client_codec.hpp"
-#include "conclave/codec/command_codec.hpp"
 #include "conclave/codec/event_codec.hpp"
 
 namespace conclave::gateway {
@@ -78,11 +77,11 @@ struct ToClient {
   static Acknowledged of(const auto&) { return {}; }
 };
 
-Result<EngineLink::Make> engine_write(const Write& write, const CallSettings& settings) {
+Result<EngineLink::Make> engine_write(const Write& write, const codec::WriteId& id, const CallSettings& settings) {
   Arena arena;
   const ToEngine to{arena};
-  const Bytes bytes = codec::encode_command(std::visit(to, write.body), to.all<mvcc::Guard>(write.guards));
-  if (bytes.size() > settings.command_bytes_max) return fail(Errc::too_large, "the request is larger than max-request-bytes");
+  const Bytes bytes = codec::encode_command(std::visit(to, write.body), to.all<mvcc::Guard>(write.guards), id);
+  if (bytes.size() > settings.command_bytes_max) return fail(Errc::too_large, "the request is too large for max-request-bytes");
   auto decoded = codec::decode_request(protocol::FrameKind::write, bytes, settings.limits);
   if (!decoded) return fail(decoded.error());
   auto& request = std::get<engine::WriteRequest>(*decoded);
@@ -92,8 +91,8 @@ Result<EngineLink::Make> engine_write(const Write& write, const CallSettings& se
 
 }  // namespace
 
-Result<EngineLink::Make> engine_request(conclave::Request request, const CallSettings& settings) {
-  if (const auto* write = std::get_if<Write>(&request)) return engine_write(*write, settings);
+Result<EngineLink::Make> engine_request(conclave::Request request, const codec::WriteId& id, const CallSettings& settings) {
+  if (const auto* write = std::get_if<Write>(&request)) return engine_write(*write, id, settings);
   const Error unsupported{Errc::unsupported, "no recipe makes this request"};
   if (!std::holds_alternative<Read>(request)) return fail(unsupported);
   const auto kept = std::make_shared<std::pair<Read, Arena>>(std::get<Read>(std::move(request)), Arena());

@@ -13,7 +13,8 @@ namespace {
 Error call_is_over() { return {Errc::shutting_down, "the call is over"}; }
 
 bool changes_keys(const Write& write) {
-  return std::holds_alternative<Txn>(write.body) || std::holds_alternative<PutOp>(write.body);
+  return std::holds_alternative<Txn>(write.body) || std::holds_alternative<PutOp>(write.body) ||
+         std::holds_alternative<DeleteOp>(write.body);
 }
 
 }  // namespace
@@ -54,7 +55,7 @@ client::OperationId EngineStore::submit(conclave::Request request, Instant deadl
   Operation& operation = operations_[id] = {std::move(done)};
   if (auto* write = std::get_if<Write>(&request); write != nullptr && changes_keys(*write))
     for (const GuardFields& guard : guards_) write->guards.push_back({guard.lease, guard.key, guard.create_revision});
-  auto make = closed_ ? fail(call_is_over()) : engine_request(std::move(request), context_.settings);
+  auto make = closed_ ? fail(call_is_over()) : engine_request(std::move(request), write_id_, context_.settings);
   if (!make) {
     post([this, id, why = make.error()] { complete(id, fail(why)); });
     return client::OperationId(id);

@@ -5,11 +5,12 @@
 
 #include "calls.hpp"
 #include "conclave/client/store.hpp"
+#include "conclave/codec/command_codec.hpp"
 
 namespace conclave::gateway {
 
-/// The Store of one served call: its requests go to this member's engine under the caller's identity. It has no session, because
-/// the served recipes may repeat every write. It lives until it is closed and its last callback has run.
+/// The Store of one served call: its requests go to this member's engine under the caller's identity.
+/// It lives until it is closed and its last callback has run.
 class EngineStore final : public client::Store, private StreamSink, public std::enable_shared_from_this<EngineStore> {
  public:
   EngineStore(const CallContext& context, Identity identity);
@@ -21,8 +22,10 @@ class EngineStore final : public client::Store, private StreamSink, public std::
   /// Whether a request has failed in a way that leaves its effect unknown.
   [[nodiscard]] bool had_unknown_outcome() const { return had_unknown_outcome_; }
   [[nodiscard]] engine::ReplyHeader last_header() const { return context_.link.last_header(); }
-  /// Further guards for every put and transaction.
+  /// Further guards for every write that changes keys.
   void guard_writes(std::vector<GuardFields> guards) { guards_ = std::move(guards); }
+  /// For a call that makes a single write, which must not be applied twice. The writes of all other calls can be repeated.
+  void identify_write(const codec::WriteId& id) { write_id_ = id; }
 
   [[nodiscard]] Instant now() const override { return Instant(std::chrono::steady_clock::now().time_since_epoch()); }
   [[nodiscard]] std::int64_t wall_millis() const override;
@@ -71,6 +74,7 @@ class EngineStore final : public client::Store, private StreamSink, public std::
   const CallContext& context_;
   Identity identity_;
   std::vector<GuardFields> guards_;
+  codec::WriteId write_id_;
   std::optional<engine::ConnectionId> stream_;  // for the watches
   std::optional<Error> closed_;
   std::string warning_;

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "recipe_call.hpp"
+#include "v3/caller.hpp"
 
 /// The methods of conclave.recipes.v1.Recipes. Their arguments outlive them, and the common fields are in RecipeCall::attempt.
 namespace conclave::gateway::served {
@@ -9,6 +10,13 @@ template <class Response>
 using Served = core::Task<Result<Response>>;
 /// Ends only with an error.
 using ServedStream = core::Task<Result<bool>>;
+
+void open_session(const CallContext& context, const api::OpenSessionRequest& request, const CallerPtr& caller);
+/// Makes the call's write count once under this id.
+[[nodiscard]] Result<void> identify_write(RecipeCall& call, const api::WriteId& id);
+Served<api::WriteResponse> put(RecipeCall& call, const api::PutRequest& request);
+Served<api::WriteResponse> erase(RecipeCall& call, const api::DeleteRequest& request);
+Served<api::WriteResponse> compare_and_swap(RecipeCall& call, const api::CompareAndSwapRequest& request);
 
 Served<api::Hold> acquire(std::string_view kind, RecipeCall& call, const api::AcquireRequest& request);
 Served<api::ReleaseResponse> release(std::string_view kind, RecipeCall& call, const api::ReleaseRequest& request);

@@ -116,6 +116,8 @@ Served<api::ShowResponse> show(std::string_view kind, RecipeCall& call, const ap
 Served<api::Empty> proclaim(RecipeCall& call, const api::ProclaimRequest& request) {
   const Result<Guard> guard = guard_of(request.guard());
   if (!guard) co_return fail(guard.error());
+  if (request.has_write_id())
+    if (auto valid = identify_write(call, request.write_id()); !valid) co_return fail(valid.error());
   auto proclaiming = election_of(call, request.name()).proclaim_as(*guard, request.value(), call.attempt.call);
   const Result<bool> done = co_await std::move(proclaiming);
   co_return emptied(done);

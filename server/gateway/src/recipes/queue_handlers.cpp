@@ -36,6 +36,7 @@ Served<api::PushResponse> push(RecipeCall& call, const api::PushRequest& request
   }
   auto pushing = core::served::push(call.attempt, queue_keys(request.name()), std::move(items));
   const Result<std::vector<core::Pushed>> pushed = co_await std::move(pushing);
+  call.may_be_partly_applied = !call.store->warning().empty();  // the only warning of a push
   if (!pushed) co_return fail(pushed.error());
   api::PushResponse response;
   for (const core::Pushed& one : *pushed) {

@@ -1,6 +1,20 @@
 #include "recipe_call.hpp"
 
 namespace conclave::gateway {
+namespace {
+
+ApiError recipe_error(const Error& why, const engine::ReplyHeader& header) {
+  if (auto text = unavailable_text({}, {why.code, why.context, {}}, header)) return api_error(Errc::not_sent, *text);
+  if (why.code == core::request_ended) return {Code::aborted, "conclave: " + why.context};
+  if (why.code == Errc::overloaded || why.code == Errc::no_space) return {Code::resource_exhausted, "conclave: " + why.message()};
+  if (why.code == Errc::permission_denied) return {Code::permission_denied, "conclave: " + why.message()};
+  const bool is_temporary = core::may_pass(why.code) || why.code == core::deadline_passed || why.code == Errc::not_leader;
+  if (is_temporary && why.code != Errc::internal && why.code != Errc::session_expired)
+    return {Code::unavailable, "conclave: " + why.message() + "; repeat the request"};
+  return api_error(why.code, why.context);
+}
+
+}  // namespace
 
 RecipeCall::RecipeCall(const CallContext& context, const Identity& identity)
     : store(std::make_shared<EngineStore>(context, identity)), thread_(context.recipes), may_wait_(identity.may_wait) {
@@ -35,15 +49,10 @@ ApiError RecipeCall::to_api_error(const Error& error) const {
   // Clients take the texts of these two to mean that the call has had no effect.
   if (store->had_unknown_outcome() && (why.code == Errc::no_leader || why.code == Errc::shutting_down))
     why.code = Errc::unknown_outcome;
-  if (auto text = unavailable_text({}, {why.code, why.context, {}}, store->last_header()))
-    return {Code::unavailable, std::move(*text)};
-  if (why.code == core::request_ended) return {Code::aborted, "conclave: " + why.context};
-  if (why.code == Errc::overloaded) return {Code::resource_exhausted, "conclave: " + why.message()};
-  if (why.code == Errc::permission_denied) return {Code::permission_denied, "conclave: " + why.message()};
-  if (why.code == Errc::no_space) return {Code::resource_exhausted, "conclave: " + why.message()};
-  if (why.code != Errc::internal && (core::may_pass(why.code) || why.code == core::deadline_passed || why.code == Errc::not_leader))
-    return {Code::unavailable, "conclave: " + why.message() + "; repeat the request"};
-  return api_error(why.code, why.context);
+  ApiError result = recipe_error(why, store->last_header());
+  result.cause = why.code;
+  if (may_be_partly_applied) result.uncertain = true;
+  return result;
 }
 
 std::string guard_text(const Guard& guard) { return format_guard_text({guard.lease, guard.key, guard.create_revision}); }

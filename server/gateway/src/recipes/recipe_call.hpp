@@ -3,6 +3,7 @@
 #include <atomic>
 #include <map>
 
+#include "conclave/base/lineage.hpp"
 #include "conclave/recipes.pb.h"
 #include "conclave/recipes_core/abandoned_waits.hpp"
 #include "engine_store.hpp"
@@ -15,6 +16,7 @@ namespace api = recipes::v1;
 /// What the served calls of one HTTP thread share.
 struct RecipeThread {
   asio::io_context& io;
+  const Lineage& lineage;
   std::atomic<std::size_t>& waiting_calls;  ///< of all threads
   core::served::AbandonedWaits abandoned_waits;
   std::map<Identity, std::shared_ptr<core::Receipts>> receipts{};
@@ -33,11 +35,13 @@ class RecipeCall {
   /// The caller is gone or has its response. What the call has made stays as it is.
   void end();
   [[nodiscard]] ApiError to_api_error(const Error& error) const;
+  [[nodiscard]] const Lineage& lineage() const { return thread_.lineage; }
   /// For calls that take no place.
   [[nodiscard]] core::HubPtr hub() const { return std::make_shared<core::Hub>(*store); }
 
   std::shared_ptr<EngineStore> store;
   core::served::Attempt attempt;
+  bool may_be_partly_applied = false;  ///< even if it fails with a definite error
   /// Of a stream. Each message is a whole state, so a slow reader gets only the newest, and `make` runs only for that.
   /// It runs again whenever an idle stream repeats its state.
   std::function<void(std::function<std::unique_ptr<google::protobuf::Message>()> make)> publish;

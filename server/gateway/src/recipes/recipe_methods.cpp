@@ -16,7 +16,9 @@ template <class Request>
 Result<void> read_common_fields(const Request& request, RecipeCall& call) {
   constexpr std::size_t text_bytes_max = 1024;
   std::size_t text_bytes = 0;
-  if (auto valid = core::check_name(request.name()); !valid) return valid;
+  if constexpr (requires { request.name(); }) {
+    if (auto valid = core::check_name(request.name()); !valid) return valid;
+  }
   if constexpr (requires { request.lease(); }) call.attempt.lease = LeaseId(static_cast<std::uint64_t>(request.lease()));
   if constexpr (requires { request.request_id(); }) call.attempt.request_id = request.request_id();
   if constexpr (requires { request.note(); }) text_bytes = request.note().size();
@@ -37,8 +39,9 @@ Result<void> read_common_fields(const Request& request, RecipeCall& call) {
 /// must still be able to make them.
 template <class Request>
 Result<void> read_guard_header(const Identity& identity, RecipeCall& call) {
+  constexpr bool is_single_write = requires(Request request) { request.write_id(); };
   if (!std::is_same_v<Request, api::PushRequest> && !std::is_same_v<Request, api::AcknowledgeRequest> &&
-      !std::is_same_v<Request, api::RegisterRequest> && !std::is_same_v<Request, api::ProclaimRequest>)
+      !std::is_same_v<Request, api::RegisterRequest> && !is_single_write)
     return {};
   return identity.guards.map([&](const std::vector<GuardFields>& guards) { call.store->guard_writes(guards); });
 }
@@ -187,6 +190,15 @@ void add_recipes(std::vector<Method>& to) {
     to.push_back(recipe("Release" + name, key, "release", served::release));
     to.push_back(recipe("Show" + name, key, "show", served::show));
   }
+  to.push_back({recipes_service + std::string("OpenSession"),
+                {recipes_path + std::string("session/open")},
+                [] { return std::make_shared<api::OpenSessionRequest>(); },
+                [](const CallContext& context, const std::shared_ptr<google::protobuf::Message>& request, const CallerPtr& caller) {
+                  served::open_session(context, static_cast<const api::OpenSessionRequest&>(*request), caller);
+                }});
+  to.push_back(recipe("Put", "key/put", served::put));
+  to.push_back(recipe("Delete", "key/delete", served::erase));
+  to.push_back(recipe("CompareAndSwap", "key/swap", served::compare_and_swap));
   to.push_back(recipe("Proclaim", "election/proclaim", served::proclaim));
   to.push_back(with_guard_check(recipe("AcquireRebootSlot", "reboot/acquire", served::acquire_reboot_slot)));
   to.push_back(recipe("ReleaseRebootSlot", "reboot/release", served::release_reboot_slot));

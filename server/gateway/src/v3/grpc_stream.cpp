@@ -83,7 +83,7 @@ void GrpcStream::finish() {
 
 void GrpcStream::fail(const ApiError& why) {
   if (closing()) return;
-  call_->finish(why);
+  call_->finish(why.status());
   close();
 }
 

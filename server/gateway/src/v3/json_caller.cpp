@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "conclave/gateway_core/message_json.hpp"
+#include "timeline_header.hpp"
 
 namespace conclave::gateway {
 namespace {
@@ -57,7 +58,9 @@ void JsonCaller::write_more() {
   });
 }
 
-void JsonCaller::refuse(const ApiError& why) { reply(static_cast<int>(http_status(why.code)), error_body(why)); }
+void JsonCaller::refuse(const ApiError& why) {
+  reply(static_cast<int>(http_status(why.code)), error_body(why, error_fields_for(exchange_->request().head)));
+}
 
 void JsonCaller::reply(int status, std::string body) {
   deadline_.cancel();

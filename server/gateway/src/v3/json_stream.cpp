@@ -1,6 +1,7 @@
 #include "json_stream.hpp"
 
 #include "conclave/gateway_core/message_json.hpp"
+#include "timeline_header.hpp"
 
 namespace conclave::gateway {
 
@@ -101,11 +102,12 @@ void JsonStream::finish() {
 
 void JsonStream::fail(const ApiError& why) {
   if (closing()) return;
+  const ErrorFields which = error_fields_for(exchange_->request().head);
   if (exchange_->begun()) {
-    exchange_->write(stream_error_line(why));
+    exchange_->write(stream_error_line(why, which));
     exchange_->finish();
   } else {
-    exchange_->reply({static_cast<int>(http_status(why.code)), error_body(why), "application/json", {}});
+    exchange_->reply({static_cast<int>(http_status(why.code)), error_body(why, which), "application/json", {}});
   }
   close();
 }

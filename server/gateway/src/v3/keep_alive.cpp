@@ -19,7 +19,7 @@ constexpr Duration keep_alive_pause = milliseconds(100);
 }  // namespace
 
 void KeepAliveStream::take(const google::protobuf::Message& ask) {
-  if (waiting_.size() >= keep_alives_waiting_max) return fail({Code::resource_exhausted, "etcdserver: too many requests"});
+  if (waiting_.size() >= keep_alives_waiting_max) return fail(api_error(Errc::overloaded, {}));
   const auto& request = static_cast<const etcdserverpb::LeaseKeepAliveRequest&>(ask);
   waiting_.emplace_back(static_cast<std::uint64_t>(request.id()));
   accepts_age_ = taken_ == 0 && request.accepts_age();

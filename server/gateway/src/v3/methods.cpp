@@ -106,7 +106,7 @@ class GrpcCaller final : public Caller {
     const auto pieces = std::make_shared<StreamedResponse>(StreamedResponse::Encoding::protobuf, response, rows, std::move(result));
     call_->reply_in_pieces(pieces->size(), [pieces](std::size_t bytes) { return pieces->next(bytes); });
   }
-  void refuse(const ApiError& why) override { call_->finish(why); }
+  void refuse(const ApiError& why) override { call_->finish(why.status()); }
   void on_gone(std::function<void()> then) override { call_->on_gone(std::move(then)); }
 
  private:

@@ -8,9 +8,15 @@
 
 namespace conclave::codec {
 
-/// A command that a client may give, as the bytes of a WriteRequest without a session: what a client would send, for
+/// What tells a write apart from its repeats, as in mvcc::Envelope. Without a session, each repeat is another write.
+struct WriteId {
+  LeaseId session;
+  RequestSeq sequence, first_outstanding;
+};
+
+/// A command that a client may give, as the bytes of a WriteRequest: what a client would send, for
 /// requests that reach a member in another form. Commands that only leaders make are not among them.
-[[nodiscard]] Bytes encode_command(const mvcc::CommandBody& body, std::span<const mvcc::Guard> guards = {});
+[[nodiscard]] Bytes encode_command(const mvcc::CommandBody& body, std::span<const mvcc::Guard> guards = {}, const WriteId& id = {});
 
 /// The command in the bytes of a WriteRequest, for callers that change it before it enters the log. `request` and `arena` outlive the
 /// command. Rejects what decode_request() rejects.
