@@ -42,6 +42,11 @@ verb_bench() {
       install_packages etcd-server e2fsprogs
       build_quietly conclaved conclavectl conclave_shared
       PYTHONPATH=$PWD/clients/python/src:$PYTHONPATH exec python3 -m bench.idle "${@:2}" ;;
+    clients)
+      install_packages golang-go nodejs
+      build_quietly conclaved conclavectl conclave_shared
+      PYTHONPATH=$PWD/clients/python/src:$PWD/tests/clients/scenarios:$PYTHONPATH CONCLAVE_LIBRARY=$PWD/build/lib/libconclave.so \
+        exec python3 -m bench.clients "${@:2}" ;;
     access)
       build_quietly conclaved conclavectl conclave-bench
       exec python3 -m bench.access "${@:2}" ;;

@@ -8,9 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptrace"
 	"strings"
-	"sync/atomic"
 	"time"
 )
 
@@ -18,79 +16,102 @@ import (
 type attempt struct {
 	*request
 	transport *transport
-	member    int
+	link      *link
+	calls     *link // of the same member
 	token     string
 	limit     time.Duration // for a response that needs no wait
+	makeRoom  func()        // lets another request through the gate
 
-	cancel   context.CancelFunc
-	timer    *time.Timer
+	quiet    *time.Timer // limits how long a dead connection can hide that the caller's turn has come
+	answered context.CancelFunc
 	streamed bool
 }
 
-func (a *attempt) run(ctx context.Context, waits *scope, response any) *failure {
+// Beyond this size, a member gets the chance to refuse a request before it is sent. Its refusal could get lost afterwards.
+const largeBodyBytes = 1 << 20
+
+// A large request is not late while a slow network could still be sending it.
+const slowBytesPerSecond = 256 << 10
+
+func (a *attempt) run(ctx context.Context, response any) *failure {
 	a.sentAt = time.Now()
 	if a.probe != nil {
 		// A read can be repeated. After it, only a fault during the write leaves the outcome unknown.
 		read := *a
 		read.request = a.probe
-		if f := read.run(ctx, waits, nil); f != nil && f.code != codeDenied {
+		if f := read.run(ctx, nil); f != nil && f.code != codeDenied {
 			f.uncertain = false
 			return f
 		}
 	}
-	ctx, a.cancel = context.WithCancel(ctx)
-	defer a.cancel()
-	if a.waits || a.receive != nil {
-		defer waits.onEnd(func(error) { a.cancel() })()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	post, err := a.encode(ctx)
+	if err != nil {
+		return &failure{kind: ErrInvalid, code: codeInvalid, text: err.Error()}
 	}
-	if a.waits {
-		a.repeatWhenQuiet()
-	} else {
-		a.timer = time.AfterFunc(a.limit, a.onSilence)
-	}
-	f := a.exchange(ctx, response)
-	a.timer.Stop()
-	if f == nil || f.outdated || f.kind != ErrUnavailable && !f.broken {
+	defer a.watch(ctx, cancel, a.limit+time.Duration(post.ContentLength/slowBytesPerSecond)*time.Second)()
+	t, f := a.transport, a.exchange(post, response)
+	if f == nil || f.outdated || f.kind != ErrUnavailable && !f.broken || f.cause == "unsupported" && a.canDoWithout() {
 		return f
 	}
 	if f.broken && ctx.Err() != nil {
 		f = &failure{kind: ErrUnavailable, text: "no response in time", uncertain: f.uncertain}
 	}
 	// Also at the caller's deadline: calls with short ones would else stay at a frozen member for ever.
-	if ctx.Err() == nil || ctx.Err() == context.DeadlineExceeded && !a.waits && !a.streamed {
-		a.transport.leave(a.member, false)
+	if ctx.Err() == nil {
+		t.leave(a.link.member, f.text)
+	} else if ctx.Err() == context.DeadlineExceeded && !a.waits && !a.streamed {
+		t.leave(a.link.member, f.text)
+		go a.link.check(a.limit)
 	}
-	f.text = a.transport.members[a.member] + ": " + f.text
+	f.text = t.members[a.link.member] + ": " + f.text
 	return f
 }
 
-// repeatWhenQuiet limits how long a dead connection can hide that the caller's turn has come.
-func (a *attempt) repeatWhenQuiet() {
-	a.timer = time.AfterFunc(shorter(a.transport.config.TTL, quietMax), a.cancel)
-}
-
-func (a *attempt) onSilence() {
-	a.transport.leave(a.member, true)
-	if a.hedge != nil {
-		a.hedge()
-	} else if a.probe == nil { // only this member can tell the outcome of a write
-		a.cancel()
+// watch cancels the attempt when a new one has a better chance.
+func (a *attempt) watch(ctx context.Context, cancel func(), limit time.Duration) (stop func()) {
+	t, giveUp, hedge := a.transport, cancel, a.hedge
+	if hedge != nil || a.probe != nil { // a slow renewal still counts, and only this member can tell the outcome of a write
+		giveUp = func() {}
 	}
-}
-
-func (a *attempt) exchange(ctx context.Context, response any) *failure {
-	var sent atomic.Bool
-	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		GetConn: func(string) { sent.Store(false) }, // net/http tries a POST again only if it wrote nothing
-		GotConn: func(httptrace.GotConnInfo) { sent.Store(true) },
+	if ctx, a.answered = context.WithCancel(ctx); !a.waits {
+		go whenLate(ctx, limit, func() {
+			t.silences.Add(1)
+			t.leave(a.link.member, "no response in time")
+			a.makeRoom()
+			if a.link != a.calls { // a renewal has no time for the check, and behind a proxy a new connection finds another member
+				t.replace(a.link)
+			}
+			if giveUp(); hedge != nil {
+				hedge()
+			}
+			a.calls.check(a.limit)
+		})
+	}
+	detach := a.link.onEnd(func(error) { giveUp() })
+	if !a.lasts() {
+		return detach
+	}
+	a.quiet = time.AfterFunc(shorter(t.config.TTL, quietMax), func() {
+		if cancel(); !t.http1.Load() { // the repeat takes the same connection
+			a.link.check(a.limit)
+		}
 	})
-	post, err := a.encode(ctx)
-	if err != nil {
-		return &failure{kind: ErrInvalid, text: err.Error()}
+	return func() {
+		a.quiet.Stop()
+		detach()
 	}
-	reply, err := a.transport.http.RoundTrip(post)
+}
+
+func (a *attempt) exchange(post *http.Request, response any) *failure {
+	reply, sent, err := a.link.roundTrip(post, func() {
+		if a.lasts() {
+			time.AfterFunc(newWaitTime, a.makeRoom)
+		}
+	})
 	if err != nil {
-		return connectionFailure(err, sent.Load())
+		return connectionFailure(err, sent)
 	}
 	defer reply.Body.Close()
 	if reply.StatusCode == http.StatusOK && a.receive != nil {
@@ -111,7 +132,8 @@ func (a *attempt) exchange(ctx context.Context, response any) *failure {
 		if json.Unmarshal(body, &problem) != nil || problem.Message == "" {
 			problem = apiError{Message: fmt.Sprintf("HTTP %s: %.200q", reply.Status, bytes.TrimSpace(body))}
 		}
-		return refusal(reply.StatusCode, problem.Code, problem.Message)
+		problem.Status = reply.StatusCode
+		return problem.failure()
 	}
 	if response == nil {
 		response = &struct{}{}
@@ -131,11 +153,14 @@ func (a *attempt) checkTimeline(reply *http.Response, body []byte) *failure {
 		from = lineageOfBody(body)
 	}
 	var err error
-	if a.timeline, err = a.transport.admit(a.member, from, reply.StatusCode == http.StatusOK); err != nil {
+	if a.timeline, err = a.transport.admit(a.link.member, from, reply.StatusCode == http.StatusOK); err != nil {
 		return &failure{kind: ErrUnavailable, text: err.Error(), uncertain: !refused, foreign: true}
 	}
 	if refused {
 		return &failure{kind: ErrUnavailable, text: "the cluster was restored or replaced", outdated: true}
+	}
+	if reply.StatusCode == http.StatusOK && a.transport.trouble.Swap(nil) != nil {
+		a.transport.config.logf("%s answers", a.transport.members[a.link.member])
 	}
 	return nil
 }
@@ -145,12 +170,15 @@ func (a *attempt) encode(ctx context.Context) (*http.Request, error) {
 	if err != nil {
 		return nil, err
 	}
-	post, err := http.NewRequestWithContext(ctx, http.MethodPost, a.transport.members[a.member]+a.path, bytes.NewReader(body))
+	post, err := http.NewRequestWithContext(ctx, http.MethodPost, a.transport.members[a.link.member]+a.path, bytes.NewReader(body))
 	if err != nil {
 		return nil, err
 	}
 	post.Header.Set("Content-Type", "application/json")
 	post.Header.Set(timelineHeader, a.transport.expectedTimeline())
+	if len(body) > largeBodyBytes && a.transport.http1.Load() {
+		post.Header.Set("Expect", "100-continue")
+	}
 	if a.token != "" && a.token != anonymous {
 		post.Header.Set("Authorization", a.token)
 	}
@@ -163,12 +191,6 @@ func (a *attempt) encode(ctx context.Context) (*http.Request, error) {
 	return post, nil
 }
 
-type apiError struct {
-	Code    int
-	Status  int `json:"http_code"`
-	Message string
-}
-
 func (a *attempt) readStream(lines *json.Decoder) *failure {
 	for {
 		var line struct {
@@ -179,13 +201,14 @@ func (a *attempt) readStream(lines *json.Decoder) *failure {
 			return connectionFailure(err, true)
 		}
 		if line.Error != nil {
-			return refusal(line.Error.Status, line.Error.Code, line.Error.Message)
+			return line.Error.failure()
 		}
-		a.timer.Stop() // a slow receiver is not a quiet member
+		a.answered()
+		a.quiet.Stop() // a slow receiver is not a quiet member
 		a.streamed = true
 		if line.Result != nil {
 			a.receive(line.Result)
 		}
-		a.repeatWhenQuiet()
+		a.quiet.Reset(shorter(a.transport.config.TTL, quietMax))
 	}
 }

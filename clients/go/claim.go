@@ -68,10 +68,13 @@ func (c *Client) acquire(ctx context.Context, kind, name string, fields object) 
 			return hold, err
 		}
 	}
-	if ctx.Err() != nil {
-		return nil, ctx.Err()
+	err := ctx.Err()
+	if err == nil {
+		err = fmt.Errorf("%w: no member served the %s %q within %v", ErrUnavailable, kind, name, c.config.Timeout)
+	} else if err == context.Canceled {
+		return nil, err
 	}
-	return nil, fmt.Errorf("%w: no member served the %s %q within %v", ErrUnavailable, kind, name, c.config.Timeout)
+	return nil, c.transport.explain(err)
 }
 
 func (m *claim) request(verb string, fields object) *request {
@@ -129,6 +132,9 @@ func (m *claim) accept(response claimed) (*Hold, error) {
 	parts := guardParts.FindStringSubmatch(guard)
 	if parts == nil {
 		return nil, fmt.Errorf("%w: the response has no guard", ErrInvalid)
+	}
+	if response.Warning != "" {
+		m.client.config.logf("%s", response.Warning)
 	}
 	hold := &Hold{claim: m, got: response}
 	hold.token, _ = strconv.ParseInt(parts[2], 10, 64) // the pattern has checked the digits

@@ -21,11 +21,11 @@ func (c *Client) Campaign(ctx context.Context, name string, value []byte) (*Lead
 	return &Leadership{hold}, nil
 }
 
-// Proclaim changes the leader's value. Like Put, it can return ErrUnknownOutcome.
+// Proclaim changes the leader's value. Like Put, it takes effect once.
 func (l *Leadership) Proclaim(ctx context.Context, value []byte) error {
 	body := object{"name": l.claim.name, "guard": l.guard, "value": append([]byte{}, value...)}
-	probe := readOf("/conclave/election/" + l.claim.name)
-	return l.write(ctx, &request{probe: probe, path: recipes + "election/proclaim", body: body}, nil)
+	old := &request{probe: readOf("/conclave/election/" + l.claim.name), path: recipes + "election/proclaim", body: body}
+	return l.write(ctx, &request{path: old.path, body: body, withoutID: old}, nil)
 }
 
 // Observe calls each with the leader, or nil, at once and after changes, until ctx ends or each returns an error.

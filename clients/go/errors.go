@@ -52,11 +52,12 @@ const (
 type failure struct {
 	kind      error // ErrUnavailable if a repeat may succeed
 	text      string
-	code      int  // 0 unless a member's API refused the request
-	uncertain bool // the request may have been applied
-	broken    bool // the connection failed, or does not lead to a member's API
-	foreign   bool // a cluster that the client does not use has answered
-	outdated  bool // the member is sound, but the request was meant for the timeline that it has replaced
+	code      int    // 0 unless a member's API refused the request
+	cause     string // tells apart the refusals that share a code
+	uncertain bool   // the request may have been applied
+	broken    bool   // the connection failed, or does not lead to a member's API
+	foreign   bool   // a cluster that the client does not use has answered
+	outdated  bool   // the member is sound, but the request was meant for a timeline or a session that has ended
 }
 
 func (f *failure) Error() string {
@@ -76,31 +77,62 @@ func codeOf(err error) int {
 	return 0
 }
 
-// refusal classifies an error response of a member or a proxy.
-func refusal(status, code int, text string) *failure {
-	f := &failure{kind: ErrUnavailable, code: code, text: strings.TrimPrefix(text, "conclave: ")}
+// An apiError is the error response of a member or a proxy.
+type apiError struct {
+	Code      int
+	Status    int `json:"http_code"`
+	Message   string
+	Cause     string
+	Uncertain bool
+}
+
+// Members up to version 0.4 send no cause.
+var causesOfOldTexts = [][2]string{
+	{"conclave: fenced", "fenced"},
+	{"etcdserver: requested lease not found", "lease_not_found"},
+	{"etcdserver: user name is empty", "unauthenticated"},
+	{"etcdserver: too many requests", "overloaded"},
+	{"conclave: overloaded", "overloaded"},
+	{"too many connections", "overloaded"},
+	{"etcdserver: not leader", "not_leader"},
+	{"etcdserver: no leader", "no_leader"},
+	{"etcdserver: leader changed", "dropped"},
+	{"etcdserver: server stopped", "shutting_down"},
+	{"unknown field write_id", "unsupported"},
+}
+
+func (e apiError) failure() *failure {
+	isTemporary := e.Status >= 499 && e.Status != http.StatusNotImplemented
+	if e.Cause == "" {
+		for _, old := range causesOfOldTexts {
+			if e.Cause == "" && strings.Contains(e.Message, old[0]) {
+				e.Cause = old[1]
+			}
+		}
+		e.Uncertain = isTemporary && e.Cause == "" || strings.Contains(e.Message, "may have been pushed")
+	}
+	f := &failure{kind: ErrUnavailable, code: e.Code, cause: e.Cause, uncertain: e.Uncertain, text: strings.TrimPrefix(e.Message, "conclave: ")}
 	switch {
-	case code == codeNotFound && !strings.Contains(text, "lease not found"): // the path is missing
-		f.kind, f.code, f.broken = ErrInvalid, 0, true
-	case code == codeNotFound, code == codePrecondition && strings.HasPrefix(f.text, "fenced"):
+	case isTemporary, e.Cause == "overloaded", e.Cause == "not_leader":
+	case e.Cause == "session_expired":
+		f.outdated = true
+	case e.Cause == "fenced", e.Cause == "lease_not_found":
 		f.kind = ErrLost
-	case code == codeAborted && strings.HasPrefix(f.text, "replaced"):
-		f.kind = ErrReplaced
-	case code == codeAborted:
+	case e.Cause == "unsupported", e.Status == http.StatusNotFound:
+		f.kind, f.code, f.cause, f.broken = ErrInvalid, 0, "unsupported", true
+	case e.Code == codeAborted:
 		f.kind = ErrNotAcquired
-	case text == "etcdserver: user name is empty":
-		f.kind, f.code = ErrDenied, codeUnauthenticated
-		f.text += "; set User and Password (a client certificate logs in only as a user without a password)"
-	case code == codeUnauthenticated, code == codeDenied, strings.HasPrefix(text, "etcdserver: authentication failed"):
+	case e.Code == codeUnauthenticated, e.Code == codeDenied:
 		f.kind = ErrDenied
-	case code == codeExhausted && !containsAny(text, "etcdserver: too many requests", "conclave: overloaded"):
+	case e.Cause == "unauthenticated":
+		f.kind, f.code = ErrDenied, codeUnauthenticated
+		f.text += "; check User and Password (a client certificate logs in only as a user without a password)"
+	case e.Code == codeExhausted:
 		f.kind = ErrExhausted
-	case status == http.StatusTooManyRequests, status == http.StatusRequestTimeout, text == "etcdserver: not leader":
-	case status >= 499 && status != http.StatusNotImplemented:
-		f.uncertain = !containsAny(text, "etcdserver: no leader", "etcdserver: leader changed",
-			"etcdserver: server stopped", "too many connections")
-	default:
-		f.kind, f.broken = ErrInvalid, code == 0
+	case e.Status == http.StatusRequestEntityTooLarge:
+		f.kind, f.code, f.text = ErrInvalid, codeInvalid, "too large: "+f.text
+	case e.Status != http.StatusTooManyRequests && e.Status != http.StatusRequestTimeout:
+		f.kind, f.broken = ErrInvalid, e.Code == 0
 	}
 	return f
 }

@@ -7,7 +7,10 @@ import (
 	"sync/atomic"
 )
 
-var errReleased = fmt.Errorf("%w: it was released", ErrLost)
+var (
+	errReleased   = fmt.Errorf("%w: it was released", ErrLost)
+	errNoFunction = fmt.Errorf("%w: the function is nil", ErrInvalid)
+)
 
 // A Hold is a lock, slots of a semaphore, a leadership or an item that the client holds.
 // The cluster refuses its writes once it is lost, even if the program has not noticed the loss.
@@ -16,7 +19,7 @@ type Hold struct {
 	claim    *claim
 	got      claimed
 	token    int64
-	settling atomic.Bool
+	settling atomic.Bool // a release, acknowledgement or rejection is under way, or done
 }
 
 // Lock waits for the lock, in the order of arrival. The context limits only the wait.
@@ -33,6 +36,9 @@ func (c *Client) TryLock(ctx context.Context, name string) (*Hold, error) {
 // WithLock runs work under the lock, with a context that ends with ctx or the hold, and releases the lock.
 // It returns the error of work, or else ErrLost if the lock was lost before its release.
 func (c *Client) WithLock(ctx context.Context, name string, work func(context.Context, *Hold) error) (err error) {
+	if work == nil {
+		return errNoFunction
+	}
 	held, err := c.Lock(ctx, name)
 	if err != nil {
 		return err
@@ -77,19 +83,24 @@ func (h *Hold) Warning() string { return h.got.Warning }
 // It returns ErrLost if the hold was lost before. After ErrUnknownOutcome, as when ctx has ended,
 // the release goes on in the background. A second release does nothing.
 func (h *Hold) Release(ctx context.Context) error {
-	if err := h.settle(ctx, h.claim.release(h.guard)); err != errReleased {
+	if err := h.settle(ctx, h.claim.release(h.guard), false); err != errReleased {
 		return err
 	}
 	return nil
 }
 
 // settle ends the hold with r. The caller may stop waiting, but cannot stop the request.
-func (h *Hold) settle(ctx context.Context, r *request) error {
+// With mayBeInvalid, no other holder can follow, and the hold stays if the caller is told that r is invalid.
+func (h *Hold) settle(ctx context.Context, r *request, mayBeInvalid bool) error {
 	c, wasLive := h.claim.client, ctx.Err() == nil
-	_ = h.Err() // a deadline that has passed comes first
-	h.life.end(errReleased)
-	if err := h.life.err(); err != errReleased || h.settling.Swap(true) {
+	if err := h.Err(); err != nil { // a deadline that has passed comes first
 		return err
+	}
+	if h.settling.Swap(true) {
+		return errReleased
+	}
+	if !mayBeInvalid {
+		h.life.end(errReleased)
 	}
 	if wasLive && ctx.Err() != nil {
 		ctx = context.Background() // the caller has passed the hold's own context
@@ -97,46 +108,58 @@ func (h *Hold) settle(ctx context.Context, r *request) error {
 	if err := c.enter(&c.requests); err != nil {
 		return err
 	}
-	done := make(chan error, 1)
+	// The caller's context may end with the hold, so the hold ends only when the caller has the answer or has stopped waiting.
+	answer, stays := make(chan error, 1), make(chan bool, 1)
 	go func() {
 		defer c.requests.Done()
-		done <- h.giveBack(r)
+		ctx, cancel := context.WithTimeout(h.claim.lease.ctx, receiptLife)
+		defer cancel()
+		err := c.transport.call(ctx, r, nil)
+		answer <- h.outcomeOf(ctx, r, err)
+		if err != nil && !<-stays {
+			h.freeAfter(ctx, err)
+		}
 	}()
 	limited, cancel := context.WithTimeout(ctx, c.config.Timeout)
 	defer cancel()
+	var err error
 	select {
-	case err := <-done:
-		return err
+	case err = <-answer:
 	case <-limited.Done():
-		return unknownOutcome{errors.New("not confirmed yet; the client keeps trying"), ctx.Err()}
+		err = unknownOutcome{errors.New("not confirmed yet; the client keeps trying"), ctx.Err()}
 	}
+	isKept := mayBeInvalid && codeOf(err) == codeInvalid
+	if h.settling.Store(!isKept); !isKept {
+		h.life.end(errReleased)
+	}
+	stays <- isKept
+	return err
 }
 
-func (h *Hold) giveBack(r *request) error {
-	m := h.claim
-	ctx, cancel := context.WithTimeout(m.lease.ctx, receiptLife)
-	defer cancel()
-	err := m.client.transport.call(ctx, r, nil)
-	if err == nil {
+func (h *Hold) outcomeOf(ctx context.Context, r *request, err error) error {
+	switch {
+	case err == nil:
 		return nil
-	}
-	stuck := err
-	if m.kind == "queue" && codeOf(err) != codePrecondition {
-		// The program is done with the item, even if the member refused the puts or the delay.
-		reject := m.request("reject", object{"guards": []string{h.guard}, "reason": "the worker's result was refused"})
-		stuck = m.client.transport.call(ctx, reject, nil)
-	}
-	if stuck != nil && codeOf(stuck) != codePrecondition {
-		m.giveUpLease(stuck)
-	}
-	if err == ctx.Err() {
-		return unknownOutcome{cause: m.lease.err()}
-	}
+	case err == ctx.Err():
+		return unknownOutcome{cause: h.claim.lease.err()}
 	// On a full disk an acknowledgement leaves no receipt, so that its own repeat is fenced.
-	if r.uncertain && (m.kind == "queue" || !errors.Is(err, ErrLost)) {
+	case r.uncertain && (h.claim.kind == "queue" || !errors.Is(err, ErrLost)):
 		return unknownOutcome{cause: err}
 	}
 	return err
+}
+
+// freeAfter frees the hold in another way after a failure to settle it.
+func (h *Hold) freeAfter(ctx context.Context, err error) {
+	m := h.claim
+	if m.kind == "queue" && codeOf(err) != codePrecondition {
+		// The program is done with the item, even if the member had no room for the puts or the delay.
+		reject := m.request("reject", object{"guards": []string{h.guard}, "reason": "the worker's result was refused"})
+		err = m.client.transport.call(ctx, reject, nil)
+	}
+	if err != nil && codeOf(err) != codePrecondition {
+		m.giveUpLease(err)
+	}
 }
 
 // watchForEviction notices a deleted hold, of which a holder that does not write would never learn.

@@ -37,7 +37,7 @@ func TestARefusedAcquireLeavesOtherHoldsAlone(t *testing.T) {
 	c := m.connect(Config{})
 	other, waits, releases := must(c.Lock(background, "a")), m.intercept("lock/acquire"), m.intercept("lock/release")
 	for code, kind := range map[int]error{codeDenied: ErrDenied, codeInvalid: ErrInvalid, codeExhausted: ErrExhausted} {
-		locked := start(func() error { return c.WithLock(background, "b", nil) })
+		locked := start(func() error { return errorOf(c.Lock(background, "b")) })
 		next(waits).refuse(400, code, "no")
 		next(releases).refuse(400, code, "no")
 		m.is(next(locked), kind)
@@ -133,4 +133,21 @@ func TestAHolderReadsOnlyItsOwnKeyToLearnOfAnEviction(t *testing.T) {
 		next(held.Context().Done())
 		m.is(held.Err(), ErrLost)
 	}
+}
+
+func TestABadArgumentLeavesTheItemHeld(t *testing.T) {
+	m := newMock(t)
+	item := must(m.connect(Config{}).Take(background, "q"))
+	acknowledgements, rejections := m.intercept("queue/acknowledge"), m.intercept("queue/reject")
+	m.is(item.Reject(background, -time.Second, ""), ErrInvalid)
+	m.is(item.Reject(background, 48*time.Hour, ""), ErrInvalid)
+	m.is((&Item{}).Acknowledge(background, nil), ErrInvalid)
+	for _, status := range []int{413, 200} {
+		m.is(item.Err(), nil)
+		done := start(func() error { return item.Acknowledge(item.Context(), nil) })
+		next(acknowledgements).reply(status, "{}")
+		m.is(next(done), map[int]error{413: ErrInvalid}[status])
+	}
+	m.is(item.Err(), ErrLost)
+	m.equal(len(rejections), 0)
 }

@@ -3,7 +3,6 @@ package conclave
 import (
 	"context"
 	"errors"
-	"strings"
 )
 
 // An Entry is the state of a key.
@@ -11,6 +10,17 @@ type Entry struct {
 	Value    []byte
 	Revision int64 `json:"mod_revision,string"` // of its last change; 0 if the key does not exist
 }
+
+// A Store has the reads and writes of a Client or a Hold. A function that takes one can be tested with a fake.
+type Store interface {
+	Get(ctx context.Context, key string) (Entry, error)
+	Put(ctx context.Context, key string, value []byte) error
+	Delete(ctx context.Context, key string) error
+	CompareAndSwap(ctx context.Context, key string, revision int64, value []byte) (bool, error)
+	Push(ctx context.Context, queue string, items ...NewItem) ([]string, error)
+}
+
+var _, _ Store = (*Client)(nil), (*Hold)(nil)
 
 // An access has the reads and writes that a Client and a Hold share. Only a Hold has a guard.
 type access struct {
@@ -34,7 +44,7 @@ func (a *access) call(ctx context.Context, r *request, response any) error {
 
 func (a *access) write(ctx context.Context, r *request, response any) error {
 	err := a.call(ctx, r, response)
-	if err != nil && (r.uncertain || strings.Contains(err.Error(), "may have been pushed")) {
+	if err != nil && r.uncertain {
 		return unknownOutcome{err, ctx.Err()}
 	}
 	return err
@@ -58,23 +68,27 @@ func pair(key string, value []byte) object {
 	return object{"key": []byte(key), "value": append([]byte{}, value...)}
 }
 
-// Put sets a key. Like Delete and CompareAndSwap, it is applied at most once, and returns
-// ErrUnknownOutcome if a member fails while it has the request.
+// Put sets a key. Like Delete and CompareAndSwap, it is repeated until a member answers, and takes effect once.
 func (a *access) Put(ctx context.Context, key string, value []byte) error {
-	return a.write(ctx, &request{probe: readOf(key), path: "/v3/kv/put", body: pair(key, value)}, nil)
+	old := &request{probe: readOf(key), path: "/v3/kv/put", body: pair(key, value)}
+	return a.write(ctx, &request{path: recipes + "key/put", body: old.body, withoutID: old}, nil)
 }
 
 // Delete removes a key, if it exists.
 func (a *access) Delete(ctx context.Context, key string) error {
-	return a.write(ctx, &request{probe: readOf(key), path: "/v3/kv/deleterange", body: object{"key": []byte(key)}}, nil)
+	old := &request{probe: readOf(key), path: "/v3/kv/deleterange", body: object{"key": []byte(key)}}
+	return a.write(ctx, &request{path: recipes + "key/delete", body: old.body, withoutID: old}, nil)
 }
 
 // CompareAndSwap sets a key if its Entry.Revision is the given one, and reports whether it did.
 func (a *access) CompareAndSwap(ctx context.Context, key string, revision int64, value []byte) (bool, error) {
-	var response struct{ Succeeded bool }
-	err := a.write(ctx, &request{probe: readOf(key), path: "/v3/kv/txn", body: object{
-		"compare": []object{{"key": []byte(key), "target": "MOD", "result": "EQUAL", "mod_revision": revision}},
-		"success": []object{{"request_put": pair(key, value)}},
-	}}, &response)
-	return response.Succeeded, err
+	var response struct{ Changed, Succeeded bool }
+	put := pair(key, value)
+	old := &request{probe: readOf(key), path: "/v3/kv/txn", body: object{
+		"compare": []object{{"key": put["key"], "target": "MOD", "result": "EQUAL", "mod_revision": revision}},
+		"success": []object{{"request_put": put}},
+	}}
+	body := object{"key": put["key"], "value": put["value"], "revision": revision}
+	err := a.write(ctx, &request{path: recipes + "key/swap", body: body, withoutID: old}, &response)
+	return response.Changed || response.Succeeded, err
 }

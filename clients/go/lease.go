@@ -2,6 +2,7 @@ package conclave
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -93,7 +94,7 @@ func (l *lease) check() error {
 	if expired && refused != nil {
 		l.end(fmt.Errorf("%w: the lease could not be renewed (%v)", ErrLost, refused))
 	} else if expired {
-		l.end(fmt.Errorf("%w: no renewal of the lease was confirmed within its TTL", ErrLost))
+		l.end(l.client.transport.explain(fmt.Errorf("%w: no renewal of the lease was confirmed within its TTL", ErrLost)))
 	}
 	return l.err()
 }
@@ -113,7 +114,7 @@ func (l *lease) renew(round context.Context, finish context.CancelFunc) {
 	}
 	var once sync.Once
 	var response struct{ Result *leaseResponse }
-	r := &request{path: "/v3/lease/keepalive", body: object{"ID": l.id, "accepts_age": true}, patient: true}
+	r := &request{path: renewalPath, body: object{"ID": l.id, "accepts_age": true}, patient: true}
 	r.hedge = func() { once.Do(func() { go l.renew(round, finish) }) }
 	err := l.client.transport.call(round, r, &response)
 	switch answered := err == nil && response.Result != nil; {
@@ -138,6 +139,9 @@ func (l *lease) expire() {
 		sleep(l.ctx, shorter(l.timeUntil(&l.deadline), time.Second)) // a timer does not notice a suspension
 	}
 	l.end(ErrLost) // returns only when all holds have ended
+	if errors.Is(l.err(), ErrLost) {
+		c.config.logf("lease %s has ended: %v", l.id, l.err())
+	}
 	if err := l.revoke(context.Background()); err != nil && c.life.err() != nil {
 		c.mu.Lock()
 		c.unrevoked = err

@@ -65,20 +65,22 @@ func TestOnlyAnAnswerWithoutATTLEndsALeaseEarly(t *testing.T) {
 	m.is(held.Err(), ErrLost)
 }
 
-func TestASlowRenewalMovesTheWaitsAndStillCounts(t *testing.T) {
+func TestARenewalAtAFrozenMemberMovesTheWaitsAndStillCounts(t *testing.T) {
 	m := newMock(t)
+	m.intercept("/version")
 	c, waits, renewals := m.connect(Config{TTL: time.Minute}), m.intercept("lock/acquire"), m.intercept("lease/keepalive")
 	start(func() error { return errorOf(c.Lock(background, "l")) })
 	first := next(waits)
 	l := must(c.sharedLease(background))
 	before, renewed := l.deadline, renewNow(l)
-	slow, moved := next(renewals), next(waits)
-	m.equal(moved.body, first.body)
-	m.equal(moved.Host == first.Host, false)
+	slow := next(renewals)
 	m.equal(next(renewals).Host == slow.Host, false)
 	slow.reply(200, aRenewal)
 	next(renewed)
 	m.equal(l.deadline.After(before), true)
+	moved := next(waits)
+	m.equal(moved.body, first.body)
+	m.equal(moved.Host == first.Host, false)
 }
 
 func TestAHoldThatArrivesAfterTheDeadlineIsAcquiredAnew(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -22,11 +23,13 @@ var background = context.Background()
 // A mock is a cluster of two members. It gives the usual answers, except at the paths that a test intercepts.
 type mock struct {
 	*testing.T
-	members     []*httptest.Server
-	intercepted sync.Map // path -> chan *exchange
-	leases      atomic.Int64
-	restores    atomic.Int64
-	over        chan struct{}
+	members               []*httptest.Server
+	intercepted           sync.Map // path -> chan *exchange
+	leases                atomic.Int64
+	restores              atomic.Int64
+	over                  chan struct{}
+	isOld                 bool // it knows no sessions, like members of 0.4
+	sessions, connections atomic.Int64
 }
 
 // An exchange is a request that waits for the test's answer.
@@ -47,6 +50,11 @@ func (e *exchange) refuse(status, code int, text string) {
 	e.reply(status, fmt.Sprintf(`{"code":%d,"message":%q}`, code, text))
 }
 
+// refuseFor has a text that would mislead a client that went by it.
+func (e *exchange) refuseFor(status, code int, cause string) {
+	e.reply(status, fmt.Sprintf(`{"code":%d,"message":"conclave: overloaded","cause":%q,"uncertain":false}`, code, cause))
+}
+
 func (e *exchange) hangUp() { e.answer <- func(http.ResponseWriter) { panic(http.ErrAbortHandler) } }
 
 const (
@@ -55,11 +63,30 @@ const (
 	aRenewal = `{"result":{"TTL":"200"}}`
 )
 
-func newMock(t *testing.T) *mock {
+func newMock(t *testing.T) *mock { return startMock(t, (*httptest.Server).Start) }
+
+func newOldMock(t *testing.T) *mock {
+	m := newMock(t)
+	m.isOld = true
+	return m
+}
+
+func withHTTP2(member *httptest.Server) {
+	member.EnableHTTP2 = true
+	member.StartTLS()
+}
+
+func startMock(t *testing.T, start func(*httptest.Server)) *mock {
 	t.Parallel()
 	m := &mock{T: t, over: make(chan struct{})}
 	for range [2]int{} {
-		member := httptest.NewServer(m)
+		member := httptest.NewUnstartedServer(m)
+		member.Config.ConnState = func(_ net.Conn, state http.ConnState) {
+			if state == http.StateNew {
+				m.connections.Add(1)
+			}
+		}
+		start(member)
 		m.members = append(m.members, member)
 		t.Cleanup(member.Close)
 	}
@@ -68,7 +95,7 @@ func newMock(t *testing.T) *mock {
 
 func (m *mock) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	e := &exchange{Request: r, answer: make(chan func(http.ResponseWriter), 1)}
-	if body, err := io.ReadAll(r.Body); err != nil || json.Unmarshal(body, &e.body) != nil {
+	if body, err := io.ReadAll(r.Body); err != nil || r.Method == http.MethodPost && json.Unmarshal(body, &e.body) != nil {
 		panic(http.ErrAbortHandler)
 	}
 	path := strings.TrimPrefix(strings.TrimPrefix(r.URL.Path, recipes), "/v3/")
@@ -84,7 +111,12 @@ func (m *mock) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch path {
 	case "lease/grant": // so long that a lease ends only when a test ends it
 		fmt.Fprintf(w, `{"ID":"%d","TTL":"200"}`, m.leases.Add(1))
-	case "lock/acquire":
+	case "session/open":
+		if m.isOld {
+			w.WriteHeader(http.StatusNotFound)
+		}
+		fmt.Fprintf(w, `{"session":"s%d"}`, m.sessions.Add(1))
+	case "lock/acquire", "election/acquire":
 		io.WriteString(w, aHold)
 	case "queue/take":
 		io.WriteString(w, anItem)
@@ -100,6 +132,9 @@ func (m *mock) connect(config Config) *Client {
 		config.TTL = 200 * time.Second
 	}
 	config.Timeout = testTimeout
+	if m.members[0].TLS != nil {
+		config.TLS = m.members[0].Client().Transport.(*http.Transport).TLSClientConfig
+	}
 	c := must(config.Connect(background, m.members[0].URL+","+m.members[1].URL))
 	if patient {
 		c.transport.silentAfter = testTimeout
@@ -167,3 +202,8 @@ func renewNow(l *lease) <-chan struct{} {
 	go l.renew(round, finish)
 	return round.Done()
 }
+
+// lines is a Logger.
+type lines chan string
+
+func (l lines) Printf(format string, arguments ...any) { l <- fmt.Sprintf(format, arguments...) }

@@ -8,6 +8,13 @@ import (
 	"unicode/utf8"
 )
 
+const (
+	delayMax       = 24 * time.Hour
+	reasonBytesMax = 16 << 10 // a longer one is cut, so that it cannot make a rejection fail
+)
+
+var errNotTaken = fmt.Errorf("%w: the item was not taken from a queue", ErrInvalid)
+
 // A NewItem is an item to push.
 type NewItem struct {
 	Body        []byte
@@ -62,17 +69,31 @@ func itemOf(hold *Hold, err error) (*Item, error) {
 }
 
 // Acknowledge removes the item and sets the keys of puts, which may be nil, in one step.
-// It goes on in the background as [Hold.Release] does. If the puts are refused, the item is rejected.
+// It goes on in the background as [Hold.Release] does. After ErrInvalid the item is still held.
+// If the puts are denied or find no room, the item is rejected.
 func (i *Item) Acknowledge(ctx context.Context, puts map[string][]byte) error {
+	if i.Hold == nil {
+		return errNotTaken
+	}
 	list := []object{}
 	for key, value := range puts {
 		list = append(list, pair(key, value))
 	}
-	return i.settle(ctx, i.claim.request("acknowledge", object{"guards": []string{i.guard}, "puts": list}))
+	return i.settle(ctx, i.claim.request("acknowledge", object{"guards": []string{i.guard}, "puts": list}), true)
 }
 
 // Reject counts the attempt as failed. The item comes back after the delay, unless that was its last attempt.
+// After ErrInvalid the item is still held.
 func (i *Item) Reject(ctx context.Context, delay time.Duration, reason string) error {
+	if i.Hold == nil {
+		return errNotTaken
+	}
+	if delay < 0 || delay > delayMax {
+		return fmt.Errorf("%w: the delay is %v, but must be between 0 and %v", ErrInvalid, delay, delayMax)
+	}
+	if len(reason) > reasonBytesMax {
+		reason = reason[:reasonBytesMax]
+	}
 	fields := object{"guards": []string{i.guard}, "delay_ms": delay.Milliseconds(), "reason": strings.ToValidUTF8(reason, "?")}
-	return i.settle(ctx, i.claim.request("reject", fields))
+	return i.settle(ctx, i.claim.request("reject", fields), false)
 }

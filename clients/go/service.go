@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"unicode/utf8"
 )
 
 // A State says whether an instance takes requests.
@@ -97,6 +98,9 @@ func (g *Registration) Update(ctx context.Context, instance Instance) error {
 	if err != nil || instance.ID != g.id {
 		return fmt.Errorf("%w: the instance must keep the ID %q", ErrInvalid, g.id)
 	}
+	if !utf8.ValidString(instance.ID) { // JSON would replace the bytes, and the instance would replace another
+		return fmt.Errorf("%w: the ID %q is not UTF-8", ErrInvalid, instance.ID)
+	}
 	return g.life.run(ctx, func(ctx context.Context) error {
 		select {
 		case g.busy <- struct{}{}:
@@ -179,7 +183,9 @@ func (g *Registration) send(ctx context.Context, instance json.RawMessage) (err 
 		r.body["resume"] = true
 	}
 	defer func() { g.inDoubt = r.uncertain || g.inDoubt && err != nil }()
-	err = c.call(ctx, r, nil)
+	if err = c.call(ctx, r, nil); codeOf(err) == codeAborted {
+		return fmt.Errorf("%w: another lease has the instance %q", ErrReplaced, g.id)
+	}
 	if codeOf(err) != codeInvalid || !strings.Contains(err.Error(), "unknown field resume") {
 		return err
 	}

@@ -137,8 +137,9 @@ func (t *transport) admit(member int, from lineage, succeeded bool) (*scope, err
 	t.timeline.end(fmt.Errorf("%w: the cluster was restored or replaced (it changed from %v to %v)", ErrLost, h.own, from))
 	*h = timelines{own: from, left: append(h.left, h.own), failed: map[int]lineage{}}
 	t.timeline, t.current = newScope(), member
-	for i := range t.waits { // old members may still serve streams
-		t.endWaits(i)
+	for i, links := range t.links { // old members may still serve streams
+		t.links[i][forCalls] = t.newLink(i)
+		links[forCalls].close()
 	}
 	return t.timeline, nil
 }

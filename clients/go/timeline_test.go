@@ -59,7 +59,7 @@ func (s *site) play(steps []string) {
 		defer server.Close()
 		urls = append(urls, server.URL)
 	}
-	t := must(newTransport(Config{TTL: time.Minute, Timeout: testTimeout}, strings.Join(urls, ",")))
+	t := must(newTransport(Config{TTL: time.Minute, Timeout: testTimeout}, nil, strings.Join(urls, ",")))
 	t.silentAfter, t.connected = testTimeout, true
 	for _, line := range steps {
 		ctx, cancel := context.WithCancel(background)

@@ -4,8 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"net"
-	"net/http"
 	"net/url"
 	"strings"
 	"sync"
@@ -17,24 +15,35 @@ import (
 const (
 	recipes      = "/recipes/v1/"
 	loginPath    = "/v3/auth/authenticate"
+	renewalPath  = "/v3/lease/keepalive"
+	sessionPath  = recipes + "session/open"
 	anonymous    = "-"              // stands for the token until access control is turned on
-	attemptMax   = 2 * time.Second  // until a member counts as silent
+	attemptMax   = 2 * time.Second  // until a response counts as late
 	quietMax     = 30 * time.Second // until a wait or a stream is repeated
 	connectGrace = 3 * time.Second  // for a member that restarts just as the program starts
 	backoffMin   = 25 * time.Millisecond
 )
 
+// So many calls, and as many new waits, are under way at once. The others queue in the client, where they cost no connection and
+// cannot be late. A wait counts only at first, because the call that ends it must not queue behind it.
+const (
+	http1Requests = 32
+	http2Requests = 100
+	newWaitTime   = 250 * time.Millisecond
+)
+
 type object = map[string]any
 
 type request struct {
-	path    string
-	body    object
-	guard   string
-	patient bool                  // Config.Timeout does not apply
-	waits   bool                  // the member answers when the caller's turn has come
-	probe   *request              // if set, the request has no ID: it follows this read, and is repeated only if it was not applied
-	hedge   func()                // if set, it is called for a silent member, and the attempt goes on
-	receive func(json.RawMessage) // if set, the response is a stream
+	path      string
+	body      object
+	guard     string
+	patient   bool                  // Config.Timeout does not apply
+	waits     bool                  // the member answers when the caller's turn has come
+	withoutID *request              // if set, this is a write that gets an ID; see writeOnce
+	probe     *request              // if set, the request has no ID: it follows this read, and is repeated only if it was not applied
+	hedge     func()                // if set, it is called when the response is late, and the attempt goes on
+	receive   func(json.RawMessage) // if set, the response is a stream
 
 	sentAt    time.Time // of the last attempt
 	uncertain bool      // an attempt that failed may have been applied
@@ -45,32 +54,38 @@ type request struct {
 type transport struct {
 	config      Config
 	members     []string
-	http        *http.Transport
+	credentials *credentials
 	silentAfter time.Duration // limits the first attempt at each member
 	connected   bool          // a member has answered, so the endpoints are right
 	token       chan string   // holds the login token, or ""; empty during a login
-	silences    atomic.Int64  // how often a member was found silent
+	silences    atomic.Int64  // how often a response was late
+	http1       atomic.Bool   // the protocol of the last response
+	gates       map[gateKind]gate
+	trouble     atomic.Pointer[string] // the last failure, unless a request has succeeded since
+
+	opening gate // guards session
+	session *session
 
 	mu        sync.Mutex
 	current   int
-	waits     []*scope // of the waits and streams at each member
+	links     [][2]*link // by member, then forCalls or forRenewals
 	timelines timelines
 	timeline  *scope // ends when the client moves to another timeline
 }
 
-func newTransport(config Config, endpoints string) (*transport, error) {
-	t := &transport{config: config, timeline: newScope(), token: make(chan string, 1), http: &http.Transport{
-		DialContext:         (&net.Dialer{Timeout: quietMax}).DialContext,
-		TLSClientConfig:     config.TLS,
-		TLSHandshakeTimeout: quietMax,
-		IdleConnTimeout:     8 * time.Second, // before a member or proxy closes it under a write
-		MaxIdleConnsPerHost: 32,
-	}}
+type gateKind struct{ http1, lasting bool }
+
+func newTransport(config Config, credentials *credentials, endpoints string) (*transport, error) {
+	t := &transport{config: config, credentials: credentials, timeline: newScope(), token: make(chan string, 1),
+		opening: make(gate, 1), session: &session{}, gates: map[gateKind]gate{
+			{true, false}: make(gate, http1Requests), {true, true}: make(gate, http1Requests),
+			{false, false}: make(gate, http2Requests), {false, true}: make(gate, http2Requests),
+		}}
 	t.token <- ""
 	t.timelines.failed = map[int]lineage{}
 	t.silentAfter = shorter(config.TTL/6, attemptMax)
 	scheme := "http"
-	if config.TLS != nil {
+	if config.usesTLS() {
 		scheme = "https"
 	}
 	for i, endpoint := range strings.Split(endpoints, ",") {
@@ -86,38 +101,83 @@ func newTransport(config Config, endpoints string) (*transport, error) {
 			return nil, fmt.Errorf("%w: endpoint %d must be HOST:PORT or %s://HOST:PORT", ErrInvalid, i+1, scheme)
 		}
 		t.members = append(t.members, strings.TrimSuffix(endpoint, "/"))
-		t.waits = append(t.waits, newScope())
+		t.links = append(t.links, [2]*link{t.newLink(i), t.newLink(i)})
 	}
 	return t, nil
 }
 
-func (t *transport) pick() (member int, waits *scope) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.current, t.waits[t.current]
+// lasts reports whether the request may stay open for long.
+func (r *request) lasts() bool { return r.waits || r.receive != nil }
+
+// canDoWithout reports whether the caller has another way if a member does not know the call.
+func (r *request) canDoWithout() bool {
+	return r.path == sessionPath || r.withoutID != nil && !r.uncertain
 }
 
-// leave sends further attempts to the next member. The waits at a silent member move too.
-func (t *transport) leave(member int, silent bool) {
+// begin waits until the request may be sent.
+func (t *transport) begin(ctx context.Context, r *request, isFirst bool) *attempt {
+	a, purpose := &attempt{request: r, makeRoom: func() {}}, forCalls
+	if r.path == renewalPath || r.path == loginPath { // a renewal may need the login
+		purpose = forRenewals
+	} else if isFirst || !r.lasts() {
+		a.makeRoom = t.gates[gateKind{t.http1.Load(), r.lasts()}].enter(ctx)
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.current == member {
+	a.transport, a.link, a.calls = t, t.links[t.current][purpose], t.links[t.current][forCalls]
+	return a
+}
+
+// leave sends further attempts to the next member. Only the first failure of an outage is logged.
+func (t *transport) leave(member int, why string) {
+	t.mu.Lock()
+	isCurrent := t.current == member
+	if isCurrent {
 		t.current = (member + 1) % len(t.members)
 	}
 	if _, known := t.timelines.failed[member]; !known {
 		t.timelines.failed[member] = lineage{}
 	}
-	if silent {
-		t.silences.Add(1)
-		t.http.CloseIdleConnections() // behind a proxy, they may lead to the same member
-		t.endWaits(member)
+	t.mu.Unlock()
+	if why = t.members[member] + ": " + why; isCurrent && t.trouble.Swap(&why) == nil {
+		t.config.logf("%s; trying again", why)
 	}
 }
 
-// endWaits makes the waits and streams at a member start again. The caller holds t.mu.
-func (t *transport) endWaits(member int) {
-	t.waits[member].end(ErrUnavailable)
-	t.waits[member] = newScope()
+// replace gives up a link. Its waits, streams and calls start again, on new connections.
+func (t *transport) replace(old *link) {
+	t.mu.Lock()
+	for purpose, l := range t.links[old.member] {
+		if l == old {
+			t.links[old.member][purpose] = t.newLink(old.member)
+		}
+	}
+	t.mu.Unlock()
+	old.close()
+}
+
+func (t *transport) close() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, links := range t.links {
+		links[forCalls].close()
+		links[forRenewals].close()
+	}
+}
+
+func (t *transport) timedOut() *failure {
+	if why := t.trouble.Load(); why != nil {
+		return &failure{kind: ErrUnavailable, text: *why}
+	}
+	return &failure{kind: ErrUnavailable, text: "no member answered in time"}
+}
+
+// explain tells an outage from a busy lock. Without an outage the error stays the context's own.
+func (t *transport) explain(err error) error {
+	if why := t.trouble.Load(); why != nil && err != nil {
+		return fmt.Errorf("%w; the last failure: %s", err, *why)
+	}
+	return err
 }
 
 // call returns a member's answer, ErrUnavailable after Config.Timeout, or the error of ctx.
@@ -134,7 +194,11 @@ func (t *transport) call(ctx context.Context, r *request, response any) error {
 		limited, cancel = context.WithTimeout(ctx, t.config.Timeout)
 		defer cancel()
 	}
-	f := t.repeat(limited, r, response)
+	send := t.repeat
+	if r.withoutID != nil {
+		send = t.writeOnce
+	}
+	f := send(limited, r, response)
 	if f == nil {
 		return nil
 	}
@@ -149,28 +213,34 @@ func (t *transport) repeat(ctx context.Context, r *request, response any) *failu
 	if r.path == loginPath && limit < attemptMax {
 		limit = attemptMax // a password's hash is slow on purpose
 	}
-	last := &failure{kind: ErrUnavailable, text: "no member answered in time"}
+	last := t.timedOut()
 	failures, expired, foreign, slow := make([]*failure, len(t.members)), "", "", false
 	for attempts := 1; ctx.Err() == nil; attempts++ {
 		token, f := t.login(ctx, r, expired)
 		if f != nil {
 			return f
 		}
-		member, waits := t.pick()
-		a := attempt{transport: t, request: r, member: member, token: token, limit: limit}
-		if f = a.run(ctx, waits, response); f == nil {
+		a := t.begin(ctx, r, attempts == 1)
+		a.token, a.limit = token, limit
+		if ctx.Err() != nil { // while it queued, which is no member's fault
+			a.makeRoom()
+			break
+		}
+		f = a.run(ctx, response)
+		a.makeRoom()
+		if f == nil {
 			return nil
 		}
 		r.uncertain, slow = r.uncertain || f.uncertain, slow || time.Since(r.sentAt) >= limit
 		switch {
-		case r.probe != nil && f.uncertain:
+		case r.probe != nil && f.uncertain, f.cause == "session_expired", f.cause == "unsupported" && r.canDoWithout():
 			return f
 		case f.code == codeUnauthenticated && token != "":
 			expired = token
 		case f.kind != ErrUnavailable && !f.broken:
 			return f
 		}
-		last.text, failures[member] = f.text, f
+		last.text, failures[a.link.member] = f.text, f
 		if f.foreign {
 			foreign = "; " + f.text
 		} else {
@@ -227,10 +297,12 @@ func (t *transport) login(ctx context.Context, r *request, expired string) (toke
 	}
 	if token == "" || token == expired {
 		var response struct{ Token string }
-		f = t.repeat(ctx, &request{path: loginPath, body: object{"name": t.config.User, "password": t.config.Password}}, &response)
+		f = t.repeat(ctx, &request{path: loginPath, body: object{"name": t.config.User, "password": t.credentials.password()}}, &response)
 		token = response.Token
-		if f != nil && strings.HasSuffix(f.text, "authentication is not enabled") {
+		if f != nil && f.code == codePrecondition { // access control is off
 			token, f = anonymous, nil
+		} else if f != nil && f.code == codeInvalid {
+			f.kind = ErrDenied
 		}
 	}
 	t.token <- token
@@ -250,7 +322,7 @@ func (t *transport) connect(ctx context.Context) error {
 		err = fmt.Errorf("%w: the endpoint does not serve conclave's API", ErrInvalid)
 	}
 	if err != nil && codeOf(err) != codeDenied { // the user need not be allowed to read the key
-		t.http.CloseIdleConnections()
+		t.close()
 		return err
 	}
 	t.connected = true

@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-func TestAWriteIsRepeatedOnlyIfItWasNotApplied(t *testing.T) {
-	m := newMock(t)
+func TestAWriteWithoutAnIDIsRepeatedOnlyIfItWasNotApplied(t *testing.T) {
+	m := newOldMock(t)
 	held, swaps := must(m.connect(Config{}).Lock(background, "l")), m.intercept("kv/txn")
 	for _, fail := range []func(*exchange){
 		(*exchange).hangUp,
@@ -36,11 +36,11 @@ func TestAWriteIsRepeatedOnlyIfItWasNotApplied(t *testing.T) {
 
 func TestAFencedWriteEndsTheHold(t *testing.T) {
 	m := newMock(t)
-	held, puts := must(m.connect(Config{}).Lock(background, "l")), m.intercept("kv/put")
+	held, puts := must(m.connect(Config{}).Lock(background, "l")), m.intercept("key/put")
 	written := start(func() error { return held.Put(background, "k", nil) })
 	put := next(puts)
 	m.equal(put.Header.Get("Conclave-Guard-Bin"), base64.StdEncoding.EncodeToString([]byte("1:9007199254740993:ü")))
-	put.refuse(400, codePrecondition, "conclave: fenced: the key does not exist")
+	put.refuseFor(400, codePrecondition, "fenced")
 	m.is(next(written), ErrLost)
 	m.is(held.Err(), ErrLost)
 }
@@ -115,7 +115,7 @@ func TestAWrongConfigurationIsNamedWithoutItsSecrets(t *testing.T) {
 		config           Config
 		endpoints, cause string
 	}{
-		{Config{}, "", "endpoint 1"},
+		{Config{}, ",", "endpoint 1"},
 		{Config{}, plain + ",http://u:secret@" + plain, "endpoint 2"},
 		{Config{TLS: &tls.Config{}}, "http://" + plain, "https://"},
 		{Config{TLS: &tls.Config{}}, plain, "TLS handshake"},
@@ -133,8 +133,8 @@ func TestAWrongConfigurationIsNamedWithoutItsSecrets(t *testing.T) {
 	}
 }
 
-func TestEachAttemptOfAWriteFollowsAReadAtItsMember(t *testing.T) {
-	m := newMock(t)
+func TestEachAttemptOfAWriteWithoutAnIDFollowsAReadAtItsMember(t *testing.T) {
+	m := newOldMock(t)
 	c := m.connect(Config{})
 	reads, puts := m.intercept("kv/range"), m.intercept("kv/put")
 	written := start(func() error { return c.Put(background, "k", nil) })

@@ -2,6 +2,8 @@
 
 /** Connects to the members' HTTP ports, given as `HOST:PORT` or URLs, in a list or separated by commas. */
 export function connect(endpoints: string | readonly string[], options?: ConnectOptions): Promise<Client>;
+/** Connects with `connectionFile`, or else with the file in the variable CONCLAVE_CONNECTION. */
+export function connect(options?: ConnectOptions): Promise<Client>;
 
 /** A string is stored as UTF-8. */
 export type Bytes = string | Uint8Array;
@@ -30,6 +32,10 @@ export interface ConnectOptions extends CallOptions {
   };
   user?: string;
   password?: string;
+  /** Or its folder, as `conclavectl setup user` writes it. The other options win over it. */
+  connectionFile?: string;
+  /** Gets failed members, lost leases and failed items, as `console.warn` would. By default nothing is logged. */
+  log?: (line: string) => void;
 }
 
 export type ErrorCode =
@@ -88,6 +94,8 @@ export interface Hold extends Store {
   readonly token: bigint;
   /** For the header or metadata `conclave-guard` of another client. */
   readonly guard: string;
+  /** The member's remark, such as that the semaphore has another size. */
+  readonly warning?: string;
   /** Rejects with `lost` if the hold was lost before. Does nothing if it was already released or settled. */
   release(): Promise<void>;
 }
@@ -103,7 +111,7 @@ export interface Leader {
   token: bigint;
 }
 
-/** `release` returns the item to its queue without counting the attempt. */
+/** `release` returns the item to its queue without counting the attempt. After `invalid` the item is still held. */
 export interface Item extends Hold {
   readonly id: string;
   readonly body: Buffer;
@@ -113,6 +121,19 @@ export interface Item extends Hold {
   acknowledge(puts?: readonly { key: Bytes; value: Bytes }[]): Promise<void>;
   /** Returns the item to its queue, and counts the attempt. */
   reject(options?: { delayMs?: number; reason?: string }): Promise<void>;
+}
+
+export interface WorkOptions {
+  /** Stops the worker: it takes no further item, and finishes those in progress. */
+  signal?: AbortSignal;
+  /** How many items are handled at once. Default 1. */
+  concurrency?: number;
+  /** After this time an item is rejected. By default there is no limit. */
+  itemTimeoutMs?: number;
+  /** How long items may still take when the worker stops. They are then released. Default 20000. */
+  stopTimeoutMs?: number;
+  /** Until a rejected item comes back. Default 10000. */
+  retryDelayMs?: number;
 }
 
 export interface Instance {
@@ -144,11 +165,21 @@ export interface Client extends Store {
   semaphore(name: string, slots: number, options?: CallOptions & { weight?: number }): Promise<Hold>;
   /** Waits until this client leads. */
   campaign(name: string, value: Bytes, options?: CallOptions): Promise<Leadership>;
+  /**
+   * Runs `work` whenever this client leads, with a signal that aborts with the leadership or with `options.signal`.
+   * After a loss it campaigns again. If `work` ends while it still leads, or the signal aborts, it resigns and ends too.
+   */
+  lead(name: string, value: Bytes, work: (leadership: Leadership, signal: AbortSignal) => unknown, options?: CallOptions): Promise<void>;
   /** Yields the present leader, and then each change. A slow reader skips to the newest. */
   observe(name: string, options?: CallOptions): AsyncGenerator<Leader | undefined, void, void>;
   take(queue: string, options?: CallOptions): Promise<Item>;
   /** Rejects with `not-acquired` if no item is ready. */
   tryTake(queue: string, options?: CallOptions): Promise<Item>;
+  /**
+   * Takes items until the signal aborts. Acknowledges an item if `handle` succeeds, and rejects it otherwise, unless `handle`
+   * has settled it. It does not wait for a handler that outlasts a timeout, so pass `item.signal` to your work.
+   */
+  work(queue: string, handle: (item: Item) => unknown, options?: WorkOptions): Promise<void>;
   /** Replaces any instance that has the same id. */
   register(service: string, instance: Instance, options?: CallOptions): Promise<Registration>;
   /** Returns all instances, in any state. */

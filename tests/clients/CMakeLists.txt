@@ -45,10 +45,11 @@ conclave_script_test(packaging_python_from_git python/from_git.py TIMEOUT 3600 $
 conclave_script_test(go_unit go/unit_test.py TIMEOUT 900 ARGS "${conclave_BINARY_DIR}")
 conclave_script_test(go_install go/install_test.py TIMEOUT 900 ARGS "${bin}")
 conclave_command_test(js_unit COMMAND node "${CMAKE_CURRENT_SOURCE_DIR}/js/client_test.mjs")
+conclave_command_test(js_service COMMAND node "${CMAKE_CURRENT_SOURCE_DIR}/js/service_test.mjs")
 conclave_command_test(js_timelines COMMAND node "${CMAKE_CURRENT_SOURCE_DIR}/js/timelines_test.mjs")
 conclave_script_test(js_install js/install_test.py ARGS "${bin}")
 # go_unit compiles Go's standard library for the race detector, which all of these would otherwise do at once.
-foreach(name workload moments operations recovery)
+foreach(name workload moments operations recovery service)
   conclave_script_test(scenarios_${name} scenarios/${name}_test.py TIMEOUT 900 PYTHON_PACKAGE SHARDS 2 AFTER go_unit ARGS "${bin}")
 endforeach()
 conclave_test_program(cpp_driver scenarios/cpp_driver.cpp LIBS conclave_recipes nlohmann_json::nlohmann_json)

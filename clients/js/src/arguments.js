@@ -28,6 +28,15 @@ export function encode(bytes, what) {
   return Buffer.from(bytes).toString("base64");
 }
 
+/**
+ * Rounds up, because a delay is a minimum.
+ * @param {unknown} ms
+ */
+export function wholeDelay(ms, name = "delayMs") {
+  check(typeof ms === "number" && ms >= 0 && ms <= 86_400_000, `${name} must be a number of milliseconds, from 0 to 24 hours`);
+  return Math.ceil(ms);
+}
+
 /** Responses leave out empty fields. */
 export const decode = (base64 = "") => Buffer.from(base64, "base64");
 

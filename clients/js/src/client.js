@@ -4,6 +4,7 @@
 import { check, decode, encode, fields } from "./arguments.js";
 import { Cluster } from "./cluster.js";
 import { Hold, Item, Leadership } from "./holds.js";
+import { lead, work } from "./loops.js";
 import { Registration } from "./registration.js";
 import { acquire } from "./request.js";
 import { Session } from "./session.js";
@@ -11,8 +12,13 @@ import { readSettings } from "./settings.js";
 import { Store } from "./store.js";
 import { states } from "./stream.js";
 
-/** @type {typeof api.connect} */
-export async function connect(endpoints, options = {}) {
+/**
+ * @param {string | readonly string[] | api.ConnectOptions} [first] @param {api.ConnectOptions} [second]
+ * @returns {Promise<api.Client>}
+ */
+export async function connect(first, second) {
+  const hasOnlyOptions = second === undefined && typeof first === "object" && !Array.isArray(first);
+  const [endpoints, options = {}] = hasOnlyOptions ? [undefined, /** @type {api.ConnectOptions} */ (first)] : [first, second];
   const cluster = new Cluster(readSettings(endpoints, options));
   try {
     await cluster.connect(options.signal);
@@ -23,7 +29,7 @@ export async function connect(endpoints, options = {}) {
   return new Client(new Session(cluster));
 }
 
-/** index.d.ts documents the methods. */
+/** index.d.cts documents the methods. */
 class Client extends Store {
   #session;
   /** @type {Promise<void> | undefined} */
@@ -33,7 +39,7 @@ class Client extends Store {
   constructor(session) {
     const { cluster, scope } = session;
     super(
-      (path, body, call, options) => cluster.call(path, body, { ...call, signals: [signalOf(options), scope.signal] }),
+      (path, body, call, options) => cluster.call(path, body, { ...call, signals: [signalOf(options), scope] }),
       cluster.settings.owner,
     );
     this.#session = session;
@@ -45,7 +51,7 @@ class Client extends Store {
     const held = await this.#acquire({ kind: "lock", name }, Hold, options);
     let result;
     try {
-      held.signal.throwIfAborted();
+      if (!held.held) throw held.signal.reason;
       result = await work(held);
     } catch (error) {
       await held.release().catch(() => {}); // The function's error says more, such as that a write may have happened.
@@ -79,6 +85,11 @@ class Client extends Store {
     return this.#acquire({ kind: "election", name, extra: { value: encode(value, "the value") } }, Leadership, options);
   }
 
+  /** @type {api.Client["lead"]} */
+  async lead(name, value, work, options) {
+    await lead(this.#session, { kind: "election", name, extra: { value: encode(value, "the value") } }, work, signalOf(options));
+  }
+
   /** @type {api.Client["observe"]} */
   async *observe(name, options) {
     const call = { signals: [signalOf(options)] };
@@ -95,6 +106,11 @@ class Client extends Store {
   /** @type {api.Client["tryTake"]} */
   async tryTake(name, options) {
     return this.#acquire({ kind: "queue", name, tries: true }, Item, options);
+  }
+
+  /** @type {api.Client["work"]} */
+  async work(name, handle, options = {}) {
+    await work(this.#session, name, handle, options);
   }
 
   /** @type {api.Client["register"]} */

@@ -2,17 +2,21 @@
 /** @import { Settings } from "./settings.js" */
 import { toJson } from "./arguments.js";
 import { AttemptError, ConclaveError, hasCode, hasFault, messageOf } from "./errors.js";
+import { Gate } from "./gate.js";
 import { Member } from "./member.js";
 import { Scope } from "./scope.js";
 import { Timelines } from "./timelines.js";
+import { Writes } from "./writes.js";
 
 /**
  * @typedef {object} Call
- * @property {(AbortSignal | undefined)[]} [signals]
+ * @property {import("./scope.js").Parent[]} [signals]
  * @property {number} [timeoutMs] For all attempts together.
  * @property {boolean} [background] The call does not keep the process running.
  * @property {string} [guard]
  * @property {boolean} [writes] A failure after an uncertain attempt is `unknown-outcome`.
+ * @property {{ path: string, body: object, probe: string }} [withoutId] The write gets an id. This is its form without one.
+ * @property {boolean} [optional] The caller has another way if a member does not know the call.
  * @property {string} [probe] The write must not be applied twice. A read of this key first finds a working member.
  * @property {boolean} [waits] The member may rightly stay silent.
  * @property {(result: Message) => void} [onResult] The response is a stream.
@@ -24,6 +28,19 @@ import { Timelines } from "./timelines.js";
 const LOGIN = "/v3/auth/authenticate";
 const CONNECT_MS = 3000;
 const BACKOFF_MS_MIN = 25;
+const SLOW_BYTES_PER_SECOND = 256 << 10; // A large request is not late while a slow network could still be sending it.
+const FAILED_PRECONDITION = 9;
+// So many calls, and as many new waits, are under way at once. The others queue in the client, where they cost no connection and
+// cannot be late. A wait counts only at first, because the call that ends it must not queue behind it.
+const HTTP1_REQUESTS = 32;
+const HTTP2_REQUESTS = 100;
+const NEW_WAIT_MS = 250;
+
+/**
+ * A renewal may need a login, so that does not queue either.
+ * @param {string} path
+ */
+const isUrgent = (path) => path === LOGIN || path === "/v3/lease/keepalive";
 
 /** Retries calls across the members, and logs in. */
 export class Cluster {
@@ -32,7 +49,13 @@ export class Cluster {
   #scope = new Scope();
   /** @type {Promise<string> | undefined} */
   #token;
-  /** How often a member was found silent. Such a member may still have requests that it applies much later. */
+  #writes = new Writes(this);
+  #requestsMax = HTTP1_REQUESTS;
+  #calls = new Gate(() => this.#requestsMax);
+  #newWaits = new Gate(() => this.#requestsMax);
+  /** @type {string | undefined} The last failure, unless a request has succeeded since. */
+  trouble;
+  /** How often a response was late. Such a member may still have requests that it applies much later. */
   silences = 0;
 
   /** @param {Settings} settings */
@@ -64,42 +87,49 @@ export class Cluster {
 
   /** @param {string} path @param {object} body @param {Call} call @returns {Promise<Message>} */
   async call(path, body, call) {
+    if (call.withoutId) return this.#writes.send(path, body, call, call.withoutId);
     const json = toJson(body);
+    const lasts = call.waits || call.onResult;
     const { signals = [], timeoutMs = this.settings.timeoutMs } = call;
-    const scope = new Scope(...signals, this.#scope.signal);
+    const scope = new Scope(...signals, this.#scope);
     const wrongEndpoints = new Set();
     let uncertain = false;
-    let problem = "no response";
+    let problem = "";
     let foreign = ""; // Dead endpoints must not hide the one that answers.
-    scope.expireAfter(timeoutMs, () => `${path}: ${problem}`);
+    scope.expireAfter(timeoutMs, () => `${path}: ${problem || this.trouble || "no response"}`);
     if (!call.background) scope.keepProcessRunning();
     try {
-      for (let failures = 0, silences = this.silences; ; ) {
-        scope.signal.throwIfAborted();
+      for (let failures = 0, silences = this.silences, isFirst = true; ; isFirst = false) {
+        const isGated = lasts ? isFirst : !isUrgent(path);
+        const place = isGated ? await (lasts ? this.#newWaits : this.#calls).enter(scope) : undefined;
+        scope.throwIfEnded();
         const member = this.#members[this.#current];
         const started = performance.now();
         call.onAttempt?.();
         // When all members are slow, only a longer limit lets an attempt finish.
         const rounds = Math.floor(Math.min(failures, this.silences - silences) / this.#members.length);
         try {
-          return await this.#attempt({ member, path, json, scope, limitMs: this.settings.attemptMs * 2 ** rounds }, call);
+          return await this.#attempt({ member, path, json, scope, place, limitMs: this.settings.attemptMs * 2 ** rounds }, call);
         } catch (failure) {
+          place?.end();
           if (!(failure instanceof AttemptError)) throw failure;
           uncertain ||= failure.uncertain;
           if (failure.fault === "foreign") foreign = `; ${failure.message}`;
           problem = failure.message + (failure.fault === "foreign" ? "" : foreign);
           call.onFailure?.(failure, member);
           // Calls whose timeout is shorter than an attempt's would otherwise stay at a frozen member for ever.
-          const timedOut = scope.signal.reason?.name === "TimeoutError" || hasCode(scope.signal.reason, "unavailable");
-          if (timedOut && !call.waits) this.#leave(member);
-          scope.signal.throwIfAborted();
+          const timedOut = scope.reason?.name === "TimeoutError" || hasCode(scope.reason, "unavailable");
+          if (timedOut && !call.waits) this.#suspect(member, this.settings.attemptMs);
+          scope.throwIfEnded();
+          const hasOtherWay = failure.fault === "unsupported" && call.optional && !(uncertain && call.writes);
+          if (hasOtherWay || failure.fault === "session") throw failure;
           if (failure.fault === "reopen") {
             [failures, silences] = [0, this.silences];
             continue;
           }
-          const othersRemain = failure.fault === "endpoint" && wrongEndpoints.add(member).size < this.#members.length;
+          const othersRemain = hasFault(failure, "endpoint", "unsupported") && wrongEndpoints.add(member).size < this.#members.length;
           if (failure.code !== "unavailable" && !othersRemain) throw failure;
-          this.#leave(member);
+          if (failure.fault !== "login") this.#leave(member, problem);
           if (uncertain && call.probe !== undefined) throw failure;
         }
         const backoffMs = Math.min(BACKOFF_MS_MIN * 2 ** failures++, this.settings.backoffMsMax);
@@ -118,20 +148,20 @@ export class Cluster {
     for (const member of this.#members) member.close();
   }
 
-  /** @typedef {{ member: Member, path: string, json: string, scope: Scope, limitMs: number }} Attempt */
+  /** @typedef {{ member: Member, path: string, json: string, scope: Scope, place?: Scope, limitMs: number }} Attempt */
 
   /** @param {Attempt} attempt @param {Call} call */
   async #attempt(attempt, call) {
     const login = attempt.path === LOGIN ? undefined : (this.#token ??= this.#logIn({ background: true }));
     const token = login && (await attempt.scope.race(login).catch(throwAsNotSent));
     /** @type {Record<string, string>} */
-    const headers = { "Content-Type": "application/json", ...(token && { Authorization: token }) };
+    const headers = { "content-type": "application/json", ...(token && { authorization: token }) };
     try {
       if (call.probe !== undefined) {
         await this.#probe(attempt, headers, call.probe);
         call.onAttempt?.();
       }
-      if (call.guard !== undefined) headers["Conclave-Guard-Bin"] = Buffer.from(call.guard).toString("base64");
+      if (call.guard !== undefined) headers["conclave-guard-bin"] = Buffer.from(call.guard).toString("base64");
       return await this.#send(attempt, headers, call);
     } catch (failure) {
       if (!hasFault(failure, "login") || !login || !this.settings.login) throw failure;
@@ -150,34 +180,55 @@ export class Cluster {
   }
 
   /** @param {Attempt} attempt @param {Record<string, string>} headers @param {Call} call */
-  async #send({ member, path, json, scope: parent, limitMs }, headers, { waits, onResult, onSlow, probe }) {
-    const lasts = waits || onResult;
-    const scope = new Scope(parent.signal, lasts ? member.responsive.signal : undefined);
-    const onSilence = () => {
-      this.#foundSilent(member);
-      if (onSlow) onSlow();
-      else if (probe === undefined) scope.end(); // A write that cannot be retried can only wait.
+  async #send({ member, path, json, scope: parent, place, limitMs }, headers, { waits, onResult, onSlow, probe }) {
+    const link = isUrgent(path) ? member.renewals : member.calls;
+    const staysOpen = onSlow || probe !== undefined; // A write that cannot be retried can only wait.
+    const scope = new Scope(parent, staysOpen ? undefined : link.scope);
+    const unanswered = onResult ? new Scope(scope) : scope;
+    const onLate = () => {
+      this.silences++;
+      this.#suspect(member, limitMs);
+      place?.end();
+      // A renewal has no time for the check, and behind a proxy a new connection finds another member.
+      if (isUrgent(path)) member.replace(link);
+      if (!staysOpen) scope.end();
+      onSlow?.();
     };
-    const limit = waits ? undefined : scope.after(limitMs, onSilence);
+    if (!waits) unanswered.whenLate(limitMs + 1000 * Math.floor(json.length / SLOW_BYTES_PER_SECOND), onLate);
     // A connection can die unnoticed while its member answers on others.
-    const reopen = lasts ? scope.after(this.settings.reopenMs, () => scope.end("reopen")) : undefined;
+    const onQuiet = () => {
+      scope.end("reopen");
+      if (!link.isHttp1) void member.check(limitMs); // The repeat takes the same connection.
+    };
+    const reopen = waits || onResult ? scope.after(this.settings.reopenMs, onQuiet) : undefined;
+    const onSent = () => {
+      this.#requestsMax = link.isHttp1 ? HTTP1_REQUESTS : HTTP2_REQUESTS;
+      if (reopen) place?.after(NEW_WAIT_MS, () => place.end());
+    };
     /** @param {Message} [result] */
     const onLine = (result) => {
       if (scope.ended) return;
-      clearTimeout(limit);
+      unanswered.end();
       reopen?.refresh();
+      this.#noteSuccess(member);
       if (result) onResult?.(result);
     };
-    return await member.send(path, json, { headers, scope, onLine: onResult && onLine }).finally(() => scope.end());
+    try {
+      const response = await member.send(link, { path, json, headers, scope, onSent }, onResult && onLine);
+      this.#noteSuccess(member);
+      return response;
+    } finally {
+      scope.end();
+    }
   }
 
   /** @param {Call} call @returns {Promise<string>} */
   async #logIn(call) {
     if (!this.settings.login) return "";
     try {
-      return (await this.call(LOGIN, this.settings.login, call)).token;
+      return (await this.call(LOGIN, this.settings.login(), call)).token;
     } catch (error) {
-      if (messageOf(error).endsWith("authentication is not enabled")) return "";
+      if (error instanceof AttemptError && error.status === FAILED_PRECONDITION) return ""; // Access control is off.
       this.#token = undefined;
       throw error;
     }
@@ -186,23 +237,31 @@ export class Cluster {
   /** @param {URL} url Of a member of the cluster that has replaced the known one, whose members may still serve streams. */
   #moveTo(url) {
     this.#current = this.settings.urls.indexOf(url);
-    for (const member of this.#members) member.abandonConnections("reopen");
+    for (const member of this.#members) member.replace(member.calls, "reopen");
   }
 
   /** @param {Member} member */
-  #foundSilent(member) {
-    this.silences++;
-    this.#leave(member);
-    member.abandonConnections();
+  #noteSuccess(member) {
+    if (this.trouble) this.settings.log(`${member.url.origin} answers`);
+    this.trouble = undefined;
+  }
+
+  /** @param {Member} member @param {number} limitMs */
+  #suspect(member, limitMs) {
+    this.#leave(member, `${member.url.origin} did not respond`);
+    void member.check(limitMs);
   }
 
   /**
-   * Calls that fail together advance only once.
-   * @param {Member} member
+   * Calls that fail together advance only once. Only the first failure of an outage is logged.
+   * @param {Member} member @param {string} why
    */
-  #leave(member) {
+  #leave(member, why) {
     this.timelines.noteFailure(member.url);
-    if (this.#members[this.#current] === member) this.#current = (this.#current + 1) % this.#members.length;
+    if (this.#members[this.#current] !== member) return;
+    this.#current = (this.#current + 1) % this.#members.length;
+    if (!this.trouble) this.settings.log(`${why}; trying again`);
+    this.trouble = why;
   }
 }
 

@@ -1,21 +1,20 @@
 /** @import { ErrorCode } from "../index.js" */
+import { ConclaveError } from "./index.cjs";
 
-export class ConclaveError extends Error {
-  /** @param {ErrorCode} code @param {string} message @param {{ cause?: unknown }} [options] */
-  constructor(code, message, options) {
-    super(message, options);
-    this.name = "ConclaveError";
-    this.code = code;
-  }
-}
+export { ConclaveError };
+
+/** @typedef {"login" | "lease" | "session" | "unsupported" | "endpoint" | "connection" | "hangup" | "reopen" | "foreign"} Fault */
 
 /** The failure of one attempt at one member. Those with the code `unavailable` are retried. */
 export class AttemptError extends ConclaveError {
+  /** The gRPC status, if a member has refused the request. */
+  status = 0;
+
   /**
    * @param {ErrorCode} code
    * @param {string} message
    * @param {boolean} uncertain The member may have applied the request, or may still apply it.
-   * @param {"login" | "lease" | "endpoint" | "connection" | "hangup" | "reopen" | "foreign"} [fault] Where it needs special handling.
+   * @param {Fault} [fault] Where it needs special handling.
    */
   constructor(code, message, uncertain, fault) {
     super(code, message);
@@ -27,8 +26,8 @@ export class AttemptError extends ConclaveError {
 /** @param {unknown} error @param {...ErrorCode} codes */
 export const hasCode = (error, ...codes) => error instanceof ConclaveError && codes.includes(error.code);
 
-/** @param {unknown} error @param {AttemptError["fault"]} fault */
-export const hasFault = (error, fault) => error instanceof AttemptError && error.fault === fault;
+/** @param {unknown} error @param {...(Fault | undefined)} faults */
+export const hasFault = (error, ...faults) => error instanceof AttemptError && faults.includes(error.fault);
 
 /**
  * The failure behind an `unknown-outcome`, or else the error itself.

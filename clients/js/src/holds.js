@@ -2,10 +2,12 @@
 /** @import { Call } from "./cluster.js" */
 /** @import { Message } from "./member.js" */
 /** @import { Request } from "./request.js" */
-import { check, decode, decodeGuard, encode, fields } from "./arguments.js";
-import { ConclaveError, causeOf, hasCode, messageOf } from "./errors.js";
+import { check, decode, decodeGuard, encode, fields, wholeDelay } from "./arguments.js";
+import { ConclaveError, causeOf, hasCode, hasFault, messageOf } from "./errors.js";
 import { Scope, waitAtMost } from "./scope.js";
-import { Store, encodePut } from "./store.js";
+import { Store, encodePut, once } from "./store.js";
+
+const REASON_LENGTH_MAX = 16 << 10;
 
 /** A request that was granted. */
 export class Hold extends Store {
@@ -24,14 +26,22 @@ export class Hold extends Store {
     await Promise.allSettled(hold.#writes);
   }
 
+  /** @param {Hold} hold */
+  static isSettled(hold) {
+    return hold.#endedByOwner;
+  }
+
   /** @param {Request} request @param {Message} granted */
   constructor(request, granted) {
     super((...call) => this.sendGuarded(...call), request.session.cluster.settings.owner);
     this.#request = request;
     this.guard = String(granted.guard);
     this.#guard = decodeGuard(this.guard);
+    /** @type {string | undefined} */
+    this.warning = granted.warning || undefined;
+    if (this.warning) request.session.cluster.settings.log(this.warning);
     this.token = BigInt(this.#guard.split(":")[1]);
-    this.#scope = new Scope(request.session.scope.signal, request.lease.scope.signal).keepProcessRunning();
+    this.#scope = new Scope(request.session.scope, request.lease.scope).keepProcessRunning();
     this.#scope.onEnd(() => {
       if (this.#endedByOwner) return;
       // An item is gone, or goes with the lease. That counts its attempt, since the item may have crashed its worker.
@@ -63,7 +73,7 @@ export class Hold extends Store {
    */
   async sendGuarded(path, body, call, options = {}) {
     const { cluster, scope } = this.#request.session;
-    const signals = [fields(options, "signal").signal, call.writes ? scope.signal : this.signal];
+    const signals = [fields(options, "signal").signal, call.writes ? scope : this.#scope];
     const guard = call.writes ? this.#guard : undefined;
     const calling = cluster.call(path, body, { ...call, signals, guard, onAttempt: () => this.#checkHeld() });
     if (call.writes) this.#writes.add(calling);
@@ -81,16 +91,23 @@ export class Hold extends Store {
 
   /**
    * Ends the hold of an item. If that fails, the item goes back to its queue, since nobody works on it any more.
+   * No other holder follows an acknowledgement, so there the hold lasts until the response, and stays if the puts are invalid.
    * @protected
    * @param {"acknowledge" | "reject"} verb @param {object} body
    */
   async settle(verb, body) {
     const [request, guards] = [this.#request, [this.#guard]];
-    this.#end();
+    if (this.#endedByOwner) throw this.#scope.reason ?? this.#released();
+    if (verb === "reject" || !this.held) this.#end();
+    this.#endedByOwner = true;
     try {
       await request.session.track(request.call(verb, { guards, ...body }, { writes: true }));
+      this.#scope.end(this.#released());
       void request.withdrawLateAttempts();
     } catch (error) {
+      this.#endedByOwner = !(this.held && hasCode(error, "invalid") && hasFault(error, undefined));
+      if (!this.#endedByOwner) throw error;
+      this.#scope.end(this.#released());
       const reason = `${verb} failed: ${error instanceof ConclaveError ? error.code : messageOf(error)}`;
       void request.finish((call) => request.call("reject", { guards, reason }, call));
       throw error;
@@ -98,7 +115,7 @@ export class Hold extends Store {
   }
 
   #checkHeld() {
-    if (!this.held) throw this.signal.reason ?? this.#request.lease.scope.signal.reason;
+    if (!this.held) throw this.#scope.reason ?? this.#request.lease.scope.reason;
   }
 
   /** The signal aborts first, because the next holder may start as soon as the release is sent. */
@@ -108,7 +125,11 @@ export class Hold extends Store {
     } finally {
       this.#endedByOwner = true;
     }
-    this.#scope.end(new ConclaveError("lost", `the hold on "${this.#request.name}" was released`));
+    this.#scope.end(this.#released());
+  }
+
+  #released() {
+    return new ConclaveError("lost", `the hold on "${this.#request.name}" was released`);
   }
 
   /** @param {Call} call */
@@ -121,9 +142,10 @@ export class Hold extends Store {
   async #watchForEviction() {
     const { cluster } = this.#request.session;
     const body = { key: encode(this.#guard.replace(/^\d+:\d+:/, ""), "the key"), keys_only: true };
-    const call = { signals: [this.signal], background: true };
+    const call = { signals: [this.#scope], background: true };
     while (this.held) {
       await this.#scope.sleep(cluster.settings.ttlMs / 3);
+      if (this.#scope.ended) return;
       const found = await cluster.call("/v3/kv/range", body, call).catch(() => undefined); // A failure proves nothing.
       const isGone = found && found.kvs?.[0]?.create_revision !== String(this.token);
       if (isGone) this.#scope.end(new ConclaveError("lost", `the hold on "${this.#request.name}" was evicted or revoked`));
@@ -144,7 +166,8 @@ export class Leadership extends Hold {
   async proclaim(value, options) {
     const body = { name: this.#name, guard: decodeGuard(this.guard), value: encode(value, "the value") };
     const probe = encode(`/conclave/election/${this.#name}`, "the name");
-    await this.sendGuarded("/recipes/v1/election/proclaim", body, { writes: true, probe }, options);
+    const path = "/recipes/v1/election/proclaim";
+    await this.sendGuarded(path, body, once(path, body, probe), options);
   }
 }
 
@@ -166,6 +189,9 @@ export class Item extends Hold {
   /** @type {api.Item["reject"]} */
   async reject(options = {}) {
     const { delayMs, reason } = fields(options, "delayMs", "reason");
-    await this.settle("reject", { delay_ms: delayMs, reason });
+    check(typeof (reason ?? "") === "string", "the reason must be a string, such as error.message");
+    // Neither its length nor half a surrogate pair may make the rejection fail.
+    const text = Buffer.from((reason ?? "").slice(0, REASON_LENGTH_MAX)).toString();
+    await this.settle("reject", { delay_ms: wholeDelay(delayMs ?? 0), reason: text });
   }
 }

@@ -1,6 +1,6 @@
 /** @import { Cluster } from "./cluster.js" */
 /** @import { Message } from "./member.js" */
-import { ConclaveError, hasFault, messageOf } from "./errors.js";
+import { ConclaveError, hasCode, hasFault, messageOf } from "./errors.js";
 import { Scope } from "./scope.js";
 
 /** Members remember an ended request for five minutes. This is the part that the client relies on. */
@@ -24,10 +24,10 @@ export class Lease {
   #ageMs = 0;
   #problem = "no response";
 
-  /** @param {Cluster} cluster @param {AbortSignal} signal */
-  static async grant(cluster, signal) {
+  /** @param {Cluster} cluster @param {Scope} scope */
+  static async grant(cluster, scope) {
     let sinceSent = startStopwatch();
-    const call = { signals: [signal], background: true, onAttempt: () => (sinceSent = startStopwatch()) };
+    const call = { signals: [scope], background: true, onAttempt: () => (sinceSent = startStopwatch()) };
     const granted = await cluster.call("/v3/lease/grant", { TTL: Math.ceil(cluster.settings.ttlMs / 1000) }, call);
     if (!granted.ID || !(granted.TTL > 0)) throw new ConclaveError("invalid", "the response to a lease grant has no lease");
     return new Lease(cluster, granted, sinceSent);
@@ -36,7 +36,7 @@ export class Lease {
   /** @param {Cluster} cluster @param {Message} granted @param {() => number} sinceSent */
   constructor(cluster, granted, sinceSent) {
     this.id = String(granted.ID);
-    this.scope = new Scope(cluster.timelines.scope.signal);
+    this.scope = new Scope(cluster.timelines.scope);
     this.#cluster = cluster;
     this.#ttlMs = Math.min(granted.TTL * 1000, RECEIPT_MS);
     this.#sinceRenewal = sinceSent;
@@ -68,7 +68,7 @@ export class Lease {
     while (this.isAlive()) {
       const dueMs = (this.#ttlMs - this.#ageMs) / 3 - this.#sinceRenewal();
       await this.scope.sleep(Math.max(dueMs, this.#cluster.settings.backoffMsMax));
-      const round = new Scope(this.scope.signal);
+      const round = new Scope(this.scope);
       void this.#renew(round);
       await round.untilEnd();
     }
@@ -84,7 +84,7 @@ export class Lease {
     let slowAttempts = 0;
     /** @type {import("./cluster.js").Call} */
     const call = {
-      signals: [round.signal],
+      signals: [round],
       timeoutMs: Infinity,
       background: true,
       onAttempt: () => this.isAlive() && (sinceSent = startStopwatch()),
@@ -108,6 +108,7 @@ export class Lease {
   }
 
   async #revoke() {
+    if (hasCode(this.scope.reason, "lost")) this.#cluster.settings.log(messageOf(this.scope.reason));
     const call = { background: true, timeoutMs: this.#ttlMs };
     await this.#cluster.call("/v3/lease/revoke", { ID: this.id }, call).catch(() => {}); // It expires anyway.
   }

@@ -1,113 +1,144 @@
 /** @import { ErrorCode } from "../index.js" */
 /** @import { Settings } from "./settings.js" */
 /** @import { Timelines } from "./timelines.js" */
-import http from "node:http";
-import https from "node:https";
+/** @import { Response } from "./link.js" */
 import { AttemptError, hasFault, messageOf } from "./errors.js";
+import { Link, eventOf } from "./link.js";
 import { Scope } from "./scope.js";
 
 /** @typedef {Record<string, any>} Message A response, as recipes.proto or etcd's API defines it. */
 
-const IDLE_MS = 30_000; // Less than members and common proxies allow.
 const OTHER_TIMELINE = 412; // The status of a request that expects another timeline. It was not applied.
-const NOT_APPLIED = /^etcdserver: (no leader|leader changed|server stopped)$|too many connections/;
 const WRONG_ENDPOINT = /^(HPE_|ERR_SSL_|ERR_TLS_|UNABLE_TO_|INVALID_(CA|PURPOSE)$|EPROTO$)|CERT/;
 const ENDPOINT_HINT = "check the TLS settings, and that this is a member's HTTP port (--listen-http)";
 const TLS_HINT = "if the member uses TLS, set the option tls";
-const LOGIN_HINT = "set user and password (a client certificate logs in only as a user without a password)";
-/** @type {Record<number, ErrorCode | undefined>} By gRPC status. */
-const REFUSALS = { 3: "invalid", 7: "denied", 8: "exhausted", 9: "invalid", 10: "not-acquired", 11: "invalid" };
+const LOGIN_HINT = "check user and password (a client certificate logs in only as a user without a password)";
+/** @type {Record<string, [ErrorCode, AttemptError["fault"]?] | undefined>} By the cause, or else by the gRPC status. */
+const REFUSALS = {
+  fenced: ["lost"],
+  lease_not_found: ["lost", "lease"],
+  session_expired: ["unavailable", "session"],
+  unauthenticated: ["denied", "login"],
+  unsupported: ["invalid", "unsupported"],
+  overloaded: ["unavailable"],
+  not_leader: ["unavailable"],
+  3: ["invalid"],
+  7: ["denied"],
+  8: ["exhausted"],
+  9: ["invalid"],
+  10: ["not-acquired"],
+  11: ["invalid"],
+  16: ["denied", "login"],
+};
+/** Members up to version 0.4 send no cause. */
+const OLD_TEXTS = Object.entries({
+  fenced: /^conclave: fenced/,
+  lease_not_found: /^etcdserver: requested lease not found/,
+  unauthenticated: /^etcdserver: (user name is empty|authentication failed)/,
+  unsupported: /unknown field write_id/,
+  overloaded: /too many (requests|connections)|^conclave: overloaded/,
+  not_leader: /^etcdserver: (not leader|no leader|leader changed|server stopped)$/,
+});
 
-/** Sends single attempts to one member. Unlike fetch, node:http takes certificates and tells whether it has connected. */
+/** Sends single attempts to one member. It has two links, so that no renewal queues behind calls. */
 export class Member {
-  #protocol;
-  #agent;
+  #tls;
   #timelines;
   #hasResponded = false;
-  /** Ends, and is replaced, when the member is found silent. */
-  responsive = new Scope();
 
   /** @param {URL} url @param {Settings["tls"]} tls @param {Timelines} timelines */
   constructor(url, tls, timelines) {
     this.url = url;
+    this.#tls = tls;
     this.#timelines = timelines;
-    this.#protocol = url.protocol === "https:" ? https : http;
-    const resumption = { maxCachedSessions: 0 }; // A resumed TLS session would keep the old certificate.
-    // The number of sockets has no limit, so a renewal never queues behind waits.
-    this.#agent = new this.#protocol.Agent({ keepAlive: true, maxFreeSockets: 16, timeout: IDLE_MS, ...resumption });
-    const agent = /** @type {any} */ (this.#agent);
-    const open = agent.createConnection.bind(agent);
-    if (tls) agent.createConnection = (/** @type {object} */ options) => open({ ...options, ...tls() });
+    this.calls = new Link(url, tls);
+    this.renewals = new Link(url, tls);
   }
 
   /**
    * Rejects only with an AttemptError. With `onLine`, the response is a stream, whose end is a failure too.
-   * @param {string} path
-   * @param {string} json
-   * @param {{ headers: Record<string, string>, scope: Scope, onLine?: (result?: Message) => void }} options
+   * @param {Link} link
+   * @param {import("./link.js").Exchange} exchange
+   * @param {(result?: Message) => void} [onLine]
    * @returns {Promise<Message>}
    */
-  async send(path, json, { headers, scope, onLine }) {
+  async send(link, { path, json, headers, scope, onSent }, onLine) {
     let connected = false;
-    const exchange = new Scope(scope.signal);
     try {
-      exchange.signal.throwIfAborted();
-      const request = this.#protocol.request(this.url.origin + path, { method: "POST", agent: this.#agent, headers });
       const { expected } = this.#timelines;
-      request.setHeader("Conclave-Timeline", expected);
-      exchange.onEnd(() => request.destroy()); // Does nothing once the connection is back in the pool.
-      request.on("socket", (socket) => {
-        socket.unref();
-        if (!socket.connecting) connected = true;
-        else socket.once(this.#protocol === https ? "secureConnect" : "connect", () => (connected = true));
-      });
-      const response = new Promise((resolve, reject) => request.on("response", resolve).on("error", reject).end(json));
-      return await this.#read(await response, expected, onLine);
+      const noteSent = (/** @type {boolean} */ sent) => (connected = sent) && onSent?.(sent);
+      const response = await link.send({ path, json, headers: { ...headers, "conclave-timeline": expected }, scope, onSent: noteSent });
+      return await this.#read(response, expected, onLine);
     } catch (error) {
       if (scope.ended && !hasFault(error, "reopen")) {
-        const fault = scope.signal.reason === "reopen" ? "reopen" : undefined;
+        const fault = scope.reason === "reopen" ? "reopen" : undefined;
         throw new AttemptError("unavailable", `${this.url.origin} did not respond`, connected, fault);
       }
       throw error instanceof AttemptError ? error : this.#connectionError(error, connected);
-    } finally {
-      exchange.end();
     }
   }
 
   /**
-   * Moves the waits and streams on. Behind a proxy, the idle connections may lead to the same silent member.
-   * @param {"reopen"} [reason] The member has not failed.
+   * Its waits, streams and calls start again, on new connections.
+   * @param {Link} link @param {"reopen"} [reason] The member has not failed.
    */
-  abandonConnections(reason) {
-    for (const socket of Object.values(this.#agent.freeSockets).flat()) socket?.destroy();
-    this.responsive.end(reason);
-    this.responsive = new Scope();
+  replace(link, reason) {
+    if (link.scope.ended) return;
+    this[link === this.calls ? "calls" : "renewals"] = new Link(this.url, this.#tls);
+    link.scope.end(reason);
+  }
+
+  /**
+   * Replaces the link for calls unless the member answers a request that needs neither its disk nor a leader.
+   * So a slow member keeps the waits, and a frozen member or a dead connection does not.
+   * @param {number} limitMs
+   */
+  async check(limitMs) {
+    const link = this.calls;
+    if (link.isChecked) return;
+    link.isChecked = true;
+    const scope = new Scope(link.scope);
+    scope.whenLate(limitMs, () => this.replace(link));
+    try {
+      await eventOf((await link.send({ path: "/version", scope })).body.resume(), "end");
+    } catch {
+      // The waits on a broken connection notice that themselves.
+    }
+    scope.end();
+    link.isChecked = false;
   }
 
   close() {
-    this.#agent.destroy();
+    this.calls.scope.end();
+    this.renewals.scope.end();
   }
 
-  /** @param {string} problem @param {boolean} uncertain */
-  wrongEndpoint(problem, uncertain, hint = ENDPOINT_HINT) {
-    return new AttemptError("invalid", `${this.url.origin}: ${problem}; ${hint}`, uncertain, "endpoint");
+  /** @param {string} problem @param {boolean} uncertain @param {AttemptError["fault"]} fault */
+  wrongEndpoint(problem, uncertain, hint = ENDPOINT_HINT, fault = "endpoint") {
+    return new AttemptError("invalid", `${this.url.origin}: ${problem}; ${hint}`, uncertain, fault);
   }
 
-  /** @param {http.IncomingMessage} response @param {string} expected @param {(result?: Message) => void} [onLine] */
+  /** @param {Response} response @param {string} expected @param {(result?: Message) => void} [onLine] */
   async #read(response, expected, onLine) {
-    const status = response.statusCode ?? 0;
+    const { status } = response;
     let text = "";
     this.#hasResponded = true;
     const lineage = response.headers["conclave-timeline"];
-    if (onLine && status === 200) this.#checkTimeline(lineage, status);
-    for await (const chunk of response.setEncoding("utf8")) {
-      text += chunk;
-      if (!onLine || status !== 200 || !chunk.includes("\n")) continue;
-      const lines = text.split("\n");
-      text = lines.pop() ?? "";
-      for (const line of lines) onLine(line.trim() ? this.#parse(status, line).result : undefined);
+    response.body.setEncoding("utf8");
+    if (onLine && status === 200) {
+      this.#checkTimeline(lineage, status);
+      for await (const chunk of response.body) {
+        text += chunk;
+        if (!chunk.includes("\n")) continue;
+        const lines = text.split("\n");
+        text = lines.pop() ?? "";
+        for (const line of lines) onLine(line.trim() ? this.#parse(status, line).result : undefined);
+      }
+      throw new Error("the stream ended");
     }
-    if (onLine && status === 200) throw new Error("the stream ended");
+    if (response.body.destroyed) throw new Error("the response is incomplete");
+    response.body.on("data", (chunk) => (text += chunk));
+    await eventOf(response.body, "end");
     this.#checkTimeline(lineage, status);
     if (status === OTHER_TIMELINE && expected !== this.#timelines.expected)
       throw new AttemptError("unavailable", "the cluster was restored or replaced", false, "reopen");
@@ -139,28 +170,21 @@ export class Member {
     if (status === 200 && body && typeof body === "object" && !body.error) return body;
     const error = body?.error?.code ? body.error : body;
     const fallback = `HTTP status ${status}${/too many connections/.test(text) ? ", too many connections" : ""}`;
-    throw this.#refusal(error?.http_code ?? status, error?.code, String(error?.message ?? fallback));
+    const failure = this.#refusal(error?.http_code ?? status, String(error?.message ?? fallback), error ?? {});
+    throw Object.assign(failure, { status: error?.code ?? 0 });
   }
 
-  /** @param {number} status @param {number} grpcStatus @param {string} text */
-  #refusal(status, grpcStatus, text) {
-    const message = `${this.url.origin}: ${text}`;
-    /** @param {ErrorCode} code @param {AttemptError["fault"]} [fault] */
-    const refused = (code, fault) => new AttemptError(code, message, text.includes("may have been pushed"), fault);
-    if (text === "etcdserver: user name is empty") return new AttemptError("denied", `${message}; ${LOGIN_HINT}`, false, "login");
-    if (status === 401) return refused("denied", "login");
-    if (text.startsWith("etcdserver: authentication failed")) return refused("denied");
-    if (text === "etcdserver: requested lease not found") return refused("lost", "lease");
-    if (text.startsWith("conclave: replaced")) return refused("replaced");
-    if (text.startsWith("conclave: fenced")) return refused("lost");
-    const isBusy = status === 429 && (!grpcStatus || /too many|overloaded/.test(text));
-    if (isBusy || text === "etcdserver: not leader") return refused("unavailable");
-    const code = REFUSALS[grpcStatus];
-    if (code) return refused(code);
-    if (status === 403 || status === 413) return refused(status === 403 ? "denied" : "invalid");
+  /** @param {number} status @param {string} text @param {Message} error */
+  #refusal(status, text, error) {
+    const cause = error.cause ?? OLD_TEXTS.find(([, pattern]) => pattern.test(text))?.[0];
     const isTemporary = status === 408 || (status >= 499 && status !== 501);
-    if (isTemporary) return new AttemptError("unavailable", message, !NOT_APPLIED.test(text));
-    return this.wrongEndpoint(`unexpected response (${text})`, status < 300);
+    const uncertain = error.uncertain ?? ((isTemporary && !cause) || text.includes("may have been pushed"));
+    const message = `${this.url.origin}: ${status === 413 ? "too large: " : ""}${text}`;
+    const ofProxy = { 401: 16, 403: 7, 413: 3, 429: "overloaded" }[status] ?? "";
+    const [code, fault] = REFUSALS[cause] ?? REFUSALS[error.code ?? ofProxy] ?? [];
+    if (isTemporary) return new AttemptError("unavailable", message, uncertain);
+    if (code) return new AttemptError(code, fault === "login" ? `${message}; ${LOGIN_HINT}` : message, uncertain, fault);
+    return this.wrongEndpoint(`unexpected response (${text})`, status < 300, undefined, status === 404 ? "unsupported" : "endpoint");
   }
 
   /** @param {unknown} error @param {boolean} connected */
@@ -171,7 +195,7 @@ export class Member {
     if (state) return this.wrongEndpoint(`${state} certificate`, connected, "get a new client certificate");
     if (WRONG_ENDPOINT.test(code)) return this.wrongEndpoint(problem, connected);
     const fault = code === "ECONNRESET" || code === "EPIPE" ? "hangup" : "connection";
-    const hint = fault === "hangup" && this.#protocol === http && !this.#hasResponded ? `; ${TLS_HINT}` : "";
+    const hint = fault === "hangup" && this.url.protocol === "http:" && !this.#hasResponded ? `; ${TLS_HINT}` : "";
     return new AttemptError("unavailable", `${this.url.origin}: ${problem}${hint}`, connected, fault);
   }
 }

@@ -41,9 +41,9 @@ export class Registration {
     this.#cluster = session.cluster;
     this.#name = name;
     this.#instance = instance;
-    this.#scope = new Scope(session.scope.signal).keepProcessRunning();
+    this.#scope = new Scope(session.scope).keepProcessRunning();
     this.#scope.onEnd(() => {
-      this.#lease?.scope.end(this.signal.reason);
+      this.#lease?.scope.end(this.#scope.reason);
       if (this.#lease) void session.track(this.#lease.revoked);
     });
   }
@@ -55,7 +55,7 @@ export class Registration {
   /** @type {api.Registration["update"]} */
   async update(changes, options = {}) {
     const copy = structuredClone(fields(changes, ...CHANGEABLE));
-    const scope = new Scope(fields(options, "signal").signal, this.signal);
+    const scope = new Scope(fields(options, "signal").signal, this.#scope);
     scope.expireAfter(this.#cluster.settings.timeoutMs, () => "no member confirmed the registration");
     // One at a time, so that an older state does not overtake a newer one.
     const updating = scope.race(this.#lastUpdate).then(() => this.#publish({ ...this.#instance, ...copy }, scope));
@@ -86,9 +86,9 @@ export class Registration {
   /** @param {api.Instance} instance @param {Scope} scope */
   async #publish(instance, scope) {
     for (; ; await scope.sleep(this.#cluster.settings.backoffMsMax * Math.random())) {
-      const lease = this.#lease?.isAlive() ? this.#lease : await this.#replaceLease(scope.signal);
+      const lease = this.#lease?.isAlive() ? this.#lease : await this.#replaceLease(scope);
       try {
-        await this.#register(instance, lease, scope.signal);
+        await this.#register(instance, lease, scope);
         this.#instance = instance;
         this.#wasConfirmed = true;
         this.#isInDoubt = false;
@@ -97,37 +97,37 @@ export class Registration {
         const failure = causeOf(error);
         if (hasCode(error, "unknown-outcome")) [this.#instance, this.#isInDoubt] = [instance, true];
         if (scope.ended) throw error;
-        if (hasCode(failure, "replaced")) this.#scope.end(failure);
-        if (!hasFault(failure, "lease")) throw this.signal.reason ?? error;
+        if (hasCode(failure, "not-acquired", "replaced")) this.#scope.end(new ConclaveError("replaced", messageOf(failure)));
+        if (!hasFault(failure, "lease")) throw this.#scope.reason ?? error;
         lease.giveUp(messageOf(failure));
       }
     }
   }
 
-  /** @param {AbortSignal} signal */
-  async #replaceLease(signal) {
+  /** @param {Scope} scope */
+  async #replaceLease(scope) {
     try {
       // While the old lease exists, the instance would count as its own successor.
-      if (this.#lease) await this.#cluster.call("/v3/lease/revoke", { ID: this.#lease.id }, { signals: [signal] });
+      if (this.#lease) await this.#cluster.call("/v3/lease/revoke", { ID: this.#lease.id }, { signals: [scope] });
     } catch (error) {
       if (!hasFault(error, "lease")) throw error;
     }
-    this.#lease = await Lease.grant(this.#cluster, signal);
-    if (this.#scope.ended) this.#lease.scope.end(this.signal.reason);
+    this.#lease = await Lease.grant(this.#cluster, scope);
+    if (this.#scope.ended) this.#lease.scope.end(this.#scope.reason);
     return this.#lease;
   }
 
-  /** @param {api.Instance} instance @param {Lease} lease @param {AbortSignal} signal */
-  async #register(instance, lease, signal) {
+  /** @param {api.Instance} instance @param {Lease} lease @param {Scope} scope */
+  async #register(instance, lease, scope) {
     const body = { name: this.#name, lease: lease.id, owner: this.#cluster.settings.owner, instance };
-    const call = { signals: [signal], writes: true };
+    const call = { signals: [scope], writes: true };
     try {
       await this.#cluster.call(REGISTER, { ...body, resume: this.#wasConfirmed || undefined }, call);
     } catch (error) {
       if (!/unknown field.*resume/.test(messageOf(error))) throw error;
       // Members of 0.3.0 overwrite any successor, so the client looks first, and writes only if it must.
       const key = encode(`/conclave/service/${this.#name}//${instance.id}`, "the id");
-      const { kvs } = await this.#cluster.call("/v3/kv/range", { key }, { signals: [signal] });
+      const { kvs } = await this.#cluster.call("/v3/kv/range", { key }, { signals: [scope] });
       if (kvs?.length && kvs[0].lease !== lease.id)
         throw new ConclaveError("replaced", `another instance has the id "${instance.id}"`);
       const isCurrent = kvs?.length && !this.#isInDoubt && isDeepStrictEqual(instance, this.#instance);

@@ -20,25 +20,32 @@ const LATE_WITHDRAWALS = 15;
  * @param {Session} session
  * @param {Wanted} wanted
  * @param {new (request: Request, granted: Message) => T} Hold
- * @param {AbortSignal} [signal]
+ * @param {import("./scope.js").Parent} [signal]
  */
 export async function acquire(session, wanted, Hold, signal) {
   check(typeof wanted.name === "string", "the name must be a string");
-  const scope = new Scope(signal, session.scope.signal).keepProcessRunning();
+  const scope = new Scope(signal, session.scope).keepProcessRunning();
   const { timeoutMs, backoffMsMax } = session.cluster.settings;
   if (wanted.tries) scope.expireAfter(timeoutMs, () => `no member served the ${wanted.kind} "${wanted.name}"`);
   try {
     for (let failures = 0; ; failures++) {
-      scope.signal.throwIfAborted();
+      scope.throwIfEnded();
       try {
         const request = new Request(session, await scope.race(session.lease()), wanted);
-        return new Hold(request, await request.send(scope.signal));
+        return new Hold(request, await request.send(scope));
       } catch (error) {
         const startsAgain = hasCode(error, "lost", "unavailable") || (!wanted.tries && hasCode(error, "not-acquired"));
         if (!startsAgain) throw error;
       }
       if (failures > 0) await scope.sleep(Math.min(25 * 2 ** failures, backoffMsMax));
     }
+  } catch (error) {
+    // This tells an outage from a busy lock. Without an outage the error stays the signal's own.
+    const { trouble } = session.cluster;
+    const message = `${messageOf(error)}; the last failure: ${trouble}`;
+    if (trouble && hasCode(error, "unavailable")) throw new ConclaveError("unavailable", message);
+    if (!trouble || error !== scope.reason || scope.reason?.name !== "TimeoutError") throw error;
+    throw Object.assign(new DOMException(message, "TimeoutError"), { cause: error });
   } finally {
     scope.end();
   }
@@ -71,9 +78,9 @@ export class Request {
 
   /**
    * Returns the hold or the item. After a failure the request is withdrawn.
-   * @param {AbortSignal} signal
+   * @param {Scope} scope
    */
-  async send(signal) {
+  async send(scope) {
     const { tries, extra } = this.#wanted;
     const { cluster } = this.session;
     const isTake = this.kind === "queue";
@@ -81,7 +88,7 @@ export class Request {
     let uncertain = false;
     try {
       const response = await this.call(isTake ? "take" : "acquire", body, {
-        signals: [signal, this.lease.scope.signal],
+        signals: [scope, this.lease.scope],
         timeoutMs: isTake ? STEP_MS_MAX : Infinity,
         waits: !tries,
         onFailure: (failure) => (uncertain ||= failure.uncertain),
@@ -91,8 +98,8 @@ export class Request {
       if (!granted) throw new ConclaveError("not-acquired", `the queue "${this.name}" has no item that is ready`);
       check(/^(pct:)?\d+:\d+:./s.test(granted.guard), `the response for "${this.name}" has no guard`);
       this.#wasGranted = true;
-      signal.throwIfAborted();
-      if (!this.lease.isAlive()) throw this.lease.scope.signal.reason;
+      scope.throwIfEnded();
+      if (!this.lease.isAlive()) throw this.lease.scope.reason;
       return granted;
     } catch (error) {
       if (hasFault(error, "lease")) this.lease.giveUp(messageOf(error));
@@ -125,19 +132,19 @@ export class Request {
 
   /** @param {(call: Call) => Promise<unknown>} step */
   async #confirm(step) {
-    const scope = new Scope(this.lease.scope.signal).keepProcessRunning();
+    const scope = new Scope(this.lease.scope).keepProcessRunning();
     // Only the end of the lease can free what the client fails to give back.
     const giveUp = (/** @type {string} */ why) => this.lease.giveUp(`cannot give back the ${this.kind} "${this.name}": ${why}`);
     scope.after(STEP_MS_MAX, () => giveUp("no member confirmed it"));
     try {
       while (!scope.ended) {
         try {
-          await step({ signals: [scope.signal], timeoutMs: Infinity });
+          await step({ signals: [scope], timeoutMs: Infinity });
           break;
         } catch (error) {
           if (scope.ended || (this.#wasRefused && !this.#wasGranted) || hasCode(error, "not-acquired")) break;
           if (hasCode(error, "lost")) return error;
-          const isInvalid = hasCode(error, "invalid") && !hasFault(error, "endpoint");
+          const isInvalid = hasCode(error, "invalid") && !hasFault(error, "endpoint", "unsupported");
           if (isInvalid && !this.#wasGranted) break; // Nothing is held under an invalid name.
           if (isInvalid || hasCode(error, "denied")) giveUp(messageOf(error));
         }

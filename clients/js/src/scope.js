@@ -5,37 +5,79 @@ import { ConclaveError } from "./errors.js";
 const TIMER_MS_MAX = 2 ** 31 - 1;
 const FINISHED = new Error("the operation has finished");
 
-/** A signal that aborts with any of its parents. Its end removes all listeners and timers that it added. */
-export class Scope {
-  #controller = new AbortController();
-  signal = this.#controller.signal;
+/** @typedef {Scope | AbortSignal | undefined} Parent */
 
-  /** @param {...(AbortSignal | undefined)} parents */
+/** @type {WeakMap<AbortSignal, { scope: Scope, users: number, listener: () => void }>} */
+const followed = new WeakMap();
+/** @type {{ scopes: number, timer?: NodeJS.Timeout }} */
+const running = { scopes: 0 };
+
+/**
+ * A lifetime that ends with any of its parents. Its end removes all listeners and timers that it added.
+ * It is not built on AbortSignal, where adding a listener takes longer with each one that is there.
+ */
+export class Scope {
+  ended = false;
+  /** @type {any} */
+  reason;
+  /** @type {Set<() => void>} */
+  #actions = new Set();
+  /** @type {AbortSignal | undefined} */
+  #signal;
+
+  /** @param {...Parent} parents */
   constructor(...parents) {
-    const signals = parents.filter((parent) => parent !== undefined);
-    for (const parent of signals) check(parent?.addEventListener, "signal must be an AbortSignal");
-    setMaxListeners(0, this.signal);
-    for (const parent of signals) {
-      const follow = () => this.end(parent.reason);
-      if (parent.aborted) follow();
-      parent.addEventListener("abort", follow);
-      this.onEnd(() => parent.removeEventListener("abort", follow));
+    for (const parent of parents)
+      check(parent === undefined || parent instanceof Scope || parent?.addEventListener, "signal must be an AbortSignal");
+    for (const each of parents) {
+      const parent = each instanceof Scope ? each : each && this.#follow(each);
+      if (parent) this.onEnd(parent.onEnd(() => this.end(parent.reason)));
     }
   }
 
-  get ended() {
-    return this.signal.aborted;
+  /**
+   * All scopes share one listener on a caller's signal, because Node warns of more than ten.
+   * @param {AbortSignal} signal
+   */
+  #follow(signal) {
+    const shared = followed.get(signal) ?? { scope: new Scope(), users: 0, listener: () => followed.get(signal)?.scope.end(signal.reason) };
+    followed.set(signal, shared);
+    if (shared.users++ === 0) signal.addEventListener("abort", shared.listener);
+    if (signal.aborted) shared.listener();
+    this.onEnd(() => --shared.users === 0 && signal.removeEventListener("abort", shared.listener));
+    return shared.scope;
+  }
+
+  /** For the caller's own work. */
+  get signal() {
+    if (this.#signal) return this.#signal;
+    const controller = new AbortController();
+    setMaxListeners(0, controller.signal);
+    this.onEnd(() => controller.abort(this.reason));
+    return (this.#signal = controller.signal);
   }
 
   /** @param {unknown} reason */
   end(reason = FINISHED) {
-    this.#controller.abort(reason);
+    if (this.ended) return;
+    this.ended = true;
+    this.reason = reason;
+    for (const action of this.#actions) action();
+    this.#actions.clear();
   }
 
-  /** @param {() => void} action */
+  throwIfEnded() {
+    if (this.ended) throw this.reason;
+  }
+
+  /**
+   * Returns a function that takes the action back.
+   * @param {() => void} action
+   */
   onEnd(action) {
     if (this.ended) action();
-    else this.signal.addEventListener("abort", action, { once: true });
+    else this.#actions.add(action);
+    return () => void this.#actions.delete(action);
   }
 
   /** @returns {Promise<void>} */
@@ -53,6 +95,14 @@ export class Scope {
     return timer;
   }
 
+  /**
+   * The second step lets a process whose event loop was blocked read what has arrived meanwhile.
+   * @param {number} ms @param {() => void} action
+   */
+  whenLate(ms, action) {
+    this.after(ms, () => this.after(ms / 10, action));
+  }
+
   /** @param {number} ms @param {() => string} describe */
   expireAfter(ms, describe) {
     if (ms !== Infinity)
@@ -61,8 +111,8 @@ export class Scope {
 
   /** No other timer or socket of the client does this, so background work never delays the end of a script. */
   keepProcessRunning() {
-    const timer = setInterval(() => {}, TIMER_MS_MAX);
-    this.onEnd(() => clearInterval(timer));
+    if (running.scopes++ === 0) running.timer = setInterval(() => {}, TIMER_MS_MAX);
+    this.onEnd(() => --running.scopes === 0 && clearInterval(running.timer));
     return this;
   }
 
@@ -71,7 +121,7 @@ export class Scope {
    * @param {number} ms
    */
   sleep(ms) {
-    const pause = new Scope(this.signal);
+    const pause = new Scope(this);
     pause.after(ms, () => pause.end());
     return pause.untilEnd();
   }
@@ -82,9 +132,9 @@ export class Scope {
    * @param {Promise<T>} promise @returns {Promise<T>}
    */
   race(promise) {
-    const wait = new Scope(this.signal);
+    const wait = new Scope(this);
     return new Promise((resolve, reject) => {
-      wait.onEnd(() => reject(wait.signal.reason));
+      wait.onEnd(() => reject(wait.reason));
       promise.then(resolve, reject).finally(() => wait.end());
     });
   }

@@ -20,7 +20,7 @@ export class Session {
 
   async lease() {
     if (this.#lease?.isAlive()) return this.#lease;
-    this.#granting ??= this.track(Lease.grant(this.cluster, this.scope.signal))
+    this.#granting ??= this.track(Lease.grant(this.cluster, this.scope))
       .then((lease) => (this.#lease = lease))
       .finally(() => (this.#granting = undefined));
     return this.#granting;

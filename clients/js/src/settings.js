@@ -3,26 +3,34 @@ import { readFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { createSecureContext } from "node:tls";
 import { check, fields } from "./arguments.js";
+import { readConnectionFile } from "./connection_file.js";
 import { ConclaveError, messageOf } from "./errors.js";
 import { RECEIPT_MS } from "./lease.js";
 
 /** @typedef {ReturnType<typeof readSettings>} Settings */
 
-/** @param {string | readonly string[]} endpoints @param {ConnectOptions} options */
+/** @param {unknown} endpoints @param {ConnectOptions} options */
 export function readSettings(endpoints, options) {
-  fields(options, "ttlMs", "timeoutMs", "owner", "tls", "user", "password", "signal");
-  const { ttlMs = 10_000, timeoutMs = 15_000, owner = `${hostname()}:${process.pid}`, tls, user, password } = options;
+  fields(options, "ttlMs", "timeoutMs", "owner", "tls", "user", "password", "connectionFile", "log", "signal");
+  const { ttlMs = 10_000, timeoutMs = 15_000, owner = `${hostname()}:${process.pid}`, user, password, log } = options;
+  const path = options.connectionFile ?? (endpoints === undefined ? process.env.CONCLAVE_CONNECTION || undefined : undefined);
+  const file = path === undefined ? undefined : readConnectionFile(path, options);
+  const tls = file?.tls ?? options.tls;
+  endpoints ??= file?.endpoints;
+  check(log === undefined || typeof log === "function", "log must be a function");
   check(Number.isFinite(ttlMs) && ttlMs >= 2000, "ttlMs must be at least 2000");
   // A push that is retried after its receipt has expired would add its items again.
   check(Number.isFinite(timeoutMs) && timeoutMs > 0 && timeoutMs <= RECEIPT_MS, `timeoutMs must be between 1 and ${RECEIPT_MS}`);
   const hasLogin = user !== undefined || password !== undefined;
   check(!hasLogin || (typeof user === "string" && typeof password === "string"), "user and password must both be strings");
   const list = typeof endpoints === "string" ? endpoints.split(",") : endpoints;
-  check(Array.isArray(list) && list.length > 0, "endpoints must name at least one member");
+  check(Array.isArray(list) && list.length > 0, "name at least one member or a connectionFile, or set CONCLAVE_CONNECTION");
   return {
     urls: list.map((endpoint) => readEndpoint(String(endpoint).trim(), tls !== undefined)),
     tls: tls === undefined ? undefined : readTls(tls),
-    login: hasLogin ? { name: user, password } : undefined,
+    login: hasLogin ? () => ({ name: user, password }) : file?.login,
+    // Later, so that a hook that throws or calls the client cannot interrupt it.
+    log: (/** @type {string} */ line) => log && queueMicrotask(() => log(`conclave: ${line}`)),
     ttlMs,
     timeoutMs,
     owner,

@@ -2,9 +2,15 @@
 /** @import { Call } from "./cluster.js" */
 /** @import { Message } from "./member.js" */
 import { randomUUID } from "node:crypto";
-import { check, decode, encode, fields } from "./arguments.js";
+import { check, decode, encode, fields, wholeDelay } from "./arguments.js";
 
 /** @typedef {(path: string, body: object, call: Call, options?: api.CallOptions) => Promise<Message>} Send */
+
+/**
+ * For a write that takes effect once. The arguments are its form for members that know no write ids.
+ * @param {string} path @param {object} body @param {string} probe @returns {Call}
+ */
+export const once = (path, body, probe) => ({ writes: true, withoutId: { path, body, probe } });
 
 /** The reads and writes that clients and holds have in common. */
 export class Store {
@@ -26,14 +32,15 @@ export class Store {
   /** @type {api.Store["put"]} */
   async put(key, value, options) {
     const put = encodePut({ key, value });
-    await this.#send("/v3/kv/put", put, { writes: true, probe: put.key }, options);
+    await this.#send("/recipes/v1/key/put", put, once("/v3/kv/put", put, put.key), options);
   }
 
   /** @type {api.Store["delete"]} */
   async delete(key, options) {
     const body = { key: encode(key, "the key") };
-    const { deleted } = await this.#send("/v3/kv/deleterange", body, { writes: true, probe: body.key }, options);
-    return Number(deleted) > 0;
+    const call = once("/v3/kv/deleterange", body, body.key);
+    const { changed, deleted } = await this.#send("/recipes/v1/key/delete", body, call, options);
+    return changed ?? Number(deleted) > 0;
   }
 
   /** @type {api.Store["compareAndSwap"]} */
@@ -41,9 +48,9 @@ export class Store {
     check(typeof revision === "bigint" && revision >= 0n, "the revision must be a bigint from get, or 0n for a missing key");
     const put = encodePut({ key, value });
     const compare = { key: put.key, target: "MOD", result: "EQUAL", mod_revision: revision };
-    const body = { compare: [compare], success: [{ request_put: put }] };
-    const { succeeded } = await this.#send("/v3/kv/txn", body, { writes: true, probe: put.key }, options);
-    return succeeded === true;
+    const call = once("/v3/kv/txn", { compare: [compare], success: [{ request_put: put }] }, put.key);
+    const { changed, succeeded } = await this.#send("/recipes/v1/key/swap", { ...put, revision }, call, options);
+    return changed ?? succeeded === true;
   }
 
   /** @type {api.Store["push"]} */
@@ -64,5 +71,5 @@ export function encodePut(put) {
 /** @param {api.NewItem} item */
 function encodeItem(item) {
   const { body, id, priority, maxAttempts, delayMs } = fields(item, "body", "id", "priority", "maxAttempts", "delayMs");
-  return { body: encode(body, "the body"), id, priority, max_attempts: maxAttempts, delay_ms: delayMs };
+  return { body: encode(body, "the body"), id, priority, max_attempts: maxAttempts, delay_ms: wholeDelay(delayMs ?? 0) };
 }

@@ -11,7 +11,7 @@ import { Scope } from "./scope.js";
  * @returns {AsyncGenerator<Message, never, void>}
  */
 export async function* states(session, path, body, { signals = [], timeoutMs = Infinity }) {
-  const scope = new Scope(...signals, session.scope.signal);
+  const scope = new Scope(...signals, session.scope);
   /** @type {Message | undefined} */
   let newest;
   let delivered;
@@ -22,16 +22,16 @@ export async function* states(session, path, body, { signals = [], timeoutMs = I
     newest = result;
     idle?.end();
   };
-  const call = { signals: [scope.signal], timeoutMs, background: true, onResult };
+  const call = { signals: [scope], timeoutMs, background: true, onResult };
   session.cluster.call(path, body, call).catch((error) => scope.end(error));
   try {
     for (;;) {
-      scope.signal.throwIfAborted();
+      scope.throwIfEnded();
       if (newest && !isDeepStrictEqual(newest, delivered)) {
         delivered = newest;
         yield structuredClone(newest); // The reader may change its copy.
       } else {
-        idle = new Scope(scope.signal).keepProcessRunning();
+        idle = new Scope(scope).keepProcessRunning();
         await idle.untilEnd();
       }
     }

@@ -45,6 +45,8 @@ export class Timelines {
   #onMove;
   #own = new Lineage();
   #highestRevision = 0;
+  /** Of the own timeline. Nearly every response repeats it. */
+  #lastHeader = "";
   /** @type {Lineage[]} */
   #left = [];
   /** @type {Map<URL, Lineage>} The endpoints that have failed since the last success, with the other cluster that answered there. */
@@ -74,10 +76,13 @@ export class Timelines {
    * @param {number} revision Only from members up to version 0.4, whose only proof is its jump.
    */
   admit(endpoint, header, succeeded, revision) {
+    if (header === this.#lastHeader && !revision && this.#failed.size === 0) return undefined;
+    this.#lastHeader = "";
     if (!/^[1-9]\d*( \d+)*$/.test(header)) return undefined;
     const [own, from] = [this.#own, new Lineage(header.split(" ").map(BigInt))];
     if (!own.cluster || own.is(from)) {
       this.#learn(from, revision);
+      this.#lastHeader = header;
       this.#failed.delete(endpoint);
       if (succeeded) this.#failed.clear();
       return undefined;

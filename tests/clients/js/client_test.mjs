@@ -1,47 +1,12 @@
 // The races of the JavaScript client that real members cannot show on demand.
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
-import { getEventListeners } from "node:events";
-import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { inspect, promisify } from "node:util";
 import { connect } from "../../../clients/js/src/index.js";
-import { Clock, DENIED, FENCED, GRANTED_MS, GUARD, MockCluster, TIMED_OUT, TOKEN, waitFor } from "./mock.mjs";
-
-// The client's timers with the default options.
-const ATTEMPT_MS = 10_000 / 6;
-const EVICTION_CHECK_MS = 10_000 / 3;
-const REOPEN_MS = 10_000;
-const TIMEOUT_MS = 15_000;
-const RENEWAL_MS = [TIMEOUT_MS + 1, GRANTED_MS / 3];
-
-const failsWith = (code, promise, message = /./) => assert.rejects(promise, { name: "ConclaveError", code, message });
-const refuse =
-  (...refusal) =>
-  (call) =>
-    call.refuse(...refusal);
-const drop = (call) => call.drop();
-const hang = () => {};
-const distinctBodies = (calls) => new Set(calls.map((call) => JSON.stringify(call.body))).size;
-
-/** Each case also checks that the closed client leaves no timer, and no listener on the caller's signal. */
-function scenario(name, body) {
-  test(name, { timeout: 120_000 }, async () => {
-    const [mock, clock, controller] = [new MockCluster(), new Clock(), new AbortController()];
-    const { signal } = controller;
-    try {
-      await mock.start(3);
-      const client = await connect(mock.endpoints, { signal });
-      await body({ mock, clock, client, signal, abort: () => controller.abort() });
-      await client.close();
-      await waitFor(() => clock.timers.size === 0);
-      assert.deepEqual(getEventListeners(signal, "abort"), []);
-    } finally {
-      mock.stop();
-      clock.restore();
-    }
-  });
-}
+import { DENIED, FENCED, GRANTED_MS, GUARD, TIMED_OUT, TOKEN, waitFor } from "./mock.mjs";
+import { ATTEMPT_MS, EVICTION_CHECK_MS, RENEWAL_MS, REOPEN_MS, TIMEOUT_MS } from "./scenario.mjs";
+import { distinctBodies, drop, failsWith, hang, refuse, scenario } from "./scenario.mjs";
 
 scenario("every write of a hold carries its guard, and 64-bit numbers stay exact", async ({ mock, client, signal }) => {
   mock.on("range", (call) => call.reply({ kvs: [{ mod_revision: String(TOKEN) }] }));
@@ -52,8 +17,8 @@ scenario("every write of a hold carries its guard, and 64-bit numbers stay exact
     return held.token;
   });
   assert.equal(token, TOKEN);
-  assert.equal(mock.calls("txn")[0].body.compare[0].mod_revision, String(TOKEN));
-  for (const name of ["txn", "put", "deleterange", "push"]) {
+  assert.equal(mock.calls("swap")[0].body.revision, String(TOKEN));
+  for (const name of ["swap", "put", "delete", "push"]) {
     assert.equal(Buffer.from(mock.calls(name)[0].headers["conclave-guard-bin"], "base64").toString(), GUARD);
   }
 });
@@ -90,6 +55,8 @@ scenario("a wait moves when a renewal finds its member silent", async ({ mock, c
   const locking = client.lock("l");
   await mock.seen("acquire");
   await clock.fire(...RENEWAL_MS);
+  await clock.fire(ATTEMPT_MS);
+  await mock.seen("version");
   await clock.fire(ATTEMPT_MS);
   await (await locking).release();
   await mock.seen("keepalive", (call) => call.member === 1);
@@ -315,6 +282,7 @@ scenario("a port that has only ever hung up may need TLS", async ({ mock, clock,
   await waitFor(() => timerOf((ms) => ms <= 1000));
   timerOf((ms) => ms === TIMEOUT_MS).fire();
   await connecting;
+  mock.isOld = true;
   mock.on("put", drop);
   await failsWith("unknown-outcome", client.put("k", "v"), /socket hang up$/);
 });
@@ -336,7 +304,8 @@ scenario("a fenced write or an eviction ends only that hold", async ({ mock, clo
   });
 });
 
-scenario("a write that may have been applied is never sent again", async ({ mock, client, signal, abort }) => {
+scenario("a write without an id that may have been applied is never sent again", async ({ mock, client, signal, abort }) => {
+  mock.isOld = true;
   mock.first("txn", drop, refuse(...TIMED_OUT), (call) => call.response.writeHead(502).end(), abort);
   for (let sent = 1; sent <= 4; sent++) {
     await failsWith("unknown-outcome", client.compareAndSwap("k", 0n, "v", { signal }));
@@ -344,7 +313,8 @@ scenario("a write that may have been applied is never sent again", async ({ mock
   }
 });
 
-scenario("a write moves on while it is certain that nothing was applied", async ({ mock, clock, client }) => {
+scenario("a write without an id moves on while it is certain that nothing was applied", async ({ mock, clock, client }) => {
+  mock.isOld = true;
   mock.first("range", hang, drop);
   mock.first("put", refuse(503, 14, "etcdserver: no leader"));
   const putting = client.put("k", "v");
@@ -358,8 +328,9 @@ scenario("a write moves on while it is certain that nothing was applied", async 
 });
 
 scenario("a timeout tells whether a write may have happened", async ({ mock, clock, client }) => {
-  mock.on("range");
-  await Promise.all([failsWith("unavailable", client.put("k", "v")), mock.seen("range").then(() => clock.fire(TIMEOUT_MS))]);
+  mock.on("open");
+  await Promise.all([failsWith("unavailable", client.put("k", "v")), mock.seen("open").then(() => clock.fire(TIMEOUT_MS))]);
+  await clock.fire(TIMEOUT_MS); // That of the session.
   mock.on("push", drop);
   const pushing = failsWith("unknown-outcome", client.push("q", [{ body: "b" }]));
   await waitFor(() => mock.calls("push").length > 1);
@@ -469,7 +440,7 @@ scenario("mistakes in arguments are refused by name, and write nothing", async (
     [() => client.lock("l", { signal: new AbortController() }), /must be an AbortSignal/],
     [() => client.withLock("l"), /must be a function/],
     [() => client.compareAndSwap("k", undefined, "v"), /bigint/],
-    [() => client.push("q", [{ body: "b", delayMs: NaN }]), /delay_ms must be a whole number/],
+    [() => client.push("q", [{ body: "b", delayMs: NaN }]), /delayMs must be a number/],
     [() => connect(), /at least one member/],
     [() => connect(`http://u:secret@${endpoint}`), /^an endpoint must not contain a login: [a-z ]+$/],
     [() => connect(`http://${endpoint}`, { tls: {} }), /not encrypted/],
@@ -480,7 +451,7 @@ scenario("mistakes in arguments are refused by name, and write nothing", async (
     [() => connect(endpoint, { ttlMs: 10 }), /at least 2000/],
   ];
   for (const [mistake, message] of mistakes) await failsWith("invalid", mistake, message);
-  assert.deepEqual([...mock.calls("put"), ...mock.calls("txn"), ...mock.calls("push")], []);
+  assert.deepEqual([...mock.calls("put"), ...mock.calls("swap"), ...mock.calls("push")], []);
 });
 
 scenario("a script runs while it holds a lock, and then ends without close", async ({ mock }) => {

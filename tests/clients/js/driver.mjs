@@ -18,9 +18,13 @@ async function keep({ id }, acquiring) {
 }
 
 const operations = {
-  async connect({ endpoints, ttl_ms, timeout_ms, owner, ca, cert, key, user, password }, options) {
+  async connect({ endpoints, ttl_ms, timeout_ms, owner, ca, cert, key, user, password, connection: connectionFile }, options) {
     const tls = ca || cert ? { caFile: ca, certFile: cert, keyFile: key } : undefined;
-    client = await connect(endpoints, { ttlMs: ttl_ms, timeoutMs: timeout_ms, owner, tls, user, password, ...options });
+    client = await connect(endpoints, { ttlMs: ttl_ms, timeoutMs: timeout_ms, owner, tls, user, password, connectionFile, ...options });
+  },
+  async burst({ name, count, slots }) {
+    const add = (key) => client.withLock(key, async (held) => held.put(key, `${(await held.get(key))?.value ?? ""}|`));
+    await Promise.all(Array.from({ length: count }, (_, index) => add(`${name}/${index % slots}`)));
   },
   close: () => client.close(),
   cancel: ({ call }) => controllers.get(call).abort(),

@@ -8,7 +8,7 @@ export const GRANTED_MS = 240_000; // So that no lease ends merely because the m
 export const GUARD = `1:${TOKEN}:/conclave/lock/東京`;
 const ENCODED_GUARD = `pct:${encodeURI(GUARD)}`;
 const ITEM = { id: "item", body: "aGk=", guard: ENCODED_GUARD, attempt: 1 };
-export const FENCED = [400, 9, "conclave: fenced: the key does not exist"];
+export const FENCED = [400, 9, "conclave: overloaded, says a text that must not count", "fenced"];
 export const TIMED_OUT = [503, 14, "etcdserver: request timed out"];
 export const DENIED = [403, 7, "etcdserver: permission denied"];
 
@@ -30,17 +30,19 @@ export class MockCluster {
     keepalive: (call) => call.reply({ result: { TTL: String(GRANTED_MS / 1000) } }),
     acquire: (call) => call.reply({ guard: ENCODED_GUARD, token: String(TOKEN) }),
     take: (call) => call.reply({ items: [ITEM] }),
+    open: (call) => (this.isOld ? call.refuse(404, 5, "Not Found") : call.reply({ session: `s${this.calls("open").length}` })),
     push: (call) => call.reply({ items: [{ id: "item" }] }),
   };
   frozen = new Set();
   id = "7";
+  isOld = false; // It knows no sessions, like members of 0.4.
 
   async start(members) {
     for (let member = 0; member < members; member++) {
       const server = createServer({ keepAliveTimeout: 0 }, (request, response) => {
         let text = "";
         request.setEncoding("utf8").on("data", (chunk) => (text += chunk));
-        request.on("end", () => this.#serve(member, request, JSON.parse(text), response));
+        request.on("end", () => this.#serve(member, request, JSON.parse(text || "{}"), response));
       });
       this.#servers.push(server);
       await once(server.listen(0, "127.0.0.1"), "listening");
@@ -86,7 +88,7 @@ export class MockCluster {
       body,
       response,
       reply: (message) => response.end(JSON.stringify({ header: { cluster_id: this.id }, ...message })),
-      refuse: (status, code, message) => response.writeHead(status).end(JSON.stringify({ error: message, code, message })),
+      refuse: (status, code, message, cause) => response.writeHead(status).end(JSON.stringify({ error: message, code, message, cause })),
       line: (result) => response.write(`${JSON.stringify({ result })}\n`),
       drop: () => response.destroy(),
     };

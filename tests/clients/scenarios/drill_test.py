@@ -16,8 +16,8 @@ from stage import ETCD, LONG_TTL, THIN, Scenario, report_missing_etcd_client
 
 # ./dev asan and ./dev tsan both set this variable.
 needs_full_speed = unittest.skipIf("TSAN_OPTIONS" in os.environ, "it writes hundreds of megabytes within its timeouts, and a sanitizer is too slow for that")
-# These send a put without an id, so they cannot repeat one whose outcome the member does not learn or cannot deliver.
-WITHOUT_WRITE_IDS = ("etcd", *THIN)
+# It sends a put without an id, so it cannot repeat one whose outcome the member does not learn or cannot deliver.
+WITHOUT_WRITE_IDS = ("etcd",)
 SLOW_FLUSH = 3  # seconds
 MEGABYTE = b"x" * 2**20
 
@@ -151,8 +151,7 @@ class Drill(Scenario):
             self.assertEqual(member.stop(), 0)
             member.start()
             self.advance()
-        # An expected failure: HTTP/1.1 has no GOAWAY, so a member may close a connection on which a put has just been sent.
-        self.finish(unknown_at=THIN, unknown_max=3)
+        self.finish()
 
     def test_killed_members(self):
         self.begin()

@@ -5,7 +5,8 @@ either the results or `error` (the client's kind of error, `cancelled` or `other
 `hold` is the id of the request that returned a hold, an item or a registration. `cancel_after_ms` cancels any request after that time.
 
     op              fields                                                              results
-    connect         endpoints ttl_ms timeout_ms owner [ca cert key user password follow_leader follow_restore keepalive_ms]
+    connect         endpoints ttl_ms timeout_ms owner [ca cert key user password connection follow_leader follow_restore keepalive_ms]
+    burst           name count slots: so many callers at once each lock one of the keys NAME/0 to NAME/SLOTS-1, and append "|" to it
     close
     cancel          call
     lock            name [try]                                                          token guard
@@ -48,7 +49,7 @@ class Call:
         self.done = threading.Event()
 
     def __repr__(self):
-        return f"{self.driver.name} {self.request} -> {self.response or 'no response'}"
+        return f"{self.driver.name} {self.request!s:.1000} -> {self.response or 'no response'}"
 
     def __getitem__(self, field):
         return self.wait().response[field]

@@ -96,7 +96,7 @@ class Moments(Scenario):
         holds = self.hold_everything(networks, native)
         late_writes = []
         for driver, network in networks.items():
-            network.delay(requests_to("kv/put"))
+            network.delay(requests_to("key/put"))
             late_writes.append(next(hold for hold in holds if hold.driver is driver).send("put", key="late", value="v"))
             wait_for("the put is under way", lambda: network.delayed)
             network.delay(lambda *_: True)
@@ -187,10 +187,26 @@ class Moments(Scenario):
             without_response("queue/acknowledge", item, "acknowledge").wait()
             self.assertEqual(list(self.cluster.read(f"/conclave/queue/{name}//item/").values()), ["second"])
             hold = without_response("lock/acquire", driver, "lock", name=name).wait()
-            swap = without_response("kv/txn", hold, "swap", key=name, revision="0", value="v").wait(UNKNOWN)
-            self.assertTrue(swap.error or swap["swapped"], swap)
+            self.assertTrue(without_response("key/swap", hold, "swap", key=name, revision="0", value="v")["swapped"])
+            without_response("key/put", hold, "put", key=name, value="w").wait()
+            self.assertEqual(self.cluster.json("get", name)["kvs"][0]["version"], 2)
             without_response("lock/release", hold, "release").wait()
             await_no_holds(self.cluster, name)
+
+    def test_a_write_that_arrives_after_its_repeat_undoes_no_later_write(self):
+        for driver, network in self.relayed_drivers().items():
+            name = driver.name
+            leader = driver.send("campaign", name=name, value="").wait()
+            for op, path in ("put", "key/put"), ("delete", "key/delete"), ("proclaim", "election/proclaim"):
+                network.delay(requests_to(path))
+                call = leader.send(op, key=name, value="earlier")
+                wait_for("the request is under way", lambda: network.delayed)
+                network.delay(None)
+                call.wait()
+                leader.send(op.replace("delete", "put"), key=name, value="later").wait()
+                self.assertTrue(network.heal()[0].answered.wait(TIMEOUT))
+                self.assertEqual(driver.send("get", key=name)["value"], "later")
+            driver.send("observe", name=name).await_update("later")
 
     def test_an_evicted_holder_finds_out_without_a_write(self):
         holds = [acquire(driver, op, driver.name).wait() for driver in self.drivers(*THIN, ttl=SHORT_TTL) for op in WAITS if op != "take"]

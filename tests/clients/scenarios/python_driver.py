@@ -31,11 +31,18 @@ class NativeDriver:
         hold = self.holds[request["id"]] = await recipe.acquire()
         return {"token": str(hold.token)}
 
+    async def add(self, key):
+        async with self.client.lock(key, **self.options) as hold:
+            found = await self.client.get(key)
+            await self.client.put(key, f"{found.text if found else ''}|", guard=hold)
+
     async def run(self, request):
         name, key, value, hold = request.get("name"), request.get("key"), request.get("value"), self.holds.get(request.get("hold"))
         match request["op"]:
             case "connect":
                 self.connect(request)
+            case "burst":
+                await asyncio.gather(*(self.add(f"{name}/{index % request['slots']}") for index in range(request["count"])))
             case "cancel":
                 self.tasks[request["call"]].cancel()
             case "lock":

@@ -27,7 +27,7 @@ def report_missing_etcd_client() -> None:
 
 
 @functools.cache
-def driver_command(language, build):
+def driver_command(language, build, finds_races=True):
     if language == "python":
         return [sys.executable, CLIENTS / "scenarios/python_driver.py"]
     if language == "cpp":
@@ -38,7 +38,7 @@ def driver_command(language, build):
     require("go")
     folder = tempfile.mkdtemp(prefix="conclave-")
     atexit.register(shutil.rmtree, folder)
-    environment, sources, flags = module_environment(build), "go/driver", ["-race"]
+    environment, sources, flags = module_environment(build), "go/driver", ["-race"] if finds_races else []
     if language == "etcd":
         environment, sources, flags = environment | {"GOPATH": str(DEBIAN), "GO111MODULE": "off"}, "etcd_go", []
     subprocess.run(["go", "build", *flags, "-o", f"{folder}/driver", "."], cwd=CLIENTS / sources, env=environment, check=True)

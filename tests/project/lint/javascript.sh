@@ -16,7 +16,7 @@ PATH=$tools/node_modules/.bin:$PATH
 
 failed=0
 eslint --config "$tools/eslint.config.mjs" --max-warnings 0 "$@" || failed=1
-format=(prettier --print-width 132 --log-level warn '{,tests/}clients/js/**/*.{js,mjs,ts,mts}')
+format=(prettier --print-width 132 --log-level warn '{,tests/}clients/js/**/*.{js,cjs,mjs,ts,cts,mts}')
 "${format[@]}" --check || { echo "to format: $tools/node_modules/.bin/${format[*]@Q} --write" >&2; failed=1; }
 tsc --project tests/clients/js --typeRoots "$tools/node_modules/@types" || failed=1
 exit "$failed"

@@ -48,7 +48,7 @@ if [ "${1:-}" = --go ]; then
   exit "$failed"
 fi
 if [ "${1:-}" = --javascript ]; then
-  added '*.js' '*.mjs' | check tests/project/lint/javascript.sh "$2"
+  added '*.js' '*.cjs' '*.mjs' | check tests/project/lint/javascript.sh "$2"
   exit "$failed"
 fi
 

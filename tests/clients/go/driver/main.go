@@ -17,10 +17,10 @@ import (
 )
 
 type request struct {
-	ID, Call, Hold, Slots, Weight, Port           int
-	Op, Name, Key, Value, Body, Instance, Address string
-	Endpoints, Owner, CA, Cert, User, Password    string
-	Try                                           bool
+	ID, Call, Hold, Slots, Weight, Port, Count             int
+	Op, Name, Key, Value, Body, Instance, Address          string
+	Endpoints, Owner, CA, Cert, User, Password, Connection string
+	Try                                                    bool
 
 	Revision    int64    `json:",string"`
 	TTL         float64  `json:"ttl_ms"`
@@ -29,13 +29,6 @@ type request struct {
 }
 
 type result = map[string]any
-
-type writer interface {
-	Put(context.Context, string, []byte) error
-	Delete(context.Context, string) error
-	CompareAndSwap(context.Context, string, int64, []byte) (bool, error)
-	Push(context.Context, string, ...conclave.NewItem) ([]string, error)
-}
 
 type lifetime interface {
 	Context() context.Context
@@ -87,14 +80,38 @@ func listed(instances []conclave.Instance) []result {
 	return list
 }
 
+func (r request) burst(ctx context.Context, client *conclave.Client) (err error) {
+	done := make(chan error)
+	for i := 0; i < r.Count; i++ {
+		name := fmt.Sprintf("%s/%d", r.Name, i%r.Slots)
+		go func() {
+			done <- client.WithLock(ctx, name, func(ctx context.Context, held *conclave.Hold) error {
+				entry, err := held.Get(ctx, name)
+				if err != nil {
+					return err
+				}
+				return held.Put(ctx, name, append(entry.Value, '|'))
+			})
+		}()
+	}
+	for i := 0; i < r.Count; i++ {
+		if one := <-done; one != nil {
+			err = one
+		}
+	}
+	return err
+}
+
 func (r request) onClient(ctx context.Context, client *conclave.Client) (result, error) {
 	switch r.Op {
 	case "connect":
 		config := conclave.Config{TTL: milliseconds(r.TTL), Timeout: milliseconds(r.Timeout), Owner: r.Owner,
-			CAFile: r.CA, CertFile: r.Cert, KeyFile: r.Key, User: r.User, Password: r.Password}
+			CAFile: r.CA, CertFile: r.Cert, KeyFile: r.Key, User: r.User, Password: r.Password, ConnectionFile: r.Connection}
 		client, err := config.Connect(ctx, r.Endpoints)
 		connected.Store(client)
 		return nil, err
+	case "burst":
+		return nil, r.burst(ctx, client)
 	case "close":
 		return nil, client.Close()
 	case "cancel":
@@ -171,10 +188,10 @@ func (r request) onHold(ctx context.Context, held any) (result, error) {
 		registered.instance.State = conclave.Draining
 		return nil, registered.Update(ctx, registered.instance)
 	}
-	return r.write(ctx, held.(writer))
+	return r.write(ctx, held.(conclave.Store))
 }
 
-func (r request) write(ctx context.Context, to writer) (result, error) {
+func (r request) write(ctx context.Context, to conclave.Store) (result, error) {
 	switch r.Op {
 	case "put":
 		return nil, to.Put(ctx, r.Key, []byte(r.Value))

@@ -1,0 +1,55 @@
+package conclave
+
+import (
+	"context"
+	"io"
+	"testing"
+	"time"
+)
+
+func TestLeadCampaignsAgainAfterALossAndResignsAfterAnError(t *testing.T) {
+	m, terms := newMock(t), 0
+	c, releases := m.connect(Config{}), m.intercept("election/release")
+	done := start(func() error {
+		return c.Lead(background, "e", nil, func(ctx context.Context, leader *Leadership) error {
+			if terms++; terms == 1 {
+				pause(leader.claim.lease)
+				return leader.Put(ctx, "k", nil)
+			}
+			return io.EOF
+		})
+	})
+	next(releases).reply(200, "{}")
+	m.is(next(done), io.EOF)
+	m.equal(terms, 2)
+}
+
+func TestAWorkerSettlesEachItem(t *testing.T) {
+	m := newMock(t)
+	c, rejections := m.connect(Config{}), m.intercept("queue/reject")
+	stopDuring := func(options WorkOptions, handle func(context.Context) error) <-chan error {
+		ctx, stop := context.WithCancel(background)
+		return start(func() error {
+			return c.Work(ctx, "q", options, func(ctx context.Context, _ *Item) error { stop(); return handle(ctx) })
+		})
+	}
+	hang := func(context.Context) error { <-m.over; return nil }
+	for _, each := range []struct {
+		options WorkOptions
+		handle  func(context.Context) error
+		to      chan *exchange
+		want    object
+	}{
+		{WorkOptions{}, context.Context.Err, m.intercept("queue/acknowledge"), object{"puts": "[]"}},
+		{WorkOptions{}, func(context.Context) error { return io.EOF }, rejections, object{"delay_ms": 10000, "reason": "EOF"}},
+		{WorkOptions{ItemTimeout: time.Second}, hang, rejections, object{"delay_ms": 10000, "reason": "not done within 1s"}},
+		{WorkOptions{StopTimeout: time.Millisecond}, hang, rejections, object{"untouched": true}},
+	} {
+		done := stopDuring(each.options, each.handle)
+		settling := next(each.to)
+		each.want["name"], each.want["guards"] = "q", "[1:2:g]"
+		m.equal(settling.body, each.want)
+		settling.reply(200, "{}")
+		m.is(next(done), nil)
+	}
+}

@@ -1,0 +1,151 @@
+/** @import { Readable } from "node:stream" */
+/** @import { Settings } from "./settings.js" */
+import http from "node:http";
+import http2 from "node:http2";
+import https from "node:https";
+import { isIP } from "node:net";
+import tls from "node:tls";
+import { Scope } from "./scope.js";
+
+/**
+ * @typedef {object} Exchange
+ * @property {string} path
+ * @property {string} [json] Without it the request is a GET.
+ * @property {Record<string, string>} [headers]
+ * @property {Scope} scope Its end cancels the request.
+ * @property {(sent: boolean) => void} [onSent] Learns whether the member may have got the request.
+ */
+/** @typedef {{ status: number, headers: http.IncomingHttpHeaders, body: Readable }} Response */
+
+const IDLE_MS = 30_000; // Less than members and common proxies allow.
+const WINDOW_BYTES = 4 << 20;
+// Beyond this size, a member gets the chance to refuse a request before it is sent. Its refusal could get lost afterwards.
+const LARGE_BODY_BYTES = 1 << 20;
+
+/** One HTTP/2 connection to a member, or else a pool of HTTP/1.1 connections. fetch has neither HTTP/2 nor certificates. */
+export class Link {
+  #url;
+  #tls;
+  #agent;
+  /** @type {Map<http2.ClientHttp2Session, { streams: number }>} There are more only if the first has no stream left. */
+  #sessions = new Map();
+  /** @type {Set<tls.TLSSocket>} */
+  #sockets = new Set();
+  /** @type {Promise<void> | undefined} */
+  #dialing;
+  #exchanges = 0;
+  /** Ends when the link is replaced. Its connections close after their last request. */
+  scope = new Scope();
+  isChecked = false;
+
+  /** @param {URL} url @param {Settings["tls"]} tlsOptions */
+  constructor(url, tlsOptions) {
+    this.#url = url;
+    this.#tls = tlsOptions;
+    this.isHttp1 = url.protocol === "http:";
+    this.#agent = new (this.isHttp1 ? http : https).Agent({ keepAlive: true, maxFreeSockets: 128, timeout: IDLE_MS });
+    if (!this.isHttp1) Object.assign(this.#agent, { createConnection: () => this.#connect(["http/1.1"]) });
+    this.scope.onEnd(() => this.#closeIfUnused());
+  }
+
+  /** @param {Exchange} exchange @returns {Promise<Response>} */
+  async send(exchange) {
+    this.#exchanges++;
+    exchange.scope.onEnd(() => {
+      this.#exchanges--;
+      this.#closeIfUnused();
+    });
+    for (;;) {
+      exchange.scope.throwIfEnded();
+      if (this.isHttp1) return this.#sendHttp1(exchange);
+      for (const [session, load] of this.#sessions) {
+        if (session.closed || session.destroyed || load.streams >= (session.remoteSettings.maxConcurrentStreams || 1)) continue;
+        load.streams++;
+        exchange.scope.onEnd(() => load.streams--);
+        return this.#sendHttp2(session, exchange);
+      }
+      await exchange.scope.race((this.#dialing ??= this.#dial().finally(() => (this.#dialing = undefined))));
+    }
+  }
+
+  #closeIfUnused() {
+    if (!this.scope.ended || this.#exchanges > 0) return;
+    for (const each of [this.#agent, ...this.#sessions.keys(), ...this.#sockets]) each.destroy();
+  }
+
+  /** @param {string[]} ALPNProtocols */
+  #connect(ALPNProtocols) {
+    const host = this.#url.hostname.replace(/^\[|\]$/g, "");
+    const server = { host, port: Number(this.#url.port || 443), servername: isIP(host) ? undefined : host };
+    const socket = tls.connect({ ...server, ALPNProtocols, ...this.#tls?.() });
+    this.#sockets.add(socket.on("close", () => this.#sockets.delete(socket)));
+    return socket.setNoDelay().unref();
+  }
+
+  /** Waits for the server's settings, because TLS 1.3 refuses a client's certificate only after the handshake. */
+  async #dial() {
+    const socket = this.#connect(["h2", "http/1.1"]);
+    await eventOf(socket, "secureConnect");
+    this.isHttp1 = socket.alpnProtocol !== "h2";
+    if (this.isHttp1) return void socket.destroy();
+    await eventOf(socket, "readable");
+    const options = { settings: { enablePush: false, initialWindowSize: WINDOW_BYTES }, maxSessionMemory: 4096 };
+    const session = http2.connect(this.#url, { ...options, createConnection: () => socket });
+    await eventOf(session, "remoteSettings");
+    const load = { streams: 0 };
+    session.setLocalWindowSize(WINDOW_BYTES);
+    session.on("close", () => this.#sessions.delete(session));
+    session.on("timeout", () => load.streams === 0 && session.destroy()).setTimeout(IDLE_MS);
+    this.#sessions.set(session, load);
+  }
+
+  /** @param {http2.ClientHttp2Session} session @param {Exchange} exchange */
+  async #sendHttp2(session, { path, json, headers, scope, onSent }) {
+    const stream = session.request({ ":method": json ? "POST" : "GET", ":path": path, ...headers });
+    onSent?.(true);
+    if (json) stream.end(json);
+    scope.onEnd(() => stream.closed || (stream.readableEnded && stream.writableFinished) || stream.destroy(new Error("cancelled")));
+    try {
+      const response = await eventOf(stream, "response");
+      return { status: response[":status"], headers: response, body: stream };
+    } catch (error) {
+      onSent?.(stream.rstCode !== http2.constants.NGHTTP2_REFUSED_STREAM);
+      throw error;
+    }
+  }
+
+  /** @param {Exchange} exchange */
+  async #sendHttp1({ path, json = "", headers, scope, onSent }) {
+    const isPlain = this.#url.protocol === "http:";
+    const asks = json.length > LARGE_BODY_BYTES && { expect: "100-continue", "content-length": Buffer.byteLength(json) };
+    const options = { method: json ? "POST" : "GET", agent: this.#agent, headers: { ...headers, ...asks } };
+    const request = (isPlain ? http : https).request(this.#url.origin + path, options);
+    scope.onEnd(() => request.destroy()); // Does nothing once the connection is back in the pool.
+    request.on("socket", (socket) => {
+      socket.unref();
+      if (!socket.connecting) onSent?.(true);
+      else socket.once(isPlain ? "connect" : "secureConnect", () => onSent?.(true));
+    });
+    const end = () => request.writableEnded || request.end(json);
+    request.on("continue", end);
+    if (asks) scope.after(200, end); // A proxy may not answer the question.
+    else end();
+    const response = await eventOf(request, "response");
+    return { status: response.statusCode, headers: response.headers, body: response };
+  }
+}
+
+/**
+ * The listener for errors stays, so that a later one does not end the process.
+ * @param {NodeJS.EventEmitter} source @param {string} event @returns {Promise<any>}
+ */
+export function eventOf(source, event) {
+  return new Promise((resolve, reject) => {
+    const onClose = () => reject(Object.assign(new Error("socket hang up"), { code: "ECONNRESET" }));
+    source.on("error", reject).on("close", onClose);
+    source.once(event, (value) => {
+      source.off("close", onClose);
+      resolve(value);
+    });
+  });
+}
