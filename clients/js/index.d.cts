@@ -169,7 +169,12 @@ export interface Client extends Store {
    * Runs `work` whenever this client leads, with a signal that aborts with the leadership or with `options.signal`.
    * After a loss it campaigns again. If `work` ends while it still leads, or the signal aborts, it resigns and ends too.
    */
-  lead(name: string, value: Bytes, work: (leadership: Leadership, signal: AbortSignal) => unknown, options?: CallOptions): Promise<void>;
+  lead(
+    name: string,
+    value: Bytes,
+    work: (leadership: Leadership, signal: AbortSignal) => unknown,
+    options?: CallOptions,
+  ): Promise<void>;
   /** Yields the present leader, and then each change. A slow reader skips to the newest. */
   observe(name: string, options?: CallOptions): AsyncGenerator<Leader | undefined, void, void>;
   take(queue: string, options?: CallOptions): Promise<Item>;

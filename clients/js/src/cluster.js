@@ -127,7 +127,8 @@ export class Cluster {
             [failures, silences] = [0, this.silences];
             continue;
           }
-          const othersRemain = hasFault(failure, "endpoint", "unsupported") && wrongEndpoints.add(member).size < this.#members.length;
+          const othersRemain =
+            hasFault(failure, "endpoint", "unsupported") && wrongEndpoints.add(member).size < this.#members.length;
           if (failure.code !== "unavailable" && !othersRemain) throw failure;
           if (failure.fault !== "login") this.#leave(member, problem);
           if (uncertain && call.probe !== undefined) throw failure;

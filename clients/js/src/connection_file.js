@@ -17,7 +17,10 @@ export function readConnectionFile(path, { user, tls }) {
     const file = parse(resolve(path, statSync(path).isDirectory() ? "connection.toml" : ""));
     const hasOwnLogin = user !== undefined || tls?.cert || tls?.certFile;
     const certificate = hasOwnLogin ? {} : { certFile: file.cert, keyFile: file.key };
-    const trust = { caFile: tls?.ca ? undefined : (tls?.caFile ?? file.cacert), servername: tls?.servername ?? file["server-name"] };
+    const trust = {
+      caFile: tls?.ca ? undefined : (tls?.caFile ?? file.cacert),
+      servername: tls?.servername ?? file["server-name"],
+    };
     return {
       // `setup` lists the port of the native protocol, and its ports are fixed.
       endpoints: file.endpoints.replace(/:7400\s*(?=,|$)/g, ":7402"),

@@ -128,7 +128,8 @@ export class Link {
     });
     const end = () => request.writableEnded || request.end(json);
     request.on("continue", end);
-    if (asks) scope.after(200, end); // A proxy may not answer the question.
+    if (asks)
+      scope.after(200, end); // A proxy may not answer the question.
     else end();
     const response = await eventOf(request, "response");
     return { status: response.statusCode, headers: response.headers, body: response };

@@ -67,7 +67,13 @@ export class Member {
     try {
       const { expected } = this.#timelines;
       const noteSent = (/** @type {boolean} */ sent) => (connected = sent) && onSent?.(sent);
-      const response = await link.send({ path, json, headers: { ...headers, "conclave-timeline": expected }, scope, onSent: noteSent });
+      const response = await link.send({
+        path,
+        json,
+        headers: { ...headers, "conclave-timeline": expected },
+        scope,
+        onSent: noteSent,
+      });
       return await this.#read(response, expected, onLine);
     } catch (error) {
       if (scope.ended && !hasFault(error, "reopen")) {
@@ -184,7 +190,12 @@ export class Member {
     const [code, fault] = REFUSALS[cause] ?? REFUSALS[error.code ?? ofProxy] ?? [];
     if (isTemporary) return new AttemptError("unavailable", message, uncertain);
     if (code) return new AttemptError(code, fault === "login" ? `${message}; ${LOGIN_HINT}` : message, uncertain, fault);
-    return this.wrongEndpoint(`unexpected response (${text})`, status < 300, undefined, status === 404 ? "unsupported" : "endpoint");
+    return this.wrongEndpoint(
+      `unexpected response (${text})`,
+      status < 300,
+      undefined,
+      status === 404 ? "unsupported" : "endpoint",
+    );
   }
 
   /** @param {unknown} error @param {boolean} connected */

@@ -40,7 +40,11 @@ export class Scope {
    * @param {AbortSignal} signal
    */
   #follow(signal) {
-    const shared = followed.get(signal) ?? { scope: new Scope(), users: 0, listener: () => followed.get(signal)?.scope.end(signal.reason) };
+    const shared = followed.get(signal) ?? {
+      scope: new Scope(),
+      users: 0,
+      listener: () => followed.get(signal)?.scope.end(signal.reason),
+    };
     followed.set(signal, shared);
     if (shared.users++ === 0) signal.addEventListener("abort", shared.listener);
     if (signal.aborted) shared.listener();

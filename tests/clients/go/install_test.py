@@ -5,11 +5,12 @@ import shutil
 import subprocess
 import sys
 
-from harness import TIMEOUT, Cluster, TestCase, decode, encode, main, require
+from harness import TIMEOUT, Cluster, TestCase, decode, encode, free_ports, main, require
 from harness.golang import TREE, module_environment
+from harness.manual_service import check_service
 
 PAGE = (TREE / "docs/use/go.md").read_text()
-PROGRAM, *FRAGMENTS = re.findall(r"^```go\n(.*?)^```", PAGE, re.M | re.S)
+PROGRAM, *FRAGMENTS, SERVICE, SERVICE_TEST = re.findall(r"^```go\n(.*?)^```", PAGE, re.M | re.S)
 FROM_CLONE, FROM_PROXY = re.findall(r"\| `([^`]*\$CONCLAVE[^`]*)` \|", PAGE)
 # One program has all fragments, because linking takes most of this test's time.
 FRAME = """package main
@@ -35,7 +36,7 @@ class Install(TestCase):
         self.cluster.await_ready()
         self.clone = self.folder / "clone"
 
-    def build(self, source, install):
+    def build(self, source, install, test=None):
         module = self.folder / "program"
         module.mkdir()
         (module / "main.go").write_text(source)
@@ -44,6 +45,9 @@ class Install(TestCase):
         subprocess.run(f"go mod init program && {install} && go mod vendor", shell=True, cwd=module, env=environment, check=True)
         shutil.rmtree(self.clone)
         subprocess.run(["go", "build", "-ldflags=-s -w"], cwd=module, env=environment, check=True)
+        if test:
+            (module / "main_test.go").write_text(test)
+            self.assertIn(b"--- PASS", subprocess.check_output(["go", "test", "-v", "-vet=off"], cwd=module, env=environment))
 
     def run_program(self):
         return subprocess.run([self.folder / "program/program", self.cluster.http_endpoints()], capture_output=True, text=True, timeout=TIMEOUT, check=False)
@@ -70,6 +74,12 @@ class Install(TestCase):
         result = self.run_program()
         self.assertEqual((result.returncode, result.stderr, self.written()), (0, "", {"author": "go"}))
         self.cluster.ctl("lock", "report", "--try", "--", "true")
+
+    def test_the_whole_service_and_its_test(self):
+        shutil.copytree(TREE / "clients/go", self.clone / "clients/go")
+        [port] = free_ports(1)
+        self.build(SERVICE.replace("8080", str(port)), FROM_CLONE, SERVICE_TEST)
+        check_service(self.cluster, [self.folder / "program/program"], port)
 
     def test_the_other_examples_with_a_clone(self):
         # The tree may have changes that are not committed, or no repository at all.

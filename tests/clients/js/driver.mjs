@@ -20,7 +20,16 @@ async function keep({ id }, acquiring) {
 const operations = {
   async connect({ endpoints, ttl_ms, timeout_ms, owner, ca, cert, key, user, password, connection: connectionFile }, options) {
     const tls = ca || cert ? { caFile: ca, certFile: cert, keyFile: key } : undefined;
-    client = await connect(endpoints, { ttlMs: ttl_ms, timeoutMs: timeout_ms, owner, tls, user, password, connectionFile, ...options });
+    client = await connect(endpoints, {
+      ttlMs: ttl_ms,
+      timeoutMs: timeout_ms,
+      owner,
+      tls,
+      user,
+      password,
+      connectionFile,
+      ...options,
+    });
   },
   async burst({ name, count, slots }) {
     const add = (key) => client.withLock(key, async (held) => held.put(key, `${(await held.get(key))?.value ?? ""}|`));

@@ -10,10 +10,14 @@ import subprocess
 import tarfile
 import threading
 
-from harness import TIMEOUT, Certificates, Cluster, TestCase, main, require
+from harness import TIMEOUT, Certificates, Cluster, TestCase, free_ports, main, require
+from harness.manual_service import check_service
 
 TREE = pathlib.Path(__file__).resolve().parents[3]
-PROGRAMS = re.findall(r"^```js\n(.*?)^```$", (TREE / "docs/use/javascript.md").read_text(), re.M | re.S)
+PAGE = (TREE / "docs/use/javascript.md").read_text()
+PROGRAMS = re.findall(r"^```js\n(?!//)(.*?)^```$", PAGE, re.M | re.S)
+SERVICE_FILES = re.findall(r"^```js\n// (\S+)\n(.*?)^```$", PAGE, re.M | re.S)
+[INSTALL] = re.findall(r"^npm install .*", PAGE, re.M)
 PASSWORD = "a password"
 
 
@@ -55,13 +59,14 @@ class Install(TestCase):
         self.cluster.await_ready()
 
     def command(self, *words, cwd=None, code=0):
-        environment = {**os.environ, "GIT_CONFIG_GLOBAL": "/dev/null", "SHOP_PASSWORD": PASSWORD}
+        environment = {**os.environ, "GIT_CONFIG_GLOBAL": "/dev/null", "SHOP_PASSWORD": PASSWORD, "npm_config_cache": str(self.folder / "cache"),
+                       "npm_config_offline": "true", **{f"npm_config_{name}": "false" for name in ("audit", "fund", "update_notifier")}}
         done = subprocess.run(words, cwd=cwd or self.project, env=environment, capture_output=True, text=True, timeout=2 * TIMEOUT)
         self.assertEqual(done.returncode, code, done.stdout + done.stderr)
         return done
 
     def npm(self, *words, cwd=None):
-        self.command("npm", *words, "--offline", "--no-audit", "--no-fund", "--no-update-notifier", "--cache", self.folder / "cache", cwd=cwd)
+        self.command("npm", *words, cwd=cwd)
 
     def node(self, program, endpoint, code=0):
         self.assertIn("127.0.0.1:7402", program)
@@ -89,6 +94,12 @@ class Install(TestCase):
             self.assertIn(value, self.value(key))
         self.cluster.ctl("lock", "report", "--try", "--", "true")
 
+        [port] = free_ports(1)
+        for name, text in SERVICE_FILES:
+            (self.project / name).write_text(text.replace("8080", str(port)))
+        self.assertIn("pass 1", self.command("node", "--test").stdout)
+        check_service(self.cluster, ["node", self.project / "service.mjs"], port)
+
     def start_tls_member(self):
         certificates = Certificates(self.project, "member")
         flags = ["--cert-file", certificates.certificate("member"), "--key-file", certificates.key("member")]
@@ -110,8 +121,9 @@ class Install(TestCase):
         shutil.copy(TREE / ".gitignore", origin)
         for words in (["init"], ["add", "."], ["-c", "user.name=test", "-c", "user.email=test@example.org", "commit", "-m", "test"], ["clone", ".", clone]):
             self.command("git", *words, cwd=origin)
-        self.npm("install", "--install-links", clone / "clients/js")
+        self.command("sh", "-c", INSTALL.replace("PATH_OF_CLONE", str(clone)))
         shutil.rmtree(clone)
+        self.npm("ci")
 
     def test_a_clone_installs_and_no_program_writes_after_a_failed_acquisition(self):
         self.install_from_clone()

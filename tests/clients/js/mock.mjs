@@ -88,7 +88,8 @@ export class MockCluster {
       body,
       response,
       reply: (message) => response.end(JSON.stringify({ header: { cluster_id: this.id }, ...message })),
-      refuse: (status, code, message, cause) => response.writeHead(status).end(JSON.stringify({ error: message, code, message, cause })),
+      refuse: (status, code, message, cause) =>
+        response.writeHead(status).end(JSON.stringify({ error: message, code, message, cause })),
       line: (result) => response.write(`${JSON.stringify({ result })}\n`),
       drop: () => response.destroy(),
     };

@@ -39,4 +39,3 @@ export function scenario(name, body) {
     }
   });
 }
-

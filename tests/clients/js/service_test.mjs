@@ -31,19 +31,22 @@ scenario("a write gets another id, or none, only if it was not applied", async (
   assert.equal(Buffer.from(mock.calls("put")[4].headers["conclave-guard-bin"], "base64").toString(), GUARD);
 });
 
-scenario("calls queue, but renewals and waits do not, and all share one listener", async ({ mock, clock, client, signal, abort }) => {
-  mock.on("range");
-  mock.on("take");
-  const calls = Array.from({ length: 64 }, () => client.take("q", { signal }));
-  await mock.seen("take");
-  calls.push(...Array.from({ length: 64 }, () => client.get("k", { signal })));
-  await clock.fire(...RENEWAL_MS);
-  await waitFor(() => mock.calls("keepalive").length > 0 && mock.calls("take").length === 64 && mock.calls("range").length >= 32);
-  assert.deepEqual([mock.calls("range").length, getEventListeners(signal, "abort").length], [32, 1]);
-  mock.on("take", (call) => call.reply({}));
-  abort();
-  await Promise.all(calls.map((call) => assert.rejects(call, { name: "AbortError" })));
-});
+scenario(
+  "calls queue, but renewals and waits do not, and all share one listener",
+  async ({ mock, clock, client, signal, abort }) => {
+    mock.on("range");
+    mock.on("take");
+    const calls = Array.from({ length: 64 }, () => client.take("q", { signal }));
+    await mock.seen("take");
+    calls.push(...Array.from({ length: 64 }, () => client.get("k", { signal })));
+    await clock.fire(...RENEWAL_MS);
+    await waitFor(() => mock.calls("keepalive").length > 0 && mock.calls("take").length === 64 && mock.calls("range").length >= 32);
+    assert.deepEqual([mock.calls("range").length, getEventListeners(signal, "abort").length], [32, 1]);
+    mock.on("take", (call) => call.reply({}));
+    abort();
+    await Promise.all(calls.map((call) => assert.rejects(call, { name: "AbortError" })));
+  },
+);
 
 scenario("a late answer restarts no wait", async ({ mock, clock, client }) => {
   mock.on("acquire");
@@ -72,7 +75,10 @@ scenario("a bad argument leaves the item held, and a delay is rounded", async ({
     await failsWith("invalid", item.reject(options));
   await failsWith("invalid", item.acknowledge(), /too large/);
   await item.reject({ delayMs: 30_000.25 });
-  assert.deepEqual(mock.calls("reject").map(({ body }) => body.delay_ms), [30_001]);
+  assert.deepEqual(
+    mock.calls("reject").map(({ body }) => body.delay_ms),
+    [30_001],
+  );
 });
 
 scenario("lead campaigns again after a loss, and resigns after an error", async ({ mock, client }) => {
@@ -92,7 +98,10 @@ for (const [options, handle, verb, body] of [
 ]) {
   scenario(`a worker that stops settles its item: ${JSON.stringify(body)}`, async ({ mock, client, signal, abort }) => {
     await client.work("q", (item) => abort() ?? handle(item), { signal, ...options });
-    assert.deepEqual(mock.calls(verb).map((call) => call.body), [{ name: "q", guards: [GUARD], ...body }]);
+    assert.deepEqual(
+      mock.calls(verb).map((call) => call.body),
+      [{ name: "q", guards: [GUARD], ...body }],
+    );
   });
 }
 

@@ -304,6 +304,30 @@ class Served(TestCase):
         self.until(second, lambda seen: len(seen["parts"]) == 2)
         self.assertEqual(json.loads(first.readlines()[-1])["error"]["http_code"], 409)
 
+    def write(self, verb, session, sequence, status=200, first=1, **body):
+        write_id = {"session": session, "sequence": sequence, "first_outstanding": first}
+        return self.call("/recipes/v1/key/" + verb, status, **{"write_id": write_id, "key": encode("k"), **body})
+
+    def test_a_write_with_an_id_takes_effect_once(self):
+        session = self.call("/recipes/v1/session/open", ttl_ms=600_000)["session"]
+        verbs = list(enumerate(("swap", "swap", "put", "delete", "delete"), 1))
+        results = [self.write(verb, session, sequence) for sequence, verb in verbs]
+        self.assertEqual([result.get("changed", False) for result in results], [True, False, True, True, False])
+        self.write("put", session, 6, value=encode("last"))
+        for member in 1, 2:
+            self.assertEqual([self.write(verb, session, sequence, at=member) for sequence, verb in verbs], results)
+        self.write("swap", session, 7, first=7)
+        self.assertEqual(self.write("put", session, 3, 400)["code"], 11)
+        number, _, timeline = session.partition("@")
+        for ended in f"{number}@1.2", f"{int(number) + 1000}@{timeline}":
+            self.assertEqual(self.write("put", ended, 8, 404)["cause"], "session_expired")
+        for wrong in ("", 8), (number, 8), (session, 0):
+            self.assertIn("write_id", self.write("put", *wrong, 400)["message"])
+        guard = self.ask("lock/acquire")["guard"]
+        self.call("lock/release", guard=guard)
+        self.assertEqual(self.write("put", session, 8, 400, headers={"Conclave-Guard": guard})["code"], 9)
+        self.assertEqual(self.cluster.ctl("get", "k", "--print-value-only").stdout, "last\n")
+
     def test_mistakes_rights_namespaces_and_the_audit_log(self):
         for wrong, cause in (({"timeout": 1}, "timeout_ms"), ({"lease": 0}, "lease"), ({"request_id": ""}, "request_id"), ({"name": "a//b"}, "slashes"),
                              ({"slots": 2}, "semaphore"), ({"shared": True}, "read-write")):
@@ -322,6 +346,9 @@ class Served(TestCase):
         self.headers = {"Authorization": "Basic " + encode("ann:secret")}
         self.lease = self.grant()
         self.ask("lock/acquire", 403, name="b")
+        session = self.call("/recipes/v1/session/open", ttl_ms=600_000)["session"]
+        self.write("delete", session, 1)
+        self.write("put", session, 2, 403, key=encode("other"))
         guard = self.ask("lock/acquire")["guard"]
         self.register(self.lease, 1)  # the role lacks the prefix of the markers
         self.register(self.grant(), 2)
