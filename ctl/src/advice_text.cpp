@@ -36,14 +36,6 @@ std::string joining_flags(const advice::Report& diagnosis, const std::string& na
          (scheme.empty() ? " --members=" + list : " --initial-cluster=" + list + " --initial-cluster-state=existing");
 }
 
-/// The connection file of a setup directory names the CA beside it. Empty: the session uses no such file.
-std::string setup_directory_of(const Session& session) {
-  if (session.flags().ca_file.empty()) return {};
-  std::error_code ignored;
-  const auto directory = std::filesystem::absolute(session.flags().ca_file, ignored).parent_path();
-  return std::filesystem::exists(directory / "cluster.json", ignored) ? directory.string() : std::string();
-}
-
 /// How one new machine takes the place of one that is gone for good.
 std::vector<ManualStep> steps_if_lost(const Session& session, const advice::Report& diagnosis) {
   const auto* const silent = silent_member(diagnosis);
@@ -51,6 +43,9 @@ std::vector<ManualStep> steps_if_lost(const Session& session, const advice::Repo
   std::vector<ManualStep> steps;
   if (silent != nullptr) steps.push_back({"", command_like(session, "member remove " + command_line::shell_word(silent->name))});
   if (const std::string directory = setup_directory_of(session); !directory.empty()) {
+    if (silent != nullptr)
+      steps.push_back(
+          {"", "conclavectl setup revoke " + command_line::shell_word(directory) + " " + command_line::shell_word(silent->name)});
     steps.push_back({"", "conclavectl setup add " + command_line::shell_word(directory) + " NEW_NAME=NEW_HOST --run member"});
     steps.push_back({"NEW_NAME", "conclavectl setup install " + command_line::shell_word(directory + "/machines/NEW_NAME")});
     return steps;
@@ -76,6 +71,13 @@ std::string keep_command(const Session& session, const advice::Choice& choice) {
 }
 
 }  // namespace
+
+std::string setup_directory_of(const Session& session) {
+  if (session.flags().ca_file.empty()) return {};
+  std::error_code ignored;
+  const auto directory = std::filesystem::absolute(session.flags().ca_file, ignored).parent_path();
+  return std::filesystem::exists(directory / "cluster.json", ignored) ? directory.string() : std::string();
+}
 
 std::string command_like(const Session& session, const std::string& words) {
   const GlobalFlags& flags = session.flags();
@@ -136,6 +138,8 @@ std::vector<std::string> alternatives_text(const Session& session, const advice:
       lines.push_back("  " + (step.on.empty() ? "" : "on " + step.on + how) + step.words);
     }
   };
+  if (diagnosis.step == advice::Step::start && !setup_directory_of(session).empty())
+    lines.emplace_back("On a machine that has no bundle yet, or has lost it, run `conclavectl setup install BUNDLE` instead.");
   const auto* const silent = silent_member(diagnosis);
   const std::string subject = silent != nullptr ? silent->name : "a machine";
   add("If " + subject + " has lost its data directory, do this instead:", steps_if_emptied(session, diagnosis));

@@ -10,6 +10,8 @@
 /// Turns a diagnosis into the commands and the lines that `doctor` and `recover` print.
 namespace conclave::ctl {
 
+/// The connection file of a setup directory names the CA beside it. Empty: the session uses no such file.
+[[nodiscard]] std::string setup_directory_of(const Session& session);
 /// "conclavectl" with the session's connection flags, and then `words`.
 [[nodiscard]] std::string command_like(const Session& session, const std::string& words);
 /// The command for the diagnosis's step; empty: there is none.

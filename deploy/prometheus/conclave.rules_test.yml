@@ -436,7 +436,7 @@ tests:
         alertname: ConclaveCertificateExpiry
         exp_alerts:
           - exp_labels: {"severity": "warning", "instance": "a", "port": "peer", "subject": "CN=n1", "serial": "01"}
-            exp_annotations: {"runbook": "docs/operate/alarms.md#conclavecertificateexpiry", "summary": "The certificate CN=n1 on the peer port of a has expired or expires within 14 days", "description": "New connections fail once it has expired. Replace the file, or remove an authority that is no longer used; the member reloads it without a restart."}
+            exp_annotations: {"runbook": "docs/operate/alarms.md#conclavecertificateexpiry", "summary": "The certificate CN=n1 on the peer port of a has expired or expires within 14 days", "description": "New connections fail once it has expired. Replace the file, as with conclavectl setup renew, or remove an authority that is no longer used. A member needs no restart, but a client's old certificate is reported until the client reconnects."}
   - name: ConclaveDiskDamaged, unless it is mended soon
     interval: 1m
     input_series:

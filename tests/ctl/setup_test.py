@@ -22,7 +22,7 @@ class Setup(TestCase):
         return (done.stdout + done.stderr).decode(errors="replace")
 
     def setup(self, *words, code=0):
-        return self.call(self.programs / "conclavectl", "setup", *words, code=code)
+        return self.call(self.programs / "conclavectl", "--timeout=50ms", "setup", *words, code=code)  # no cluster runs
 
     def install(self, *flags):
         return self.setup("install", "c/machines/n1", "--root", "m", *flags)
@@ -49,6 +49,30 @@ class Setup(TestCase):
         settings = self.settings("c/machines/n2")
         self.assertEqual([settings[name] for name in ("members", "listen-client", "advertise-client", "backup-to")],
                          ["n1=127.0.0.1:7401,n2=localhost:7401,n3=[::1]:7401", "0.0.0.0:7400", "localhost:7400", CREATE[-1]])
+
+    def test_a_member_can_have_further_names(self):
+        self.setup("add", "c", "n1", "n2", "--run", "member", "--alias", "All.Example.test,n2=192.0.2.7")
+        self.setup("renew", "c")
+        for machine, by_name, by_address in ("n1", 0, 2), ("n2", 0, 0), ("n3", 2, 2):
+            self.verify(f"c/machines/{machine}", "-verify_hostname", "all.example.test", code=by_name)
+            self.verify(f"c/machines/{machine}", "-verify_ip", "192.0.2.7", code=by_address)
+        for cause, alias in ("none of the machines", "n3=a"), ("invalid", "a:7400"), ("invalid", "a b"):
+            self.refuses(cause, "add", "c", "n1", "--run", "member", "--alias", alias)
+
+    def test_no_bundle_shortens_the_revocation_list(self):
+        shutil.copytree(self.folder / "c", self.folder / "copy")
+        self.assertIn("the cluster was not reached", self.setup("revoke", "c", "n3"))
+        self.install()
+        installed = self.folder / "m" / TLS / "crl.pem"
+        self.assertRegex(self.call("openssl", "crl", "-in", installed, "-text"), r"(?s)Version 2.*Serial Number")
+        revocations = installed.read_text()
+        for _ in range(3):
+            self.assertIn("They stay in force", self.setup("install", "copy/machines/n1", "--root", "m", "--replace"))
+            self.assertIn(revocations, installed.read_text())
+            self.setup("renew", "copy")
+
+    def test_a_missing_connection_file_in_the_environment_does_not_matter(self):
+        self.call("env", "CONCLAVE_CONNECTION=new/connection.toml", self.programs / "conclavectl", "setup", "create", "new", *CREATE[2:])
 
     def test_secrets_are_private_and_no_bundle_has_the_key_of_the_ca(self):
         self.assertEqual({path.stat().st_mode & 0o77 for path in self.files()}, {0})
@@ -93,7 +117,8 @@ class Setup(TestCase):
     def test_a_renewal_changes_no_secret(self):
         before = self.files()
         self.setup("renew", "c", "--days", "730")
-        self.assertEqual({path.name for path, content in self.files().items() if before[path] != content}, {"member.pem", "bundle.json", "cluster.json"})
+        self.assertEqual({path.name for path, content in self.files().items() if before[path] != content},
+                         {"member.pem", "crl.pem", "bundle.json", "cluster.json"})
         self.call("openssl", "x509", "-in", f"c/machines/n1/{TLS}/member.pem", "-checkend", str(729 * 86400))
 
     def test_a_missing_secret_is_not_made_again(self):

@@ -134,7 +134,7 @@ class Archive(ProductionPage):
         before = guest.run(pids).split()
         guest.run(f"cd {PACKAGES}\n{unpack}\nsed -i /CHANGELOG/d archive/SHA256SUMS\n{install}\ntest ! -e archive")
         self.assertEqual(set(before) & set(guest.run(pids).split()), {before[0]}, "only the member keeps running")
-        guest.run(f"{LOGIN}export CONCLAVE_CONNECTION=/etc/conclave/connection.toml\n{restart}")
+        guest.run(LOGIN + restart)
         self.assertNotIn(before[0], guest.run(pids).split())
 
     def crash_and_remove(self, guest):

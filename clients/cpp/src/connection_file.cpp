@@ -56,6 +56,8 @@ Result<ConnectionSettings> read_connection_settings(const std::string& path) {
 }  // namespace
 
 Result<ClientOptions> read_connection_file(const std::string& path) {
+  std::error_code error;
+  if (std::filesystem::is_directory(path, error)) return read_connection_file(std::filesystem::path(path) / "connection.toml");
   auto read = read_connection_settings(path);
   if (!read) return fail(read.error());
   ConnectionSettings& settings = *read;
@@ -74,10 +76,15 @@ Result<ClientOptions> read_connection_file(const std::string& path) {
       return invalid("invalid endpoint '" + endpoint + "': expected HOST:PORT: " + address.error().context);
   }
   // The client reads the files again later, when the working directory may be another.
-  std::error_code error;
   const std::filesystem::path directory = std::filesystem::absolute(path, error).parent_path();
   if (error) return fail(Errc::io_error, "cannot find the directory of " + path + ": " + error.message());
-  const auto file = [&](const char* name) { return settings[name].empty() ? "" : (directory / settings[name]).string(); };
+  // A unit's file names the others as systemd passes them on, with "tls_" in front. The originals have no such prefix.
+  const auto file = [&](const char* name) {
+    const std::string& value = settings[name];
+    const bool is_original = value.starts_with("tls_") && !std::filesystem::exists(directory / value, error) &&
+                             std::filesystem::exists(directory / value.substr(4), error);
+    return value.empty() ? "" : (directory / value.substr(is_original ? 4 : 0)).string();
+  };
   if (has_tls) options.tls = TlsOptions{file("cacert"), file("cert"), file("key"), settings["server-name"]};
   options.user = settings["user"];
   options.password_file = file("password-file");

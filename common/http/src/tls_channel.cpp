@@ -11,6 +11,7 @@
 
 #include "channel.hpp"
 #include "conclave/base/assert.hpp"
+#include "conclave/net/known_certificates.hpp"
 
 namespace conclave::http {
 namespace {
@@ -80,6 +81,7 @@ class TlsChannel final : public Channel {
     return of_tls ? net::tls_failure(ssl(), static_cast<unsigned int>(failed.value())) : failed.message();
   }
   [[nodiscard]] std::string common_name() override {
+    net::note_connected(ssl());
     const ASN1_STRING* user = net::user_in_certificate(ssl());
     if (user == nullptr) return {};
     unsigned char* text = nullptr;

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 
+#include "conclave/net/known_certificates.hpp"
 #include "conclave/net/tls_context.hpp"
 
 namespace conclave::net {
@@ -85,6 +86,7 @@ std::optional<CertificateRules::Violation> CertificateRules::check(X509* certifi
   const bool is_root = depth > 0 && (X509_get_extension_flags(certificate) & EXFLAG_SS) != 0;  // no list revokes one
   if (!is_root && is_revoked(certificate, depth)) return Violation{X509_V_ERR_CERT_REVOKED, "is revoked by " + rules_.crl_file};
   if (depth > 0) return std::nullopt;
+  if (is_revoked_for_good(certificate)) return Violation{X509_V_ERR_CERT_REVOKED, "is revoked by `conclavectl setup revoke`"};
   if (const auto& names = rules_.allowed_common_names; !names.empty()) {
     const auto own = common_names(certificate);
     // Otherwise one name could admit a client that logs in under another.

@@ -20,6 +20,7 @@
 
 #include "certificate_rules.hpp"
 #include "conclave/net/certificate_text.hpp"
+#include "conclave/net/known_certificates.hpp"
 #include "conclave/posix/read_file.hpp"
 #include "handshake_rules.hpp"
 #include "latest_rules.hpp"
@@ -469,12 +470,13 @@ const ASN1_STRING* user_in_certificate(const SSL* ssl) {
 
 std::optional<std::string> revocation_of(SSL* ssl) {
   const LatestRules& latest = *rules_in(SSL_get_SSL_CTX(ssl)).latest;
-  const std::uintptr_t generation = latest.generation();
+  const std::uintptr_t generation = latest.generation() + revoked_for_good_count();  // both only grow
   if (reinterpret_cast<std::uintptr_t>(SSL_get_ex_data(ssl, checked_slot())) == generation) return std::nullopt;
   // A handshake that began before the reload uses the old lists, so it is checked when it has ended.
   if (SSL_is_init_finished(ssl) != 1) return std::nullopt;
   SSL_set_ex_data(ssl, checked_slot(), reinterpret_cast<void*>(generation));
-  const auto rules = latest.get();
+  auto rules = latest.get();
+  if (rules == nullptr) rules = rules_in(SSL_get_SSL_CTX(ssl)).own;
   const auto* chain = SSL_get0_verified_chain(ssl);  // null, with a count of -1, if no certificate was presented
   for (int depth = 0; depth < sk_X509_num(chain); ++depth) {
     X509* certificate = sk_X509_value(chain, depth);

@@ -1,47 +1,136 @@
 #include "cluster.hpp"
 
 #include <algorithm>
+#include <sstream>
 
-#include "conclave/connection_file.hpp"
+#include "certificates.hpp"
+#include "conclave/base/base64.hpp"
+#include "conclave/base/parse_number.hpp"
+#include "conclave/base/setup_records.hpp"
+#include "conclave/credentials.hpp"
+#include "conclave/operator_call.hpp"
 #include "conclave/program/member_probe.hpp"
 #include "settings.hpp"
 
 namespace conclave::setup {
+namespace {
 
-Result<Client> connect_as_root(const Directory& directory, std::chrono::milliseconds timeout) {
-  auto options = read_connection_file(directory.path() / "connection.toml");
-  if (!options) return fail(options.error());
-  options->name = "conclavectl setup";
-  options->request_timeout = timeout;
-  return Client::open(std::move(*options));
+// A large fleet's inventory does not fit one request. The head has the name of its parts, their number, and the signature.
+constexpr std::size_t part_bytes = std::size_t{256} << 10U;
+constexpr std::size_t parts_max = 256;
+
+std::string head_key() { return std::string(setup_records::inventory_prefix) + "inventory"; }
+std::string prefix_of_parts(const std::string& name) { return head_key() + "/" + name + "/"; }
+
+}  // namespace
+
+Result<Cluster> Cluster::open(ClientOptions login) {
+  auto client = Client::open(login);
+  if (!client) return fail(client.error());
+  Cluster cluster(std::move(login), std::move(*client));
+  if (const auto read = cluster.read_inventory().and_then([&] { return cluster.apply({}); }); !read) return fail(read.error());
+  return cluster;
 }
 
-Result<std::vector<AccessChange>> missing_users(Client& root, const Inventory& inventory, const std::set<std::string>& users) {
-  const auto rules = root.access_list();
-  if (!rules) return fail(rules.error().code, "cannot list the cluster's users: " + rules.error().context);
-  std::vector<AccessChange> changes;
-  for (const std::string& name : users) {
-    const auto user = std::ranges::find(rules->users, name, &AccessUser::name);
-    const bool has_user = user != rules->users.end();
-    const bool has_role = std::ranges::count(rules->roles, name, &AccessRole::name) != 0;
-    const bool is_ours =
-        std::ranges::any_of(inventory.certificates, [&](const auto& entry) { return entry.second.common_name == name; });
-    if ((has_user || has_role) && !is_ours)
-      return invalid("the cluster has a user or role " + name + " that `setup` did not make; remove it, or choose another name");
-    if (has_user && user->has_password)
-      return invalid("the user " + name + " has a password, so no certificate can log in as it; remove the user first");
-    // The role is granted last. A user who has one is complete, and later changes are the operator's.
-    if (has_user && !user->roles.empty()) continue;
-    const Program* const program = find_program(name);
-    const Permission permission = program == nullptr || program->writes ? Permission::read_write : Permission::read;
-    if (!has_role) changes.push_back({AccessChange::RoleAdd{name}});
-    for (const std::string& prefix : program != nullptr ? program->prefixes : std::vector{name + "/"})
-      changes.push_back({AccessChange::RoleGrant{name, {Keys::prefix(prefix), permission}}});
-    if (!has_user) changes.push_back({AccessChange::UserAdd{name}});
-    if (program == nullptr) changes.push_back({AccessChange::UserHome{name, name + "/"}});
-    changes.push_back({AccessChange::UserGrant{name, name}});
+Result<void> Cluster::read_inventory() {
+  const auto head = client_.get(head_key());
+  if (!head) return fail(head.error());
+  if (!head->kv) return {};
+  head_ = head->kv->mod_revision;
+  std::size_t count = 0;
+  std::string signature, text;
+  std::istringstream(head->kv->value.substr(0, 1024)) >> parts_ >> count >> signature;
+  for (std::size_t number = 0; number < std::min(count, parts_max); ++number) {
+    const auto part = client_.get(prefix_of_parts(parts_) + std::to_string(number));
+    if (!part) return fail(part.error());
+    if (part->kv) text += part->kv->value;
+  }
+  const std::string authorities = login_.tls ? read_file(login_.tls->ca_file).value_or("") : "";
+  if (is_signed(text, from_base64(signature).value_or(""), authorities)) inventory_ = std::move(text);
+  return {};
+}
+
+Result<void> Cluster::store(const Inventory& inventory, const std::string& ca_key) {
+  const std::string text = to_text(inventory);
+  if (text == inventory_) return {};
+  const std::string name = random_hex(8), signature = signature_of(text, ca_key);
+  if (signature.empty()) return invalid("the CA's key is missing, damaged or encrypted");
+  std::size_t count = 0;
+  for (; count * part_bytes < text.size(); ++count)
+    if (const auto put = client_.put(prefix_of_parts(name) + std::to_string(count), text.substr(count * part_bytes, part_bytes));
+        !put)
+      return fail(put.error());
+  Txn txn;
+  txn.when(Compare::mod_revision_is(head_key(), head_));
+  txn.then(PutOp{head_key(), name + " " + std::to_string(count) + " " + to_base64(signature)});
+  txn.then(DeleteOp{Keys::prefix(prefix_of_parts(parts_)), false}).otherwise(DeleteOp{Keys::prefix(prefix_of_parts(name)), false});
+  const auto done = client_.txn(std::move(txn));
+  if (!done) return fail(done.error());
+  if (!done->succeeded) return fail(Errc::already_exists, "another copy of the directory has changed the inventory meanwhile");
+  return {};
+}
+
+Result<void> Cluster::apply(const AccessChanges& changes) {
+  for (const AccessChange& change : changes)
+    if (auto done = client_.access_change(change); !done) return done;
+  return client_.access_list().map([&](const AccessList& rules) { rules_ = rules; });
+}
+
+std::set<std::string> Cluster::revoked() const {
+  std::set<std::string> ids;
+  for (const AccessRole& role : rules_.roles)
+    for (const Grant& grant : role.grants)
+      if (role.name.starts_with(setup_records::revoked_role) && grant.keys.begin.starts_with(setup_records::revoked_prefix))
+        ids.insert(grant.keys.begin.substr(setup_records::revoked_prefix.size()));
+  return ids;
+}
+
+AccessChanges Cluster::missing_revocations(const Inventory& inventory) const {
+  const std::set<std::string> known = revoked();
+  std::set<std::string> roles;
+  for (const AccessRole& role : rules_.roles) roles.insert(role.name);
+  AccessChanges changes;
+  for (const auto& [id, holder] : revoked_ids(inventory)) {
+    if (known.contains(id)) continue;
+    const std::string role = std::string(setup_records::revoked_role) + holder;
+    if (roles.insert(role).second) changes.push_back({AccessChange::RoleAdd{role}});
+    changes.push_back({AccessChange::RoleGrant{role, {Keys::one(std::string(setup_records::revoked_prefix) + id)}}});
   }
   return changes;
+}
+
+Result<void> Cluster::check_can_spare(const std::string& name) {
+  auto list = program::current_members(client_, {});
+  if (!list) return fail(list.error());
+  std::erase_if(list->members, [](const Member& member) { return !member.voter; });
+  const auto voters = std::ssize(list->members);
+  if (std::erase_if(list->members, [&](const Member& member) { return member.name == name; }) == 0) return {};
+  const auto others = program::probe_members(login_, list->members, login_.request_timeout);
+  if (2 * std::ranges::count_if(others, [](const auto& member) { return member.problem.empty(); }) > voters) return {};
+  return invalid("without " + name +
+                 " the cluster would lose its quorum; start the other members, or run `conclavectl member remove " + name +
+                 "` first");
+}
+
+Result<Report> Cluster::unconfirmed_members(const std::string& except) {
+  auto list = program::current_members(client_, {});
+  const auto password = list ? read_password(login_.password_file) : fail(list.error());
+  if (!password) return fail(password.error());
+  std::erase_if(list->members, [&](const Member& member) { return member.name == except; });
+  protocol::OperatorRequest request{protocol::OperatorRequest::Action::clients};
+  request.user = login_.user;
+  request.password = *password;
+  request.plan = setup_records::revoked_query;
+  Report unconfirmed;
+  for (const program::ProbedMember& member : program::probe_members(login_, list->members, login_.request_timeout)) {
+    const auto reply =
+        member.problem.empty() ? call_member(member.endpoint, login_.tls, request, login_.request_timeout) : fail(Errc::not_sent);
+    if (!reply)
+      unconfirmed.push_back(member.name + " does not respond, and accepts them until it has caught up or has its new bundle");
+    else if (parse_whole_number<std::size_t>(reply->json).value_or(0) < revoked().size())
+      unconfirmed.push_back(member.name + " runs an older version, and accepts them until it has its new bundle");
+  }
+  return unconfirmed;
 }
 
 Result<void> try_members(const Inventory& inventory, const TlsOptions& tls, std::chrono::milliseconds timeout) {

@@ -1,23 +1,48 @@
 #pragma once
 
 #include <chrono>
-#include <set>
-#include <string>
-#include <vector>
 
 #include "conclave/client.hpp"
-#include "directory.hpp"
+#include "conclave/setup/setup.hpp"
+#include "roles.hpp"
 
-/// The requests that `conclavectl setup` sends to the running cluster.
 namespace conclave::setup {
 
-/// Logs in as root with the directory's own connection file, so that no flag or variable can lead to another cluster.
-[[nodiscard]] Result<Client> connect_as_root(const Directory& directory, std::chrono::milliseconds timeout);
+/// The running cluster, with its rules of access and its copy of the inventory as they were at open().
+class Cluster {
+ public:
+  /// An inventory counts only if one of the CAs in `login` has signed it, because users with wide roles can write its keys.
+  [[nodiscard]] static Result<Cluster> open(ClientOptions login);
 
-/// The changes that give the cluster these users, without passwords and each with a role of its name. Fails for a user or role
-/// that somebody else has made, because a certificate would inherit its rights.
-[[nodiscard]] Result<std::vector<AccessChange>> missing_users(Client& root, const Inventory& inventory,
-                                                              const std::set<std::string>& users);
+  [[nodiscard]] const AccessList& rules() const { return rules_; }
+  /// Empty if there is none that counts.
+  [[nodiscard]] const std::string& inventory_text() const { return inventory_; }
+  /// Whether it has an inventory that does not count.
+  [[nodiscard]] bool has_foreign_inventory() const { return inventory_.empty() && !head_.is_zero(); }
+  [[nodiscard]] std::set<std::string> revoked() const;
+  [[nodiscard]] AccessChanges missing_revocations(const Inventory& inventory) const;
+
+  /// Also reads the rules again.
+  [[nodiscard]] Result<void> apply(const AccessChanges& changes);
+  /// Fails if another copy of the directory has stored an inventory since open().
+  [[nodiscard]] Result<void> store(const Inventory& inventory, const std::string& ca_key);
+
+  /// Fails if this member votes, and too few of the others respond for a quorum.
+  [[nodiscard]] Result<void> check_can_spare(const std::string& name);
+  /// The members, other than `except`, that do not confirm that they refuse all of revoked(). Each with its reason.
+  [[nodiscard]] Result<Report> unconfirmed_members(const std::string& except);
+
+ private:
+  Cluster(ClientOptions login, Client client) : login_(std::move(login)), client_(std::move(client)) {}
+  [[nodiscard]] Result<void> read_inventory();
+
+  ClientOptions login_;
+  Client client_;
+  AccessList rules_;
+  std::string inventory_;
+  Revision head_;  ///< of the key that names the inventory's parts
+  std::string parts_;
+};
 
 /// Succeeds if every member responds over a connection with these files.
 [[nodiscard]] Result<void> try_members(const Inventory& inventory, const TlsOptions& tls, std::chrono::milliseconds timeout);

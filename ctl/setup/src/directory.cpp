@@ -2,7 +2,9 @@
 
 #include <sys/file.h>
 
+#include <algorithm>
 #include <cstdio>
+#include <ctime>
 
 #include "conclave/base/crc32c.hpp"
 #include "conclave/credentials.hpp"
@@ -13,6 +15,15 @@ namespace conclave::setup {
 namespace {
 
 constexpr const char* inventory_file = "cluster.json";
+constexpr const char* base_file = "ca/last-stored.json";
+constexpr std::int64_t day_seconds = 86400;
+
+bool has_only_secrets(const Path& path) {
+  std::error_code ignored;
+  for (const auto& entry : std::filesystem::directory_iterator(path, ignored))
+    if (entry.path().filename() != "root.password" && entry.path().filename() != "backup.key") return false;
+  return true;
+}
 
 Result<void> create_once(const Path& path, const std::string& secret) {
   return is_present(path) ? Result<void>() : write_file(path, secret);
@@ -40,7 +51,8 @@ Result<Directory> Directory::open_or_create(const Path& path, const Inventory& i
   static_cast<void>(::flock(::dirfd(handle), LOCK_EX));
   const Path file = path / inventory_file;
   if (!is_present(file)) {
-    if (has_entries(path)) return invalid(path.string() + " is not empty, and has no " + inventory_file + "; name a new directory");
+    if (!has_only_secrets(path))
+      return invalid(path.string() + " is not empty, and has no " + inventory_file + "; name a new directory");
     if (const auto written = write_file(file, to_text(initial)); !written) return fail(written.error());
   }
   auto inventory = read_inventory(file);
@@ -50,8 +62,42 @@ Result<Directory> Directory::open_or_create(const Path& path, const Inventory& i
   // Later a missing secret is an error, because a new one would not be the cluster's.
   if (directory.inventory_.generation == 0)
     if (const auto made = directory.create_secrets(); !made) return fail(made.error());
+  directory.base_ = read_file(path / base_file).value_or(to_text(directory.inventory_));
+  if (!is_present(path / base_file)) directory.complete_records();
   return directory;
 }
+
+/// Version 0.4 recorded only serial numbers, but a key must be revoked with all the certificates that it may ever get.
+void Directory::complete_records() {
+  std::error_code failed;
+  for (std::filesystem::recursive_directory_iterator entry(path_, failed), end; !failed && entry != end; entry.increment(failed)) {
+    if (entry->path().filename() != "client.pem" && entry->path().filename() != "member.pem") continue;
+    const CertificateFacts facts = facts_of(read_file(entry->path()).value_or(""));
+    const auto found = inventory_.certificates.find(facts.serial);
+    if (found == inventory_.certificates.end()) continue;
+    Issued& issued = found->second;
+    const std::string stem = entry->path().lexically_relative(path_).replace_extension();
+    if (stem.starts_with("machines/" + issued.holder + "/") || stem.starts_with("users/" + issued.holder + "/")) issued.file = stem;
+    issued.key = facts.key;
+    issued.expires_at = facts.expires_at;
+    issued.order = std::max(issued.order, facts.valid_from);
+  }
+}
+
+Result<void> Directory::take_over(const std::string& stored, const std::set<std::string>& revoked) {
+  if (!stored.empty()) {
+    const auto theirs = parse_inventory(stored, "the cluster's inventory");
+    const auto base = theirs ? parse_inventory(base_, (path_ / base_file).string()) : theirs;
+    if (!base) return fail(base.error());
+    merge_into(inventory_, *base, *theirs);
+  }
+  revoked_ = revoked;
+  spread_revocations(inventory_, revoked);
+  if (is_present(ca_file(inventory_.newest_ca(), ".pem"))) return {};
+  return invalid("this copy of the directory lacks the cluster's newest CA; use the copy in which you ran `setup new-ca`");
+}
+
+Result<void> Directory::note_stored() const { return write_file(path_ / base_file, to_text(inventory_)); }
 
 Result<void> Directory::create_secrets() const {
   if (auto made = create_once(path_ / "root.password", random_hex(16) + "\n"); !made) return made;
@@ -85,10 +131,13 @@ Result<void> Directory::plan_shared() {
     if (!certificate) return fail(certificate.error());
     planned_["ca.pem"] += *certificate;
   }
-  if (!inventory_.revocation_list.empty()) return {};
   std::map<std::string, std::int64_t> revoked;
   for (const auto& [serial, issued] : inventory_.certificates)
     if (issued.revoked_at != 0) revoked[serial] = issued.revoked_at;
+  const auto is_same = [](const std::string& serial, const auto& entry) { return serial == entry.first; };
+  if (!renews_ && !inventory_.revocation_list.empty() &&
+      std::ranges::equal(serials_in(inventory_.revocation_list), revoked, is_same))
+    return {};
   const auto authority = signing_authority();
   const auto list = authority ? revocation_list(*authority, revoked) : fail(authority.error());
   if (!list) return fail(list.error());
@@ -97,21 +146,41 @@ Result<void> Directory::plan_shared() {
 }
 
 /// A renewal keeps the key. So only one file changes, and no reader can see a certificate beside the wrong key.
-Result<void> Directory::plan_certificate(const std::string& stem, const Subject& subject) {
+/// A change of the files `beside` it gives a new certificate with the same end. Its serial number then tells the doctor which
+/// bundle a machine has.
+Result<void> Directory::plan_certificate(const std::string& stem, const Subject& subject, const std::vector<std::string>& beside) {
+  if (planned_.contains(stem + ".key")) return {};  // two programs have this unit
   auto key = read_if_present(path_ / (stem + ".key"));
   auto certificate = key ? read_if_present(path_ / (stem + ".pem")) : key;
   if (!certificate) return fail(certificate.error());
-  const auto found = inventory_.certificates.find(serial_of(*certificate, *key));
-  const Issued old = found == inventory_.certificates.end() ? Issued() : found->second;
-  if (old.revoked_at != 0) return invalid((path_ / stem).string() + ".key was revoked; delete it to get a new one");
-  if (key->empty()) key = new_key();
-  if (renews_ || old.authority != inventory_.signing_ca() || old.holder != subject.holder || old.host != subject.host) {
+  const std::string serial = serial_of(*certificate, *key);
+  const Issued old = inventory_.certificates.contains(serial) ? inventory_.certificates.at(serial) : Issued();
+  const std::string key_id = old.key.empty() ? facts_of(self_sign(*key, "key").value_or("")).key : old.key;
+  // Under another name the key would keep the rights of its old certificate.
+  const bool needs_key = key->empty() || old.revoked_at != 0 || revoked_.contains(key_id) ||
+                         (old.authority != 0 && old.common_name != subject.common_name);
+  if (needs_key) key = new_key();
+  const bool is_due = renews_ || needs_key || old.authority != inventory_.signing_ca() || old.holder != subject.holder ||
+                      old.host != subject.host || current_[stem] != serial;
+  const auto differs = [&](const std::string& file) { return read_file(path_ / file).value_or("") != planned_.at(file); };
+  const std::int64_t now = std::time(nullptr);
+  if (is_due || (std::ranges::any_of(beside, differs) && old.expires_at > now && signing_authority())) {
     const auto authority = signing_authority();
-    certificate = authority ? issue(*authority, *key, subject, inventory_.days) : fail(authority.error());
+    certificate = authority ? issue(*authority, *key, subject, is_due ? now + inventory_.days * day_seconds : old.expires_at)
+                            : fail(authority.error());
     if (!certificate)
       return fail(certificate.error().code, "cannot issue " + (path_ / stem).string() + ".pem: " + certificate.error().context);
-    inventory_.certificates[serial_of(*certificate, *key)] = {subject.holder, subject.common_name, subject.host,
-                                                              inventory_.signing_ca()};
+    const CertificateFacts facts = facts_of(*certificate);
+    const std::int64_t previous = current_[stem].empty() ? 0 : inventory_.certificates.at(current_[stem]).order;
+    inventory_.certificates[facts.serial] = {subject.holder,
+                                             subject.common_name,
+                                             subject.host,
+                                             inventory_.signing_ca(),
+                                             0,
+                                             facts.key,
+                                             stem,
+                                             facts.expires_at,
+                                             std::max(facts.valid_from, previous + 1)};
   }
   planned_[stem + ".key"] = *key;
   planned_[stem + ".pem"] = *certificate;
@@ -121,7 +190,7 @@ Result<void> Directory::plan_certificate(const std::string& stem, const Subject&
 Result<void> Directory::plan_login(const std::string& folder, const Subject& subject, const std::string& prefix) {
   planned_[folder + "/ca.pem"] = planned_.at("ca.pem");
   planned_[folder + "/connection.toml"] = connection_settings(inventory_, subject.common_name, prefix);
-  return plan_certificate(folder + "/client", subject);
+  return plan_certificate(folder + "/client", subject, {folder + "/ca.pem", folder + "/connection.toml"});
 }
 
 Result<void> Directory::plan_member(const std::string& name) {
@@ -138,28 +207,34 @@ Result<void> Directory::plan_member(const std::string& name) {
   planned_[etc + "tls/conclaved/root.password"] = *password + "\n";
   planned_[etc + "tls/conclaved/ca.pem"] = planned_.at("ca.pem");
   planned_[etc + "tls/conclaved/crl.pem"] = inventory_.revocation_list;
-  return plan_certificate(etc + "tls/conclaved/member", {member_common_name, name, inventory_.machines.at(name).host});
+  std::string hosts = inventory_.machines.at(name).host;
+  for (const std::string& alias : inventory_.machines.at(name).aliases) hosts += "," + alias;
+  const std::string tls = etc + "tls/conclaved/";
+  return plan_certificate(tls + "member", {member_common_name, name, hosts},
+                          {etc + "conclaved.toml", tls + "ca.pem", tls + "crl.pem"});
 }
 
 Result<void> Directory::plan_machine(const std::string& name) {
   const Machine& machine = inventory_.machines.at(name);
   const std::string etc = "machines/" + name + "/etc/";
-  for (const std::string& user : machine.programs) {
-    const Program* const program = find_program(user);
+  for (const std::string& each : machine.programs) {
+    const Program* const program = find_program(each);
     if (program == nullptr) continue;
     std::string& settings = planned_[etc + "default/" + program->settings_file];
     settings = merge_settings(settings, program_settings(*program, machine), false).text;
     // locksmithd reads its directory itself. The other units get each FILE from systemd, as tls_FILE.
-    for (const std::string& unit : program->units)
-      if (auto done = plan_login(etc + "conclave/tls/" + unit, {user, name}, unit == "locksmithd" ? "" : "tls_"); !done)
-        return done;
+    for (const auto& [unit, user] : program->users) {
+      const Subject subject{user == agent_user && !inventory_.has_agent_login ? "scheduler" : user, name};
+      if (auto done = plan_login(etc + "conclave/tls/" + unit, subject, unit == "locksmithd" ? "" : "tls_"); !done) return done;
+    }
   }
   return machine.is_member() ? plan_member(name) : Result<void>();
 }
 
 void Directory::plan_manifest(const std::string& name) {
   const std::string bundle = "machines/" + name + "/";
-  Manifest manifest{inventory_.id, inventory_.generation, name, inventory_.machines.at(name).host, {}};
+  Manifest manifest{
+      inventory_.id, inventory_.generation, name, inventory_.machines.at(name).host, {}, inventory_.machines.at(name).aliases};
   for (auto file = planned_.lower_bound(bundle); file != planned_.end() && file->first.starts_with(bundle); ++file)
     manifest.files[file->first.substr(bundle.size())] = crc32c(file->second);
   // A bundle that a change does not concern stays as it is.
@@ -185,6 +260,8 @@ Result<void> Directory::set_aside_revoked() const {
 Result<std::set<std::string>> Directory::save(bool renew) {
   renews_ = renew;
   planned_.clear();
+  current_ = inventory_.current_serials();
+  for (const auto& [id, holder] : revoked_ids(inventory_)) revoked_.insert(id);
   if (const auto valid = validate(inventory_); !valid) return fail(valid.error());
   if (const auto done = plan_shared(); !done) return fail(done.error());
   for (const auto& [name, machine] : inventory_.machines)
@@ -195,6 +272,7 @@ Result<std::set<std::string>> Directory::save(bool renew) {
   for (const auto& [name, machine] : inventory_.machines) plan_manifest(name);
 
   if (const auto written = write_file(path_ / inventory_file, to_text(inventory_)); !written) return fail(written.error());
+  if (const auto written = create_once(path_ / base_file, base_); !written) return fail(written.error());
   std::set<std::string> changed;
   for (const auto& [file, content] : planned_) {
     if (read_file(path_ / file).value_or("") == content) continue;

@@ -1,15 +1,16 @@
 #include <absl/strings/str_join.h>
 #include <grp.h>
-#include <netdb.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <cerrno>
+#include <algorithm>
 
+#include "addresses.hpp"
 #include "archive.hpp"
+#include "certificates.hpp"
 #include "conclave/base/crc32c.hpp"
 #include "conclave/base/text.hpp"
+#include "conclave/credentials.hpp"
 #include "conclave/program/process.hpp"
 #include "conclave/setup/setup.hpp"
 #include "settings.hpp"
@@ -20,6 +21,7 @@ namespace {
 constexpr const char* member_file = "etc/conclave/conclaved.toml";
 constexpr const char* backup_key_file = "etc/conclave/backup.key";
 constexpr const char* password_file = "etc/conclave/tls/conclaved/root.password";
+constexpr const char* revocations_file = "etc/conclave/tls/conclaved/crl.pem";
 
 /// Empty for a file outside the units' directories.
 std::string unit_of(const std::string& file) {
@@ -27,19 +29,6 @@ std::string unit_of(const std::string& file) {
 }
 
 bool is_settings_file(const std::string& file) { return file == member_file || file.starts_with("etc/default/"); }
-
-/// False for a host name, and in doubt.
-bool is_foreign_address(const std::string& host) {
-  ::addrinfo hints{};
-  hints.ai_flags = AI_NUMERICHOST;
-  ::addrinfo* address = nullptr;
-  if (::getaddrinfo(host.c_str(), nullptr, &hints, &address) != 0) return false;
-  const int probe = ::socket(address->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  const bool is_foreign = probe >= 0 && ::bind(probe, address->ai_addr, address->ai_addrlen) != 0 && errno == EADDRNOTAVAIL;
-  if (probe >= 0) ::close(probe);
-  ::freeaddrinfo(address);
-  return is_foreign;
-}
 
 Result<void> systemctl(std::vector<std::string> words) {
   words.insert(words.begin(), "systemctl");
@@ -54,9 +43,9 @@ class Installer {
   explicit Installer(const Arguments& arguments) : arguments_(arguments), root_(is_live() ? "/" : arguments.root) {}
 
   Result<Report> run() {
-    for (const auto step :
-         {&Installer::read_bundle, &Installer::check_machine, &Installer::check_installed, &Installer::install_programs,
-          &Installer::check_programs, &Installer::merge, &Installer::write_files, &Installer::load_files})
+    for (const auto step : {&Installer::read_bundle, &Installer::check_machine, &Installer::check_installed,
+                            &Installer::install_programs, &Installer::check_programs, &Installer::merge,
+                            &Installer::keep_revocations, &Installer::write_files, &Installer::load_files})
       if (const auto done = (this->*step)(); !done) return fail(done.error());
     return report_;
   }
@@ -91,17 +80,20 @@ class Installer {
   Result<void> check_machine() {
     if (!is_live()) return {};
     if (::geteuid() != 0) return invalid("only root can install a bundle");
-    if (is_foreign_address(manifest_.host))
-      return invalid("this is the bundle of " + manifest_.machine + ", but this machine does not have the address " +
-                     manifest_.host);
+    const auto placement = place_on_this_machine(manifest_, has_member() ? value_in(files_.at(member_file), "members") : "");
+    if (!placement) return fail(placement.error());
+    if (!placement->warning.empty()) report_.push_back(placement->warning);
+    for (auto& [file, content] : files_)
+      if (is_settings_file(file) && !placement->listen.empty())
+        content = with_listen_host(content, manifest_.host, placement->listen);
     return {};
   }
 
   Result<void> install_programs() {
     if (!runs_from_archive()) return {};
-    auto lines = install_archive(arguments_);
+    const auto lines = install_archive(arguments_);
     if (!lines) return fail(lines.error());
-    report_ = std::move(*lines);
+    report_.insert(report_.end(), lines->begin(), lines->end());
     return {};
   }
 
@@ -120,16 +112,55 @@ class Installer {
     return {};
   }
 
+  [[nodiscard]] std::string own_setting(const std::string& name) const {
+    return value_in(decode_text(read_file(root_ / member_file).value_or(""), member_file).value_or(""), name);
+  }
+  [[nodiscard]] Path data_directory() const {
+    const std::string named = own_setting("data-dir");
+    return root_ / (Path("/var/lib/conclave") / (named.empty() ? "data" : named)).relative_path();
+  }
+  /// Whether the machine has a member with data that no bundle of this directory has set up.
+  [[nodiscard]] bool has_foreign_member() const {
+    return has_member() && has_entries(data_directory()) &&
+           (installed_.cluster != manifest_.cluster || !installed_.files.contains(member_file));
+  }
+
+  /// What --replace would break, with the step that helps instead; empty: nothing.
+  [[nodiscard]] std::string obstacle() const {
+    if (!has_member() || !has_entries(data_directory())) return {};
+    const std::string name = own_setting("name");
+    if (name != manifest_.machine && (!name.empty() || has_foreign_member()))
+      return data_directory().string() + " has the data of a member that was set up in another way, and is not named " +
+             manifest_.machine +
+             "; if you do not need it, run `systemctl stop conclaved`, move that directory away, and install again";
+    const auto differs = [&](const char* own, const char* file) {
+      const Path path = root_ / Path(own).relative_path();
+      return is_present(path) && read_password(path).value_or(read_file(path).value_or("")) !=
+                                     read_password(Path(arguments_.directory) / file).value_or(files_.at(file));
+    };
+    const auto remedy = [](const std::string& file) {
+      return "; copy " + file + " into the setup directory, run `setup renew`, and install the new bundle";
+    };
+    const std::string key = own_setting("backup-key-file");
+    if (Path(own_setting("backup-to")) / "" == Path(value_in(files_.at(member_file), "backup-to")) / "") {
+      if (key.empty())
+        return "the backup at this location is not encrypted; run `setup renew` with an empty location as --backup-to";
+      if (differs(key.c_str(), backup_key_file)) return "the bundle's backup.key could not read this member's backup" + remedy(key);
+    }
+    if (has_foreign_member() && differs(password_file, password_file))
+      return "the bundle's root.password is not this cluster's" + remedy(root_ / password_file);
+    return {};
+  }
+
   /// Why the bundle must not simply take the place of what the machine has; empty if it may.
   [[nodiscard]] std::string conflict() const {
     if (!installed_.cluster.empty()) {
       if (installed_.cluster != manifest_.cluster) return "this machine has a bundle from another setup directory";
       if (installed_.machine != manifest_.machine) return "this machine is " + installed_.machine + ", not " + manifest_.machine;
       if (installed_.generation > manifest_.generation)
-        return "this machine has a newer bundle, which may revoke more certificates";
+        return "this machine has a newer bundle; `setup renew` makes a current one when it reaches the cluster";
     }
-    if (has_member() && !installed_.files.contains(member_file) && has_entries(root_ / "var/lib/conclave/data"))
-      return "/var/lib/conclave/data has the data of a member that was set up in another way";
+    if (has_foreign_member()) return "this member was set up in another way; see \"Adopt a cluster\" in docs/operate/setup.md";
     for (const auto& [file, content] : files_) {
       const bool is_protected =
           file == backup_key_file || file == password_file || (!installed_.files.contains(file) && !is_settings_file(file));
@@ -145,6 +176,8 @@ class Installer {
       if (!installed && !arguments_.replace) return fail(installed.error());
       if (installed) installed_ = *installed;
     }
+    if (const std::string why = obstacle(); !why.empty()) return invalid(why);
+    adopts_ = has_foreign_member();
     const std::string why = arguments_.replace ? "" : conflict();
     return why.empty() ? Result<void>() : invalid(why + "; if the bundle is right, pass --replace");
   }
@@ -157,7 +190,8 @@ class Installer {
       const auto existing = bytes ? decode_text(*bytes, (root_ / file).string()) : bytes;
       if (!existing) return fail(existing.error());
       // The package's conclaved.toml is that of a member on its own. A checksum of zero marks an unfinished first installation.
-      if (file == member_file && installed_.files[file] == 0 && !existing->starts_with(content.substr(0, content.find('.')))) {
+      if (file == member_file && !adopts_ && installed_.files[file] == 0 &&
+          !existing->starts_with(content.substr(0, content.find('.')))) {
         if (!existing->empty()) report_.push_back("The previous conclaved.toml is kept in " + replaced().string() + ".");
         continue;
       }
@@ -167,6 +201,19 @@ class Installer {
         report_.push_back((root_ / file).string() + (replaces ? " gets the bundle's " : " keeps its own ") + name + ".");
       content = std::move(merged.text);
     }
+    return {};
+  }
+
+  /// A member reads all lists in the file. Those of another directory's CA revoke nothing that it would still trust.
+  Result<void> keep_revocations() {
+    if (!has_member() || installed_.cluster != manifest_.cluster) return {};
+    const auto old = read_if_present(root_ / revocations_file);
+    if (!old) return fail(old.error());
+    std::string& lists = files_.at(revocations_file);
+    if (std::ranges::includes(serials_in(lists), serials_in(*old))) return {};
+    lists = old->starts_with(lists) ? *old : lists + *old;
+    report_.emplace_back(
+        "Warning: the bundle lacks revocations that this machine has, so it is from an outdated directory. They stay in force.");
     return {};
   }
 
@@ -210,13 +257,14 @@ class Installer {
   /// The member is never restarted, because only the operator knows whether the cluster can spare it.
   Result<void> load_files() {
     for (const std::string& unit : outdated_units_) {
-      if (!is_live() || unit.empty() || !systemctl({"is-active", "--quiet", unit})) continue;
+      if (!is_live() || unit.empty() || (adopts_ && unit == "conclaved") || !systemctl({"is-active", "--quiet", unit})) continue;
       if (auto done = systemctl({unit == "conclaved" ? "reload" : "restart", unit}); !done) return done;
       report_.push_back((unit == "conclaved" ? "Reloaded " : "Restarted ") + unit + ".");
     }
     if (is_live() && has_member()) {
       if (auto started = systemctl({"enable", "--now", "conclaved"}); !started) return started;
-      report_.emplace_back("Next: when all members have their bundles, run `conclavectl doctor`.");
+      report_.push_back(std::string("Next: when all members have their bundles, ") +
+                        (adopts_ ? "restart conclaved on all of them, and " : "") + "run `conclavectl doctor`.");
     }
     return write_file(root_ / manifest_file, to_text(manifest_));
   }
@@ -227,6 +275,7 @@ class Installer {
   Files files_;
   unsigned member_group_ = Permissions().group;
   std::set<std::string> outdated_units_;
+  bool adopts_ = false;  ///< no reload can take a member to another CA
   Report report_;
 };
 

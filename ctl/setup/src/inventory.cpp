@@ -15,28 +15,45 @@
 
 namespace conclave::setup {
 
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Machine, host, programs)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Issued, holder, common_name, host, authority, revoked_at)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Machine, host, programs, aliases)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Issued, holder, common_name, host, authority, revoked_at, key, file, expires_at, order)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Sharing, space, is_global, services)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Inventory, id, generation, backup_to, backup_endpoint, days, machines, users, certificates,
-                                   revocation_list, ca_steps)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Manifest, cluster, generation, machine, host, files)
+                                   revocation_list, ca_steps, sharing, has_agent_login)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Manifest, cluster, generation, machine, host, files, aliases)
 
 namespace {
 
+/// For the fields that version 0.4 lacks. Any other missing field is damage.
 template <class Record>
-Result<Record> read_record(const Path& file) {
-  const auto text = read_file(file);
-  if (!text) return fail(text.error());
+void add_defaults(nlohmann::json& json, std::initializer_list<const char*> fields) {
+  static const nlohmann::json defaults = Record();
+  for (const char* const field : fields) json.emplace(field, defaults.at(field));
+}
+
+template <class Record>
+Result<Record> parse_record(const std::string& text, const std::string& name) {
   try {
-    const auto json = nlohmann::json::parse(*text);
+    auto json = nlohmann::json::parse(text);
+    if constexpr (std::is_same_v<Record, Inventory>) {
+      add_defaults<Inventory>(json, {"sharing", "has_agent_login"});
+      for (auto& machine : json.at("machines")) add_defaults<Machine>(machine, {"aliases"});
+      for (auto& issued : json.at("certificates")) add_defaults<Issued>(issued, {"key", "file", "expires_at", "order"});
+    } else {
+      add_defaults<Manifest>(json, {"aliases"});
+    }
     auto record = json.get<Record>();
     // Writing the record back would drop what a newer release, or an operator, has added.
-    if (nlohmann::json(record).size() != json.size())
-      return invalid(file.string() + " has a field that this release does not know");
+    if (nlohmann::json(Record()).size() != json.size()) return invalid(name + " has a field that this release does not know");
     return record;
   } catch (const nlohmann::json::exception& error) {
-    return invalid(file.string() + " is damaged: " + error.what());
+    return invalid(name + " is damaged: " + error.what());
   }
+}
+
+template <class Record>
+Result<Record> read_record(const Path& file) {
+  return read_file(file).and_then([&](const std::string& text) { return parse_record<Record>(text, file.string()); });
 }
 
 bool is_host_name(const std::string& host) {
@@ -49,10 +66,6 @@ bool is_host_name(const std::string& host) {
          !absl::ascii_isdigit(static_cast<unsigned char>(labels.back()[0]));
 }
 
-bool is_loopback(const std::string& host) {
-  return host == "localhost" || host == "::1" || (host.starts_with("127.") && is_ip_address(host));
-}
-
 Result<void> validate_name(const std::string& name) {
   if (is_name(name) && name.front() != '.' && name.front() != '-') return {};
   return invalid("invalid name '" + name + "': use 1 to 64 letters, digits, '-', '_' or '.', and do not begin with '-' or '.'");
@@ -62,16 +75,19 @@ Result<void> validate_machines(const std::map<std::string, Machine>& machines) {
   std::map<std::string, std::string> names;
   for (const auto& [name, machine] : machines) {
     if (auto valid = validate_name(name); !valid) return valid;
-    if (machine.host == "0.0.0.0" || machine.host == "::" || !(is_ip_address(machine.host) || is_host_name(machine.host)))
-      return invalid("invalid address '" + machine.host + "' of " + name +
-                     ": expected its IP address or host name, without a port");
+    std::set<std::string> hosts = machine.aliases;
+    hosts.insert(machine.host);
+    for (const std::string& host : hosts)
+      if (host == "0.0.0.0" || host == "::" || !(is_ip_address(host) || is_host_name(host)))
+        return invalid("invalid address '" + host + "' of " + name + ": expected its IP address or host name, without a port");
     if (const auto [other, is_new] = names.emplace(machine.host, name); !is_new)
       return invalid(other->second + " and " + name + " have the same address, " + machine.host);
     if (const auto& first = *machines.begin(); is_loopback(machine.host) != is_loopback(first.second.host))
       return invalid(first.first + " and " + name + " could not reach each other, because one has a loopback address");
     for (const std::string& program : machine.programs)
       if (program != "member" && find_program(program) == nullptr)
-        return invalid("unknown program '" + program + "': expected member, locksmith, discovery, scheduler or balancer");
+        return invalid("unknown program '" + program +
+                       "': expected member, locksmith, discovery, scheduler, scheduler-agent or balancer");
   }
   const auto members = std::ranges::count_if(machines, [](const auto& entry) { return entry.second.is_member(); });
   if (members < 1 || members > 9) return invalid("a cluster needs 1 to 9 members, and would have " + std::to_string(members));
@@ -100,11 +116,20 @@ Result<void> validate(const Inventory& inventory) {
     if (inventory.machines.contains(user)) return invalid("a user and a machine cannot both be named " + user);
     // etcd's v2 API gives the role guest to everybody.
     if (user == "root" || user == "guest") return invalid("the name " + user + " is reserved");
-    if (find_program(user) != nullptr) return invalid("the name " + user + " is reserved for `setup add --run " + user + "`");
+    if (is_fleet_user(user)) return invalid("the name " + user + " is reserved for `setup add --run " + user + "`");
+  }
+  for (const auto& [user, sharing] : inventory.sharing) {
+    if (auto valid = validate_name(sharing.space); !valid) return valid;
+    for (const std::string& service : sharing.services)
+      if (auto valid = validate_name(service); !valid) return valid;
   }
   if (inventory.days < 1 || inventory.days > 3000) return invalid("a certificate must last 1 to 3000 days");
   if (!is_name(inventory.id) || inventory.id.size() > 32 || inventory.ca_steps < 0) return invalid("invalid id or ca_steps");
   return validate_backup(inventory.backup_to, inventory.backup_endpoint);
+}
+
+bool is_loopback(const std::string& host) {
+  return host == "localhost" || host == "::1" || (host.starts_with("127.") && is_ip_address(host));
 }
 
 std::string normal_host(std::string host) {
@@ -115,9 +140,14 @@ std::string normal_host(std::string host) {
   return absl::AsciiStrToLower(host);
 }
 
+Result<Inventory> parse_inventory(const std::string& text, const std::string& name) { return parse_record<Inventory>(text, name); }
 Result<Inventory> read_inventory(const Path& file) { return read_record<Inventory>(file); }
 Result<Manifest> read_manifest(const Path& file) { return read_record<Manifest>(file); }
 std::string to_text(const Inventory& inventory) { return nlohmann::json(inventory).dump(2) + "\n"; }
-std::string to_text(const Manifest& manifest) { return nlohmann::json(manifest).dump(2) + "\n"; }
+std::string to_text(const Manifest& manifest) {
+  nlohmann::json json = manifest;
+  if (manifest.aliases.empty()) json.erase("aliases");  // so that version 0.4 can install the bundle
+  return json.dump(2) + "\n";
+}
 
 }  // namespace conclave::setup

@@ -13,15 +13,29 @@ namespace conclave::setup {
 struct Machine {
   std::string host;
   std::set<std::string> programs;
+  std::set<std::string> aliases{};  ///< further names and addresses in a member's certificate
   [[nodiscard]] bool is_member() const { return programs.contains("member"); }
 };
 
 struct Issued {
   std::string holder;  ///< the machine or user
   std::string common_name;
-  std::string host;
+  std::string host;  ///< with the aliases, separated by commas
   int authority = 0;
   std::int64_t revoked_at = 0;  ///< Unix time; zero: not revoked
+  // Version 0.4 did not record these. They are filled in for the certificates that the directory still has.
+  std::string key{};   ///< its id
+  std::string file{};  ///< in the directory, without the extension
+  std::int64_t expires_at = 0;
+  std::int64_t order = 0;  ///< of the certificates for one file, the greatest is the current one
+};
+
+/// What a user shares with others. By default it has the namespace of its own name.
+struct Sharing {
+  std::string space;       ///< its keys are below SPACE/
+  bool is_global = false;  ///< it has no namespace, so its recipes are those of the fleet
+  std::set<std::string> services{};
+  bool operator==(const Sharing&) const = default;
 };
 
 /// Everything about a cluster but its secrets. The bundles follow from it.
@@ -35,10 +49,17 @@ struct Inventory {
   std::map<std::string, Issued> certificates;  ///< all that were ever issued, by serial number
   std::string revocation_list;                 ///< PEM; empty: it must be signed again
   int ca_steps = 0;                            ///< how many steps of `new-ca` were taken; each new CA takes three
+  std::map<std::string, Sharing> sharing;      ///< by user; it outlasts a revocation, as the user in the cluster does
+  bool has_agent_login = false;                ///< false: the scheduler's agents share its user, as in version 0.4
 
   [[nodiscard]] int newest_ca() const { return 1 + (ca_steps + 2) / 3; }
   [[nodiscard]] int signing_ca() const { return 1 + (ca_steps + 1) / 3; }
   [[nodiscard]] int oldest_ca() const { return 1 + ca_steps / 3; }
+  [[nodiscard]] Sharing sharing_of(const std::string& user) const {
+    return sharing.contains(user) ? sharing.at(user) : Sharing{user};
+  }
+  /// The serial number of the newest certificate that is not revoked, by file.
+  [[nodiscard]] std::map<std::string, std::string> current_serials() const;
 };
 
 struct Manifest {
@@ -46,14 +67,26 @@ struct Manifest {
   int generation = 0;
   std::string machine, host;
   std::map<std::string, std::uint32_t> files;  ///< CRC-32C by path
+  std::set<std::string> aliases{};
 };
 inline constexpr const char* manifest_file = "etc/conclave/bundle.json";
 
 /// Checks names, addresses and the backup's place. Names become paths, and all of them become lines of settings.
 [[nodiscard]] Result<void> validate(const Inventory& inventory);
+[[nodiscard]] bool is_loopback(const std::string& host);
 /// Lower case, and for an IP address its shortest form without brackets.
 [[nodiscard]] std::string normal_host(std::string host);
 
+/// Adds what other copies of the directory have told the cluster. `base` is `own` as of its last contact, so that the side which
+/// has changed a value decides it.
+void merge_into(Inventory& own, const Inventory& base, const Inventory& stored);
+/// Revokes the certificates that have one of these ids, or share a key with a revoked one. Then drops the holders that have no
+/// other.
+void spread_revocations(Inventory& inventory, std::set<std::string> ids);
+/// The holders by the ids that members must refuse: that of the key where it is known, else the serial number.
+[[nodiscard]] std::map<std::string, std::string> revoked_ids(const Inventory& inventory);
+
+[[nodiscard]] Result<Inventory> parse_inventory(const std::string& text, const std::string& name);
 [[nodiscard]] Result<Inventory> read_inventory(const Path& file);
 [[nodiscard]] Result<Manifest> read_manifest(const Path& file);
 [[nodiscard]] std::string to_text(const Inventory& inventory);

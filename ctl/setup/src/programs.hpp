@@ -1,21 +1,23 @@
 #pragma once
 
+#include <map>
 #include <string>
-#include <vector>
 
 namespace conclave::setup {
 
-/// A program that a machine may run beside a member, or without one. Its name is also that of its user and of its role.
+/// The user of the scheduler's agents, whose jobs can read its login. No name from `setup user` has an '@'.
+inline constexpr const char* agent_user = "agent@scheduler";
+
+/// A program that a machine may run beside a member, or without one.
 struct Program {
   std::string name;
-  std::vector<std::string> prefixes;  ///< of the keys that it needs
-  bool writes = true;
-  std::vector<std::string> units;  ///< that log in as this user
-  std::string settings_file;       ///< in /etc/default
-  std::string settings;            ///< its lines; {host} is the machine's address, and {listen} the one to listen on
+  std::map<std::string, std::string> users;  ///< by the unit that logs in as it; each user has a role of its name
+  std::string settings_file;                 ///< in /etc/default
+  std::string settings;                      ///< its lines; {host} is the machine's address, and {listen} the one to listen on
 };
 
 /// Null for any other name, also for "member".
 [[nodiscard]] const Program* find_program(const std::string& name);
+[[nodiscard]] bool is_fleet_user(const std::string& name);
 
 }  // namespace conclave::setup

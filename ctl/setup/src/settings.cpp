@@ -17,8 +17,6 @@ std::string toml_line(const std::string& name, const std::string& value) {
   return name + " = \"" + absl::StrReplaceAll(value, {{"\\", "\\\\"}, {"\"", "\\\""}}) + "\"\n";
 }
 
-std::string bracketed(const std::string& host) { return host.find(':') == host.npos ? host : "[" + host + "]"; }
-
 /// Debian resolves a machine's own name to 127.0.1.1, where no other machine could connect.
 std::string listen_host(const Machine& machine) { return is_ip_address(machine.host) ? bracketed(machine.host) : "0.0.0.0"; }
 
@@ -49,6 +47,26 @@ std::vector<std::string> logical_lines(const std::string& text) {
 }
 
 }  // namespace
+
+std::string bracketed(const std::string& host) { return host.find(':') == host.npos ? host : "[" + host + "]"; }
+
+std::string value_in(const std::string& settings, const std::string& name) {
+  std::string value;
+  for (const std::string& line : logical_lines(settings)) {
+    const std::size_t quote = line.find_first_of("\"'", line.find('='));
+    if (setting_in(line) == name && quote != line.npos)
+      value = line.substr(quote + 1, line.find(line[quote], quote + 1) - quote - 1);
+  }
+  return value;
+}
+
+std::string with_listen_host(const std::string& settings, const std::string& host, const std::string& listen) {
+  std::vector<std::pair<std::string, std::string>> changes;
+  for (const std::string before :
+       {"listen-client = \"", "listen-peer = \"", "listen-http = \"", "listen-metrics = \"", "--metrics ", "_METRICS="})
+    changes.emplace_back(before + listen_host({host, {}}) + ":", before + listen + ":");
+  return absl::StrReplaceAll(settings, changes);
+}
 
 std::string client_address(const Machine& machine) { return bracketed(machine.host) + ":7400"; }
 
@@ -111,6 +129,7 @@ Merged merge_settings(const std::string& existing, const std::string& wanted, bo
       lines.push_back(line);
       continue;
     }
+    if (replace && name == "data-dir") continue;  // the member would start without its data
     if (*found != line && name != "members") merged.differing.push_back(line.substr(0, line.find_first_of(" =")));
     if (replace || name == "members") *found = line;
   }

@@ -13,6 +13,11 @@ namespace conclave::setup {
 /// Because of the space, no user that `setup` makes can have it either.
 inline constexpr const char* member_common_name = "conclave member";
 
+[[nodiscard]] std::string bracketed(const std::string& host);
+/// The string that a line of TOML gives this setting, up to its first quote; empty: none does.
+[[nodiscard]] std::string value_in(const std::string& settings, const std::string& name);
+/// The settings of the machine at `host`, changed to listen on `listen`.
+[[nodiscard]] std::string with_listen_host(const std::string& settings, const std::string& host, const std::string& listen);
 [[nodiscard]] std::string client_address(const Machine& machine);
 [[nodiscard]] std::string member_settings(const Inventory& inventory, const std::string& name);
 [[nodiscard]] std::string program_settings(const Program& program, const Machine& machine);

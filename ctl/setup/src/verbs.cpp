@@ -3,19 +3,36 @@
 
 #include <algorithm>
 #include <array>
-#include <ctime>
 
-#include "cluster.hpp"
 #include "conclave/setup/setup.hpp"
+#include "programs.hpp"
+#include "site.hpp"
 
 namespace conclave::setup {
 namespace {
 
-/// Each item is NAME=HOST, or the name of a known machine. Items may also have commas between, as in conclaved's --members.
-Result<void> enter_machines(Inventory& inventory, const std::vector<std::string>& words, const std::set<std::string>& programs) {
-  const std::vector<std::string> items = absl::StrSplit(absl::StrJoin(words, ","), ',');
+/// Words may also have commas between their items, as in conclaved's --members.
+std::vector<std::string> items_of(const std::vector<std::string>& words) {
+  if (words.empty()) return {};
+  return absl::StrSplit(absl::StrJoin(words, ","), ',');
+}
+
+/// Each item is HOST for all of `machines`, or NAME=HOST for one of them.
+Result<void> enter_aliases(Inventory& inventory, const std::vector<std::string>& words, const std::set<std::string>& machines) {
+  for (const std::string& item : items_of(words)) {
+    const std::size_t equals = item.find('=');
+    for (const std::string& name : equals == item.npos ? machines : std::set{item.substr(0, equals)}) {
+      if (!machines.contains(name)) return invalid("--alias " + item + " is for none of the machines in this command");
+      inventory.machines.at(name).aliases.insert(normal_host(equals == item.npos ? item : item.substr(equals + 1)));
+    }
+  }
+  return validate(inventory);
+}
+
+/// Each machine is NAME=HOST, or the name of a known one.
+Result<void> enter_machines(Inventory& inventory, const Arguments& arguments, const std::vector<std::string>& programs) {
   std::set<std::string> seen;
-  for (const std::string& item : items) {
+  for (const std::string& item : items_of(arguments.machines)) {
     const std::string name = item.substr(0, item.find('='));
     if (!seen.insert(name).second) return invalid("the machine " + name + " is named twice");
     Machine& machine = inventory.machines[name];
@@ -25,47 +42,73 @@ Result<void> enter_machines(Inventory& inventory, const std::vector<std::string>
     machine.host = host;
     machine.programs.insert(programs.begin(), programs.end());
   }
+  return enter_aliases(inventory, arguments.aliases, seen);
+}
+
+Result<Report> save_with_users(Site& site, const std::set<std::string>& users, bool takes_over, bool reshapes = false) {
+  if (users.empty()) return site.save();
+  if (!site.cluster) return fail(site.cluster.error().code, "cannot list the cluster's users: " + site.cluster.error().context);
+  for (const std::string& user : users)
+    if (const auto ours = check_user(site.cluster->rules(), site.inventory(), user, takes_over); !ours) return fail(ours.error());
+  if (is_fleet_user(*users.begin()))
+    if (const auto narrowed = site.narrow_roles(); !narrowed) return fail(narrowed.error());
+  AccessChanges changes;
+  for (const std::string& user : users)
+    if (user != agent_user || site.inventory().has_agent_login)
+      std::ranges::move(changes_for_user(site.cluster->rules(), site.inventory(), user, reshapes), std::back_inserter(changes));
+  auto report = site.save({}, changes);
+  if (report && !changes.empty()) report->insert(report->begin(), "Users in the cluster: " + absl::StrJoin(users, ", "));
+  return report;
+}
+
+Result<void> enter_sharing(Inventory& inventory, const AccessList& rules, const Arguments& arguments) {
+  const std::string& with = arguments.with.empty() ? arguments.name : arguments.with;
+  if (!inventory.users.contains(with)) return invalid(arguments.directory + " has no user '" + with + "' to share with");
+  const bool is_own = with == arguments.name;
+  Sharing sharing = arguments.with == arguments.name ? Sharing{with} : inventory.sharing_of(with);
+  const auto other = std::ranges::find(rules.users, with, &AccessUser::name);
+  if (!is_own && other != rules.users.end() && other->home != home_of(sharing))
+    return invalid(with +
+                   " has another namespace in the cluster than in this directory; first repeat `setup user` for it, with its "
+                   "--with or --service");
+  if (!arguments.services.empty() && !sharing.is_global && !is_own)
+    return invalid("discovery does not read the namespace of " + with + "; add " + arguments.name +
+                   " without --with, and then let " + with + " share with it");
+  sharing.is_global = sharing.is_global || !arguments.services.empty();
+  sharing.services = sharing.is_global ? inventory.sharing_of(arguments.name).services : std::set<std::string>();
+  for (const std::string& service : items_of(arguments.services)) sharing.services.insert(service);
+  const auto user = std::ranges::find(rules.users, arguments.name, &AccessUser::name);
+  if (user != rules.users.end() && !user->roles.empty() && user->home != home_of(sharing) && !arguments.force)
+    return invalid("that changes the namespace of " + arguments.name +
+                   ", and its present keys, locks and queues stay behind; stop its programs, and pass --force");
+  inventory.sharing[arguments.name] = sharing;
   return validate(inventory);
 }
 
-/// Saves the directory, and says which folders the operator must copy. `notes` follow if there are any such.
-Result<Report> save_and_report(Directory& directory, const Report& notes = {}, bool renews = false) {
-  const auto changed = directory.save(renews);
-  if (!changed) return fail(changed.error());
-  if (changed->empty()) return Report{"The files in " + directory.path().string() + " are up to date."};
-  Report report;
-  for (const std::string& folder : *changed) report.push_back("Wrote " + (directory.path() / folder).string());
-  if (changed->begin()->starts_with("machines/"))
-    report.emplace_back(
-        "Next: copy each of these bundles to its machine, and run `conclavectl setup install BUNDLE` there as root.");
-  if (changed->rbegin()->starts_with("users/"))
-    report.emplace_back("Next: give each user's folder to its program, which connects with the file connection.toml in it.");
-  report.insert(report.end(), notes.begin(), notes.end());
-  return report;
-}
-
-/// The files come before the users, because the record of a certificate marks a user as ours when the command is repeated.
-Result<Report> save_with_users(Directory& directory, const std::set<std::string>& users, std::chrono::milliseconds timeout) {
-  if (users.empty()) return save_and_report(directory);
-  auto root = connect_as_root(directory, timeout);
-  if (!root) return fail(root.error());
-  const auto changes = missing_users(*root, directory.inventory(), users);
-  if (!changes) return fail(changes.error());
-  auto report = save_and_report(directory);
-  if (!report) return report;
-  for (const AccessChange& change : *changes)
-    if (const auto done = root->access_change(change); !done)
-      return fail(done.error().code,
-                  "the files are written, but a user is incomplete; repeat the command: " + done.error().context);
-  if (!changes->empty()) report->insert(report->begin(), "Users in the cluster: " + absl::StrJoin(users, ", "));
-  return report;
+/// Goes by the cluster, where an operator may have changed a namespace.
+std::string sharing_text(const Inventory& inventory, const AccessList& rules, const std::string& name) {
+  const auto own = std::ranges::find(rules.users, name, &AccessUser::name);
+  const std::string home = own == rules.users.end() ? "" : own->home;
+  std::vector<std::string> others;
+  for (const AccessUser& user : rules.users)
+    if (user.name != name && user.home == home && !is_fleet_user(user.name)) others.push_back(user.name);
+  const std::string whom = others.empty() ? "nobody" : absl::StrJoin(others, ", ");
+  if (!home.empty())
+    return name + " has the namespace " + home + ", and shares its keys, locks and queues with " + whom +
+           ". Service discovery does not see it.";
+  const Sharing sharing = inventory.sharing_of(name);
+  const std::string text = name + " has no namespace, and shares its locks and queues with " + whom + ".";
+  if (!sharing.is_global) return text;
+  return text + " Its keys must begin with " + sharing.space + "/. It sees all services, and may register " +
+         (sharing.services.empty() ? "none" : absl::StrJoin(sharing.services, ", ")) + ".";
 }
 
 bool is_part_of(const Inventory& wanted, const Inventory& existing) {
   return wanted.backup_to == existing.backup_to && wanted.backup_endpoint == existing.backup_endpoint &&
          std::ranges::all_of(wanted.machines, [&](const auto& entry) {
            const auto found = existing.machines.find(entry.first);
-           return found != existing.machines.end() && found->second.is_member() && found->second.host == entry.second.host;
+           return found != existing.machines.end() && found->second.is_member() && found->second.host == entry.second.host &&
+                  std::ranges::includes(found->second.aliases, entry.second.aliases);
          });
 }
 
@@ -103,10 +146,11 @@ Result<Report> create(const Arguments& arguments) {
     return invalid("'" + arguments.directory + "' looks like a machine; name the directory first, without '='");
   Inventory wanted;
   wanted.id = random_hex(8);
+  wanted.has_agent_login = true;
   wanted.backup_to = arguments.backup_to;
   wanted.backup_endpoint = arguments.backup_endpoint;
   if (arguments.days != 0) wanted.days = arguments.days;
-  if (const auto entered = enter_machines(wanted, arguments.machines, {"member"}); !entered) return fail(entered.error());
+  if (const auto entered = enter_machines(wanted, arguments, {"member"}); !entered) return fail(entered.error());
   auto directory = Directory::open_or_create(arguments.directory, wanted);
   if (!directory) return fail(directory.error());
   if (!is_part_of(wanted, directory->inventory()) || (arguments.days != 0 && arguments.days != directory->inventory().days))
@@ -118,78 +162,97 @@ Result<Report> create(const Arguments& arguments) {
   if (std::ranges::none_of(writable, [&](const char* place) { return wanted.backup_to.starts_with(place); }))
     notes.push_back("Warning: conclaved.service cannot write to " + wanted.backup_to +
                     " without a drop-in that sets ReadWritePaths.");
-  return save_and_report(*directory, notes);
+  return Site{std::move(*directory), fail(Errc::not_sent)}.save(notes);
 }
 
 Result<Report> add_machines(const Arguments& arguments) {
-  auto directory = Directory::open(arguments.directory);
-  if (!directory) return fail(directory.error());
-  std::set<std::string> programs = absl::StrSplit(absl::StrJoin(arguments.programs, ","), ',');
-  if (const auto entered = enter_machines(directory->inventory(), arguments.machines, programs); !entered)
-    return fail(entered.error());
-  programs.erase("member");
-  return save_with_users(*directory, programs, arguments.timeout);
+  auto site = Site::open(arguments);
+  if (!site) return fail(site.error());
+  const std::vector<std::string> programs = items_of(arguments.programs);
+  if (const auto entered = enter_machines(site->inventory(), arguments, programs); !entered) return fail(entered.error());
+  std::set<std::string> users;
+  for (const std::string& program : programs) users.merge(users_of(program));
+  return save_with_users(*site, users, arguments.force);
 }
 
 Result<Report> add_user(const Arguments& arguments) {
-  auto directory = Directory::open(arguments.directory);
-  if (!directory) return fail(directory.error());
-  directory->inventory().users.insert(arguments.name);
-  if (const auto valid = validate(directory->inventory()); !valid) return fail(valid.error());
-  return save_with_users(*directory, {arguments.name}, arguments.timeout);
+  auto site = Site::open(arguments);
+  if (!site) return fail(site.error());
+  Inventory& inventory = site->inventory();
+  inventory.users.insert(arguments.name);
+  const bool reshapes = !arguments.with.empty() || !arguments.services.empty();
+  const auto valid = reshapes && site->cluster ? enter_sharing(inventory, site->cluster->rules(), arguments) : validate(inventory);
+  if (!valid) return fail(valid.error());
+  auto report = save_with_users(*site, {arguments.name}, arguments.force, reshapes);
+  if (report) report->push_back(sharing_text(inventory, site->cluster->rules(), arguments.name));
+  return report;
 }
 
 Result<Report> renew(const Arguments& arguments) {
-  auto directory = Directory::open(arguments.directory);
-  if (!directory) return fail(directory.error());
-  Inventory& inventory = directory->inventory();
+  auto site = Site::open(arguments);
+  if (!site) return fail(site.error());
+  Inventory& inventory = site->inventory();
   if (arguments.days != 0) inventory.days = arguments.days;
   Report notes{"The new certificates last " + std::to_string(inventory.days) + " days."};
   if (!arguments.backup_to.empty()) {
-    if (const auto moved = move_backup(*directory, arguments); !moved) return fail(moved.error());
+    if (const auto moved = move_backup(site->directory, arguments); !moved) return fail(moved.error());
     notes.emplace_back("To apply the backup's settings, install with --replace, and restart one member at a time.");
   }
-  return save_and_report(*directory, notes, true);
+  if (const auto narrowed = site->cluster ? site->narrow_roles() : Result<void>(); !narrowed) return fail(narrowed.error());
+  return site->save(notes, {}, true);
 }
 
 Result<Report> revoke(const Arguments& arguments) {
-  auto directory = Directory::open(arguments.directory);
-  if (!directory) return fail(directory.error());
-  Inventory& inventory = directory->inventory();
+  auto site = Site::open(arguments);
+  if (!site) return fail(site.error());
+  Inventory& inventory = site->inventory();
   const std::string& name = arguments.name;
-  if (std::ranges::none_of(inventory.certificates, [&](const auto& entry) { return entry.second.holder == name; }))
-    return invalid(arguments.directory + " has no machine or user '" + name + "'");
-  // Certificates from before a renewal are still valid, and have the same key.
-  for (auto& [serial, issued] : inventory.certificates) {
-    if (issued.holder != name || issued.revoked_at != 0) continue;
-    issued.revoked_at = std::max<std::int64_t>(std::time(nullptr), 1);
-    inventory.revocation_list.clear();
-  }
-  Report notes{"A member accepts the certificates of " + name + " until it has its new bundle."};
-  if (const auto machine = inventory.machines.extract(name); machine && machine.mapped().is_member())
+  // Certificates from before a renewal are still valid.
+  std::set<std::string> serials;
+  for (const auto& [serial, issued] : inventory.certificates)
+    if (issued.holder == name) serials.insert(serial);
+  if (serials.empty())
+    return invalid(arguments.directory + " has no machine or user '" + name + "'" +
+                   (site->cluster ? "" : ", and the cluster was not reached: " + site->cluster.error().context));
+  Report notes;
+  if (inventory.machines.contains(name) && inventory.machines.at(name).is_member()) {
+    if (const auto spare = site->cluster ? site->cluster->check_can_spare(name) : Result<void>(); !spare)
+      return fail(spare.error());
     notes.push_back("If it is still a member, run `conclavectl member remove " + name +
-                    "` first. That machine also has root's password and the backup key.");
-  inventory.users.erase(name);
-  return save_and_report(*directory, notes);
+                    "`. That machine also has root's password and the backup key.");
+  }
+  spread_revocations(inventory, serials);
+  auto report = site->save(notes);
+  if (!report) return report;
+  if (!site->cluster) {
+    report->push_back("Warning: until then, a member accepts the keys of " + name + " unless it has its new bundle.");
+    return report;
+  }
+  const Report unconfirmed =
+      site->cluster->unconfirmed_members(name).value_or(Report{"the members could not be asked; repeat the command"});
+  report->push_back(unconfirmed.empty()
+                        ? "Every member now refuses the keys of " + name + "."
+                        : "Warning: the keys of " + name + " are revoked, but " + absl::StrJoin(unconfirmed, "; ") + ".");
+  return report;
 }
 
 Result<Report> new_ca(const Arguments& arguments) {
-  auto directory = Directory::open(arguments.directory);
-  if (!directory) return fail(directory.error());
-  Inventory& inventory = directory->inventory();
+  auto site = Site::open(arguments);
+  if (!site) return fail(site.error());
+  Inventory& inventory = site->inventory();
   const auto step = [&](int offset) -> std::string {
     return std::array{"trust", "sign", "retire"}[static_cast<std::size_t>((inventory.ca_steps + offset) % 3)];
   };
-  if (inventory.ca_steps > 0 && arguments.step == step(-1)) return save_and_report(*directory);
+  if (inventory.ca_steps > 0 && arguments.step == step(-1)) return site->save();
   if (arguments.step != step(0)) return invalid("the next step is " + step(0) + ", not " + arguments.step);
   ++inventory.ca_steps;
-  const auto ready = arguments.step == "trust" ? directory->create_newest_ca()
+  const auto ready = arguments.step == "trust" ? site->directory.create_newest_ca()
                      : arguments.force         ? Result<void>()
-                                               : check_previous_ca_step(*directory, arguments);
+                                               : check_previous_ca_step(site->directory, arguments);
   if (!ready) return fail(ready.error());
   if (arguments.step == "sign") inventory.revocation_list.clear();
-  return save_and_report(*directory, {arguments.step == "retire" ? "After that, nothing trusts the old CA."
-                                                                 : "After that, take the step " + step(0) + "."});
+  return site->save({arguments.step == "retire" ? "After that, nothing trusts the old CA. Replace your safe copy of the directory."
+                                                : "After that, take the step " + step(0) + "."});
 }
 
 }  // namespace conclave::setup

@@ -10,6 +10,7 @@
 #include "advice_text.hpp"
 #include "commands.hpp"
 #include "conclave/program/process.hpp"
+#include "conclave/setup/setup.hpp"
 #include "deadline.hpp"
 #include "diagnosis.hpp"
 
@@ -99,6 +100,7 @@ DoctorResult rehearse_at_members(const Session& session, const advice::Report& d
           std::async(std::launch::async, [&session, &member, &limit] { return rehearse_at(session, member, limit); });
   }
   std::map<std::string, RevocationFiles> revocations;
+  std::set<std::string> serials;
   for (auto& [name, call] : calls) {
     const Result<Json> reply = call.get();
     if (!reply) {
@@ -108,6 +110,7 @@ DoctorResult rehearse_at_members(const Session& session, const advice::Report& d
     const Json& found = *reply;
     if (found.contains("scrub")) result.scrubs[name] = found["scrub"];
     if (found.value("needs_replace", false)) result.need_replace.push_back(name);
+    serials.merge(found.value("serials", std::set<std::string>()));
     if (found.contains("revocations")) {
       for (const auto& [option, file] : found["revocations"].items()) revocations[option][name] = file;
     }
@@ -115,7 +118,16 @@ DoctorResult rehearse_at_members(const Session& session, const advice::Report& d
     for (const std::string& risk : flags.accepted)
       if (std::erase(result.problems, found["risks"].value(risk, "")) != 0) result.accepted.insert(risk);
   }
-  compare_revocations(revocations, result.problems);
+  ClientOptions login = session.options();
+  login.request_timeout = std::max(limit.left(), milliseconds(1));
+  // Every cluster from `setup` has TLS and users.
+  setup::Drift drift =
+      serials.empty() || login.user.empty() ? setup::Drift() : setup::find_drift(login, setup_directory_of(session), serials);
+  if (drift.old_bundles.empty()) compare_revocations(revocations, result.problems);
+  if (flags.accepted.contains("old-bundles") && !std::exchange(drift.old_bundles, {}).empty())
+    result.accepted.insert("old-bundles");
+  for (const setup::Report& lines : {drift.problems, drift.old_bundles})
+    result.problems.insert(result.problems.end(), lines.begin(), lines.end());
   return result;
 }
 
@@ -222,7 +234,7 @@ void add_doctor(CLI::App& app, Run& run) {
       ->type_name("FILE");
   doctor->add_option("--accept", flags->accepted, "Do not count this risk as a problem; may be repeated")
       ->type_name("RISK")
-      ->check(CLI::IsMember({"fewer-voters", "no-backup", "zone-at-risk"}));
+      ->check(CLI::IsMember({"fewer-voters", "no-backup", "old-bundles", "zone-at-risk"}));
   doctor->footer(
       "It exits with code 0 only if each member serves, could rejoin, and could restore the current revision from the backup. It "
       "ends within --timeout, or within 30s if neither that nor --config is set.");

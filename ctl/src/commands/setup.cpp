@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "commands.hpp"
+#include "conclave/command_line/parse.hpp"
 #include "print.hpp"
 
 namespace conclave::ctl {
@@ -13,6 +14,7 @@ using SetupVerb = Result<setup::Report> (*)(const setup::Arguments&);
 
 int run_setup(const Session& session, SetupVerb verb, setup::Arguments arguments) {
   arguments.timeout = session.timeout();
+  if (session.flags().endpoints != GlobalFlags().endpoints) arguments.endpoints = session.endpoints();
   const auto lines = verb(arguments);
   if (!lines) {
     // No "(definite)": a verb takes several steps, and its message says which were done.
@@ -29,6 +31,8 @@ int run_setup(const Session& session, SetupVerb verb, setup::Arguments arguments
 void add_setup(CLI::App& app, Run& run) {
   CLI::App* parent = app.add_subcommand("setup", "Create and maintain the certificates, secrets and settings of a cluster");
   parent->require_subcommand(1);
+  // These verbs use the directory's own connection file, and the one in a variable may not exist yet.
+  parent->preparse_callback([&app](std::size_t) { app.get_option("--connection")->clear(); });
   const auto given = std::make_shared<setup::Arguments>();
   const auto add_verb = [&](const char* name, SetupVerb work, const char* text) {
     CLI::App* verb = parent->add_subcommand(name, text);
@@ -61,14 +65,25 @@ void add_setup(CLI::App& app, Run& run) {
 
   CLI::App* add = add_verb("add", setup::add_machines, "Add machines, or programs to machines, with the users that they need");
   add->add_option("MACHINE", given->machines, "NAME=HOST of a new machine, or the name of a known one")->required();
-  add->add_option("--run", given->programs, "What they run: member, locksmith, discovery, scheduler or balancer")
+  add->add_option("--run", given->programs, "What they run: member, locksmith, discovery, scheduler, scheduler-agent or balancer")
       ->type_name("PROGRAM,...")
       ->allow_extra_args(false)
       ->required();
+  add->add_flag("--force", given->force, "Also use users that this directory did not make, with their rights");
+  for (CLI::App* verb : {create, add})
+    verb->add_option("--alias", given->aliases, "A further name or address of these members, or of one, as for a balancer or NAT")
+        ->type_name("[NAME=]HOST,...")
+        ->allow_extra_args(false);
 
-  add_verb("user", setup::add_user, "Add a user with a certificate, who may use only the keys below NAME/")
-      ->add_option("NAME", given->name, "User name")
-      ->required();
+  CLI::App* user = add_verb("user", setup::add_user, "Add a user with a certificate, by default alone in the namespace NAME/");
+  user->add_option("NAME", given->name, "User name")->required();
+  user->add_option("--with", given->with, "Share the keys, locks and queues of this user")->type_name("USER");
+  user->add_option("--service", given->services, "Let it register these services with discovery; it then has no namespace")
+      ->type_name("NAME,...")
+      ->allow_extra_args(false);
+  user->add_flag("--force", given->force,
+                 "Also change an existing user's namespace, or use a user that this directory did not make");
+  command_line::refuse_empty(*user, {"--with", "--service"});
 
   CLI::App* renew = add_verb("renew", setup::renew, "Issue new certificates for all machines and users; keeps all keys");
   renew->add_option("--days", given->days, "Lifetime of the certificates (default: as before)")->check(CLI::Range(1, 3000));
@@ -79,7 +94,7 @@ void add_setup(CLI::App& app, Run& run) {
       ->type_name("URL")
       ->needs(location);
 
-  add_verb("revoke", setup::revoke, "Revoke all certificates of a machine or user, and take it out of the directory")
+  add_verb("revoke", setup::revoke, "Make the cluster refuse all keys of a machine or user, and take it out of the directory")
       ->add_option("NAME", given->name, "Machine or user")
       ->required();
 

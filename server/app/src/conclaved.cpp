@@ -326,7 +326,8 @@ monitoring::Sources Member::page_sources() {
           .http = [] { return nullptr; },
           .tls = !options_.client_tls.cert_file.empty(),
           .cors = options_.cors,
-          .certificates = [this] { return transport_->certificates(); }};
+          .certificates = [this] { return transport_->certificates(); },
+          .has_expired_certificate = [this] { return transport_->has_expired_certificate(); }};
 }
 
 /// Health, metrics and the dashboard.

@@ -14,6 +14,7 @@
 #include "conclave/transport/transport.hpp"
 #include "loop_threads.hpp"
 #include "memory_guard.hpp"
+#include "revoked_keys.hpp"
 
 namespace conclave::app {
 
@@ -28,7 +29,9 @@ class EngineDriver final : public transport::Driven {
         threads_(threads),
         meter_(meter),
         memory_(std::move(memory)),
-        started_(std::move(started)) {}
+        started_(std::move(started)) {
+    revoked_keys_.follow(engine_.machine());
+  }
 
   /// From now on the backup is fed; it outlives this.
   void feed(BackupFeed& backup) { backup_ = &backup; }
@@ -57,6 +60,7 @@ class EngineDriver final : public transport::Driven {
     if (const auto news = memory_.poll(now)) deliver(*news);
     meter_.pass_begins();
     engine_.run_once(now);
+    if (!engine_.is_applying_long()) revoked_keys_.follow(engine_.machine());
     if (gateway_ != nullptr) {
       gateway_->set_timeline(engine_.timeline());
       gateway_->follow(engine_.core().membership().settings, engine_.header());
@@ -97,6 +101,7 @@ class EngineDriver final : public transport::Driven {
   AuditTap* audit_ = nullptr;  // null: there is no audit log
   monitoring::Meter& meter_;
   MemoryGuard memory_;
+  RevokedKeys revoked_keys_;
   std::function<void()> started_;
   std::function<void()> serving_;
   BackupFeed* backup_ = nullptr;  // null: without backup

@@ -9,7 +9,9 @@
 
 #include "conclave/archive/succession.hpp"
 #include "conclave/backup/times.hpp"
+#include "conclave/base/setup_records.hpp"
 #include "conclave/credentials.hpp"
+#include "conclave/net/known_certificates.hpp"
 #include "conclave/net/revocations.hpp"
 #include "conclave/raft/membership_change.hpp"
 #include "data_directory.hpp"
@@ -156,6 +158,8 @@ Result<std::string> Doctor::answer(const Task& task) {
     return diagnosis_json(options_, view, *findings, lifecycle_.with(&Lifecycle::refusal));
   }
   if (!view.status) return fail(Errc::no_leader, view.self.name + " is waiting to start: " + view.report.waits_for);
+  if (action == OperatorAction::clients && task.call.request.plan == setup_records::revoked_query)
+    return std::to_string(net::revoked_for_good_count());
   if (action == OperatorAction::clients) return task.clients.as_json<nlohmann::ordered_json>();
   if (action == OperatorAction::scrub) return follow_scrub(task);
   if (action == OperatorAction::rehearse) {
@@ -167,6 +171,7 @@ Result<std::string> Doctor::answer(const Task& task) {
                                {"risks", rehearsal.risks},
                                {"needs_replace", rehearsal.needs_replace},
                                {"unfinished", rehearsal.unfinished},
+                               {"serials", task.call.serials_in_use},
                                {"revocations", revocations_json(options_)}};
     return found.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
   }

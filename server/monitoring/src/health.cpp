@@ -11,6 +11,7 @@ using http::ExchangePtr;
 using Checks = std::vector<Check>;
 
 constexpr int status_unavailable = 503;
+constexpr const char* certificate_expired = "this member's certificate has expired, so clients cannot connect";
 
 /// What can be seen without asking anybody.
 Checks local_checks(const engine::Engine& engine) {
@@ -81,6 +82,7 @@ void live(const Sources& sources, const ExchangePtr& exchange) {
 
 void ready(const Sources& sources, const ExchangePtr& exchange) {
   Checks checks = local_checks(sources.engine);
+  if (sources.has_expired_certificate()) checks.push_back({"certificate", certificate_expired});
   // Disks fill up together, and a member that is not ready gets neither renewals nor the compaction that would make room.
   if (exchange->request().parts.get("check").empty())
     std::erase_if(checks, [](const Check& check) { return check.name == "disk" && check.trouble; });
@@ -94,6 +96,7 @@ std::optional<std::string> first_trouble(const Sources& sources, const http::Par
   const auto finished = sources.engine.finished();
   if (finished && finished->code == Errc::corruption && !is_named(parameters, "exclude", "CORRUPT")) return "ALARM CORRUPT";
   if (parameters.get("serializable") == "true") return std::nullopt;
+  if (sources.has_expired_certificate()) return certificate_expired;
   if (status.leader.is_zero()) return "RAFT NO LEADER";
   if (const Alarm* const alarm = alarm_that(Alarm::stops_commits, status.alarms)) return std::string(alarm->remedy);
   return std::nullopt;

@@ -8,6 +8,7 @@
 #include "conclave/base/log_sink.hpp"
 #include "conclave/restore/state_rows.hpp"
 #include "flags.hpp"
+#include "setup_rows.hpp"
 
 /// The actions of conclave-restore. Each prints its result and returns the exit code.
 namespace conclave::restore {
@@ -37,6 +38,9 @@ struct Source {
 
 /// Reads the continuous backup --from, in the newest timeline that has the wanted moment. `listed` are those of its location.
 [[nodiscard]] Result<Source> read_archive(const Flags& flags, const backup::Key* key, const Result<archive::Timelines>& listed);
+/// As they are at the end of the newest timeline.
+[[nodiscard]] Result<SetupRows> newest_setup_rows(const Flags& flags, const backup::Key* key,
+                                                  const Result<archive::Timelines>& timelines);
 /// The margin that leads above all `timelines`, so that fencing tokens do not fall when an earlier one is restored.
 [[nodiscard]] Result<std::uint64_t> margin_above(const Result<archive::Timelines>& timelines, const Flags& flags,
                                                  Revision restored);

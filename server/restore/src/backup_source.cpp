@@ -75,6 +75,18 @@ Result<Source> read_archive(const Flags& flags, const backup::Key* key, const Re
   return Source{std::move(*state)};
 }
 
+Result<SetupRows> newest_setup_rows(const Flags& flags, const backup::Key* key, const Result<archive::Timelines>& timelines) {
+  const auto archive = timelines ? archive::open_archive(timelines->newest_place(), flags.endpoint) : fail(timelines.error());
+  if (!archive) return fail(archive.error());
+  const auto state = state_of_archive(**archive, {}, {key, flags.skip, flags.allow_unencrypted, true});
+  if (!state) return fail(state.error());
+  auto rows = setup_rows_of(*state);
+  if (rows && !rows->empty() && !state->damage.empty())
+    print_note("warning: the backup is damaged after revision " + to_string(state->meta.revision) +
+               "; repeat any later `conclavectl setup revoke`");
+  return rows;
+}
+
 Result<std::uint64_t> margin_above(const Result<archive::Timelines>& timelines, const Flags& flags, Revision restored) {
   const auto highest = timelines ? highest_later_revision(*timelines, flags.endpoint) : fail(timelines.error());
   if (flags.margin) {

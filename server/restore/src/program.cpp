@@ -59,8 +59,19 @@ Result<Source> read_etcd(const Flags& flags, const backup::Key* key) {
 /// source, unless that is a continuous backup.
 Result<Source> fit_to_backup(const Flags& flags, const backup::Key* key, const std::optional<Source>& given) {
   const auto read = [&](const Result<archive::Timelines>& timelines) -> Result<Source> {
+    // First, so that only one state is in memory at a time. The backup of a cluster from `setup` has a key.
+    const bool may_go_back =
+        given || flags.to_revision || !flags.to_time.empty() || archive::location_of_place(flags.from) != flags.from;
+    auto newest =
+        may_go_back && key != nullptr && flags.writes_directories() ? newest_setup_rows(flags, key, timelines) : SetupRows();
     auto source = given ? Result<Source>(*given) : read_archive(flags, key, timelines);
     if (!source || !flags.writes_directories()) return source;
+    if (newest)
+      source->state = with_setup_rows(std::move(source->state), std::move(*newest));
+    else
+      source->state.warnings.push_back(
+          "cannot read the end of the backup, so repeat any `conclavectl setup revoke` since this state: " +
+          newest.error().context);
     const auto margin = margin_above(timelines, flags, source->state.meta.revision);
     if (margin) {
       source->margin = *margin;
@@ -102,8 +113,13 @@ Result<Source> read_source(const Flags& flags, const backup::Key* key, LogSink& 
   const auto as_source = [](RestoredState state) { return Source{std::move(state)}; };
   auto source =
       is_member ? read_survivor(flags, key, log) : state_of_snapshot(flags.from, key, flags.allow_unencrypted).map(as_source);
-  if (!source || flags.configured_backup.empty() || !flags.writes_directories()) return source;
-  return fit_to_backup(flags, key, *source);
+  if (!source || !flags.writes_directories()) return source;
+  if (!flags.configured_backup.empty()) return fit_to_backup(flags, key, *source);
+  if (!is_member && source->state.totals.value_or(StateTotals()).access_control &&
+      !setup_rows_of(source->state).value_or(SetupRows()).empty())
+    source->state.warnings.emplace_back(
+        "this file lacks any later `conclavectl setup revoke`; pass --config to take those from the backup");
+  return source;
 }
 
 int run_restore(const Flags& flags) {

@@ -4,11 +4,13 @@
 #include <openssl/x509v3.h>
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <memory>
 #include <new>
 
 #include "conclave/net/certificate_text.hpp"
+#include "conclave/net/known_certificates.hpp"
 #include "tls.hpp"
 
 namespace conclave::transport {
@@ -77,6 +79,10 @@ std::chrono::seconds time_between(const ASN1_TIME* from, const ASN1_TIME* to) {
   return std::chrono::days(days) + std::chrono::seconds(rest);
 }
 
+std::chrono::seconds lifetime_of(const X509* certificate) {
+  return time_between(X509_get0_notBefore(certificate), X509_get0_notAfter(certificate));
+}
+
 }  // namespace
 
 Result<void> check_successor(SSL_CTX* current, SSL_CTX* next, const CertificateUse& use) {
@@ -110,15 +116,34 @@ std::vector<std::string> expiry_warnings(SSL_CTX* context) {
   const Verification verified = verify_own(context, context, true);
   const auto* const chain = X509_STORE_CTX_get0_chain(verified.get());
   std::vector<std::string> warnings;
-  for (int depth = 0; depth < sk_X509_num(chain); ++depth) {
-    const X509* const certificate = sk_X509_value(chain, depth);
-    const ASN1_TIME* const end = X509_get0_notAfter(certificate);
-    const auto left = time_between(nullptr, end);
-    if (left >= std::clamp(time_between(X509_get0_notBefore(certificate), end) / 4, expiry_notice_min, expiry_notice_max)) continue;
-    warnings.push_back(net::certificate_text(certificate) + (left.count() > 0 ? " expires on " : " expired on ") +
-                       net::time_text(end));
-  }
+  for (int depth = 0; depth < sk_X509_num(chain); ++depth)
+    if (auto warning = expiry_warning(sk_X509_value(chain, depth))) warnings.push_back(std::move(*warning));
   return warnings;
+}
+
+std::optional<std::string> expiry_warning(const X509* certificate) {
+  const ASN1_TIME* const end = X509_get0_notAfter(certificate);
+  const auto left = time_between(nullptr, end);
+  if (left >= std::clamp(lifetime_of(certificate) / 4, expiry_notice_min, expiry_notice_max)) return std::nullopt;
+  return net::certificate_text(certificate) + (left.count() > 0 ? " expires on " : " expired on ") + net::time_text(end);
+}
+
+std::vector<std::shared_ptr<const X509>> watched_client_certificates() {
+  constexpr std::size_t count_max = 100;
+  auto all = net::connected_certificates();
+  std::erase_if(all, [](const auto& one) { return lifetime_of(one.get()) < 2 * expiry_notice_max && !is_from_setup(one.get()); });
+  std::ranges::sort(all, [](const auto& one, const auto& other) {
+    return ASN1_TIME_compare(X509_get0_notAfter(one.get()), X509_get0_notAfter(other.get())) == -1;
+  });
+  all.resize(std::min(all.size(), count_max));
+  return all;
+}
+
+bool is_from_setup(const X509* certificate) {
+  std::array<char, 16> unit{};
+  X509_NAME_get_text_by_NID(X509_get_issuer_name(certificate), NID_organizationalUnitName, unit.data(),
+                            static_cast<int>(unit.size()));
+  return std::string_view(unit.data()) == "conclave";
 }
 
 }  // namespace conclave::transport

@@ -2,6 +2,8 @@
 
 #include <openssl/ssl.h>
 
+#include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -25,5 +27,11 @@ struct CertificateUse {
 
 /// "the certificate of NAME expires on TIME", for the own certificate and each authority above it that is overdue for renewal.
 [[nodiscard]] std::vector<std::string> expiry_warnings(SSL_CTX* context);
+[[nodiscard]] std::optional<std::string> expiry_warning(const X509* certificate);
+/// The hundred certificates of connected clients that expire first. Short-lived ones of other CAs than setup's are left out: a
+/// program renews them, and connections often outlast them.
+[[nodiscard]] std::vector<std::shared_ptr<const X509>> watched_client_certificates();
+/// Only for the choice of advice: any CA could have that name.
+[[nodiscard]] bool is_from_setup(const X509* certificate);
 
 }  // namespace conclave::transport

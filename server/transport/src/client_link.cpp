@@ -5,6 +5,7 @@
 
 #include "client_table.hpp"
 #include "conclave/base/limit.hpp"
+#include "conclave/net/known_certificates.hpp"
 
 namespace conclave::transport {
 
@@ -70,6 +71,7 @@ void ClientLink::greet(const protocol::Frame& frame) {
   send_hello();
   allow_frames();
   hub_.log.debug("client connected", {{"remote", remote()}, {"program", hello->name}});
+  if (ssl() != nullptr) net::note_connected(ssl());
   hub_.emit(engine::ClientConnected{id_, ssl() == nullptr ? std::string() : verified_common_name(ssl()), remote()});
 }
 

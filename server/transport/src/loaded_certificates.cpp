@@ -8,6 +8,8 @@
 #include <new>
 #include <tuple>
 
+#include "certificate_checks.hpp"
+
 namespace conclave::transport {
 namespace {
 
@@ -49,6 +51,8 @@ std::vector<CertificateExpiry> loaded_certificates(net::TlsContext& tls, const s
     const X509* const authority = X509_OBJECT_get0_X509(sk_X509_OBJECT_value(trusted, i));  // null for a revocation list
     if (authority != nullptr) found.push_back(expiry_of(authority, port, "ca"));
   }
+  if (port == "client")
+    for (const auto& client : watched_client_certificates()) found.push_back(expiry_of(client.get(), port, "connected"));
   // A file may hold a certificate twice. Of those that cannot be told apart, the first to expire stays.
   std::sort(found.begin(), found.end());
   const auto identity = [](const CertificateExpiry& one) { return std::tie(one.kind, one.subject, one.serial); };

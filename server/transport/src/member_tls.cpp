@@ -180,10 +180,19 @@ std::vector<std::string> MemberTls::problems() const {
   std::vector<std::string> found;
   for (const Side& side : sides_) {
     if (side.current == nullptr) continue;
+    const char* const remedy = is_from_setup(SSL_CTX_get0_certificate(side.current->native_handle()))
+                                   ? "; run `conclavectl setup renew`, and install the bundles"
+                                   : "; see docs/operate/tls.md";
     for (const std::string& warning : expiry_warnings(side.current->native_handle())) {
-      std::string problem = hub_.config.name + " needs a renewal: " + warning + "; see docs/operate/tls.md";
+      std::string problem = hub_.config.name + " needs a renewal: " + warning + remedy;
       if (std::ranges::count(found, problem) == 0) found.push_back(std::move(problem));
     }
+  }
+  for (const auto& client : watched_client_certificates()) {
+    if (const auto warning = expiry_warning(client.get()))
+      found.push_back("a client of " + hub_.config.name + " needs a renewal: " + *warning + "; give the program " +
+                      (is_from_setup(client.get()) ? "its files from `conclavectl setup renew`" : "a new certificate") +
+                      ", and restart it if this stays, because only a new connection shows them");
   }
   if (refusal_)
     found.push_back(hub_.config.name + " has refused its changed TLS files, which a restart would read: " + refusal_->context);

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "client_table.hpp"
+#include "conclave/net/known_certificates.hpp"
 #include "hub.hpp"
 #include "listener.hpp"
 #include "loaded_certificates.hpp"
@@ -180,9 +181,24 @@ void Transport::on_disowned(std::function<void(Disowned, const Error&)> handler)
 
 void Transport::set_waiting(Waiting waiting) { parts_->hub.waiting = std::move(waiting); }
 
+namespace {
+
+const X509* certificate_of(const net::TlsContext* tls) { return tls == nullptr ? nullptr : SSL_CTX_get0_certificate(tls->native_handle()); }
+
+}  // namespace
+
+bool Transport::has_expired_certificate() const {
+  const X509* const own = certificate_of(parts_->tls.for_clients());
+  return own != nullptr && X509_cmp_current_time(X509_get0_notAfter(own)) < 0;
+}
+
 void Transport::set_examiner(Examiner examiner) {
   examiner.take = [this, take = std::move(examiner.take)](OperatorCall call) {
-    if (call.request.action == protocol::OperatorRequest::Action::rehearse) call.tls_problems = parts_->tls.problems();
+    if (call.request.action == protocol::OperatorRequest::Action::rehearse) {
+      call.tls_problems = parts_->tls.problems();
+      if (const X509* const own = certificate_of(parts_->tls.for_clients())) call.serials_in_use.push_back(net::serial_id(own));
+      for (const auto& client : net::connected_certificates()) call.serials_in_use.push_back(net::serial_id(client.get()));
+    }
     take(std::move(call));
   };
   parts_->hub.examiner = std::move(examiner);

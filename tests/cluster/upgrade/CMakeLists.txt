@@ -1,6 +1,8 @@
-# What releases have written is in testdata (record.py), so these two tests need neither git nor old programs.
+# What releases have written is in testdata (record.py), so these tests need neither git nor old programs.
 conclave_script_test(upgrade_directory directory.py DISK ARGS "${bin}")
 conclave_script_test(upgrade_backup backup.py DISK ARGS "${bin}")
+conclave_script_test(upgrade_setup_directory setup_directory.py IMPORTS project/docs
+  SKIP_IF CONCLAVE_SANITIZE "it gives the programs an empty environment, without the sanitizer's settings" ARGS "${bin}")
 
 # conclave_release_programs(NAME COMMIT PROGRAM...): the fixture NAME provides programs of a release. Sets `old_bin` to their folder.
 function(conclave_release_programs name commit)

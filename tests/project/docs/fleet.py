@@ -83,6 +83,11 @@ class Operator(Machine):
             shutil.copytree(self.folder / "cluster/machines" / machine.name, machine.folder / "bundle")
             machine.run(script + "\ntest ! -e bundle")
 
+    def check_revoked(self, folder, members):
+        for member in members:
+            put = f"! conclavectl --connection {folder} --endpoints {member.address}:7400 --timeout 300ms put k v 2>&1"
+            wait_for(f"{member.name} names the revocation", lambda put=put: "revoked" in self.run(put))
+
     def await_healthy(self):
         def diagnosis():
             return self.as_root("conclavectl doctor 2>&1 || true")
@@ -123,21 +128,20 @@ def follow_production_page(own, members):
     put = "conclavectl --connection first-year/connection.toml put k v"
     own.run(put)
     own.run(revoke)
+    own.check_revoked("first-year", members)
     own.deliver(members[:2], install)
-    status = "! conclavectl --connection cluster/revoked/shop.1/connection.toml status --timeout 1s"
-    wait_for("only n3 answers the revoked user", lambda: re.findall(r"^\S+:7400 +(n\d) ", own.run(status), re.M) == ["n3"], details=lambda: own.run(status))
     missed = own.as_root("! conclavectl doctor")
-    assert re.findall(r"(n\d) lacks the newest revocation list", missed) == ["n3"], missed
+    assert re.findall(r"(n\d) lacks its newest bundle", missed) == ["n3"], missed
     own.deliver(members[2:], install)
-    wait_for("the revoked user is refused", lambda: "revoked" in own.run(f"! {put} --timeout 500ms 2>&1"))
     assert "it works" in own.as_root(user)
 
 
 def follow_setup_page(own, members, n4):
-    add, remove, new_ca, password, backup_key, replace = blocks("operate/setup.md")
+    _, _, aliases, add, remove, new_ca, password, backup_key, replace = blocks("operate/setup.md")
     n4.run(blocks("start/production.md")[1])
-    own.as_root(add)
+    own.as_root(aliases + "\n" + add)
     own.deliver([*members, n4])
+    own.run("curl --fail --cacert cluster/ca.pem --connect-to ::10.0.0.2: https://conclave.example.com:7402/version")
     wait_for("n4 votes", lambda: re.search(r"n4 .*voter", own.as_root("conclavectl member list")))
     own.as_root("conclavectl health; conclavectl move-leader n1\n" + remove)
     own.deliver(members)
@@ -156,6 +160,36 @@ def follow_setup_page(own, members, n4):
     own.await_healthy()
     for number, key in (1, "backup-old.key"), (2, "backup.key"):
         own.run(f"conclave-restore --from /mnt/backup/conclave/{number} --key-file cluster/{key}")
+
+
+def check_logins(own):
+    """The table "What one machine can do to the others". Each of its logins tries each action, with a folder that its machine has."""
+    scheduler = "/conclave/scheduler/main//"
+    actions = {
+        "conclave-scheduler submit --wait -- true": {"scheduler"},
+        "conclave-scheduler schedule add yearly-$$ --cron '0 0 29 2 *' -- true": {"scheduler"},
+        f"conclavectl del {scheduler}spec/none": {"scheduler"},
+        f"conclavectl del {scheduler}leader/none": {"scheduler"},
+        f"conclavectl get --prefix {scheduler}spec/": {"scheduler", "agent@scheduler"},
+        f"conclavectl del {scheduler}job/none": {"scheduler", "agent@scheduler"},
+        "locksmithctl pause --group other": {"locksmith"},
+        "conclavectl del /conclave/service/pay//none": {"discovery"},
+        "conclave-discovery ls": {"discovery", "balancer"},
+        "conclave-discovery maintenance start n1 && conclave-discovery maintenance end n1": set(),
+        "conclavectl del /conclave/setup/none": set(),
+        "conclavectl role add revoked:none": set(),
+    }
+    folders = {"root": "cluster", **{login: f"cluster/machines/{machine}/etc/conclave/tls/{unit}" for login, machine, unit in (
+        ("scheduler", "n2", "conclave-scheduler"), ("agent@scheduler", "n2", "conclave-scheduler-agent"), ("locksmith", "n2", "locksmithd"),
+        ("discovery", "n2", "conclave-discovery-agent"), ("balancer", "lb", "conclave-discovery-render"))}}
+    assert list(folders) == re.findall(r"^\| `(\S+)` \| `", (pages.TREE / "docs/use/fleet.md").read_text(encoding="utf-8"), re.M)
+    for login, folder in folders.items():
+        for action, allowed in actions.items():
+            command = f"(export CONCLAVE_CONNECTION={folder}; {action})"
+            if login in {"root", *allowed}:
+                own.run(command)
+            else:
+                own.fails(command, "permission denied")
 
 
 def follow_fleet_page(own, members, balancer):
@@ -196,8 +230,11 @@ def follow_fleet_page(own, members, balancer):
     n1.run(login + "conclavectl health; curl --fail --cacert /etc/conclave/tls/conclaved/ca.pem https://10.0.0.1:7402/ui")
 
     own.run("conclavectl setup renew cluster")
+    assert "lb lacks its newest bundle" in own.as_root("! conclavectl doctor")
     own.deliver([balancer])
     balancer.run("cmp /etc/conclave/tls/conclave-discovery-render/client.pem /run/credentials/conclave-discovery-render.service/tls_client.pem")
+
+    check_logins(own)
 
     # Without root's login in the shell, each step has only its own program's rights.
     n1.run("echo LOCKSMITHD_STEPS_DIR=/etc/steps.d >>/etc/default/locksmithd")
@@ -209,27 +246,32 @@ def follow_fleet_page(own, members, balancer):
         assert not denied, f"a role lacks a grant on {machine.name}: {denied}"
 
 
-def main(directory):
+def follow_pages(site):
+    *members, balancer, n4 = (Machine(site, name, number) for number, name in enumerate(("n1", "n2", "n3", "lb", "n4"), 1))
+    own = Operator(site, "own", 100)
+    follow_production_page(own, members)
+    follow_setup_page(own, members, n4)
+    follow_fleet_page(own, members, balancer)
+
+
+def main(story):
+    """Starts the calling script again in namespaces of its own, and there calls story(site)."""
     if "CONCLAVE_ALONE" not in os.environ:
         require("haproxy", "curl")
         pages.check_namespaces()
         environment = {name: value for name, value in os.environ.items() if name.startswith(("PYTHON", "TMPDIR"))}
-        return subprocess.run([*pages.ALONE, sys.executable, __file__, directory], env={**environment, "CONCLAVE_ALONE": "1"}, check=False).returncode
+        return subprocess.run([*pages.ALONE, sys.executable, *sys.argv], env={**environment, "CONCLAVE_ALONE": "1"}, check=False).returncode
     with Group() as site:
         os.environ["PATH"] = f"{site.directory}/bin:/run/programs:/usr/sbin:/usr/bin:/sbin:/bin"
-        os.environ |= {"TREE": str(pages.TREE), "PROGRAMS": os.path.abspath(directory), "CONCLAVECTL_TIMEOUT": "1m"}
+        os.environ |= {"TREE": str(pages.TREE), "PROGRAMS": os.path.abspath(sys.argv[1]), "CONCLAVECTL_TIMEOUT": "1m"}
         shell(f"""cd '{site.directory}'; mkdir -p bin share/backup/conclave; ln -s /bin/true bin/useradd
                   mount -t tmpfs run /run; ip link add lan type bridge; ip link set lan up""")
         for name in ("apt", "systemctl"):
             (site.directory / "bin" / name).write_text(f"#!/bin/sh\nexec {sys.executable} -IS /run/tree/tests/project/docs/fleet_commands.py {name} \"$@\"\n")
             (site.directory / "bin" / name).chmod(0o755)
-        *members, balancer, n4 = (Machine(site, name, number) for number, name in enumerate(("n1", "n2", "n3", "lb", "n4"), 1))
-        own = Operator(site, "own", 100)
-        follow_production_page(own, members)
-        follow_setup_page(own, members, n4)
-        follow_fleet_page(own, members, balancer)
+        story(site)
     return 0
 
 
 if __name__ == "__main__":
-    sys.exit(main(sys.argv[1]))
+    sys.exit(main(follow_pages))

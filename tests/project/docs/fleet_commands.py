@@ -75,6 +75,7 @@ def stop(unit):
     process = os.pidfd_open(pid_of(unit))
     signal.pidfd_send_signal(process, signal.SIGTERM)
     assert select.select([process], [], [], 60)[0], f"{unit} does not stop"
+    os.remove(f"/run/{unit}.pid")
 
 
 def start(unit):
@@ -108,6 +109,10 @@ def main(words):
             sys.exit(0 if pid_of(unit) else 3)
         case ["systemctl", "restart", unit]:
             stop(unit)
+            start(unit)
+        case ["systemctl", "stop", unit]:
+            stop(unit)
+        case ["systemctl", "start", unit]:
             start(unit)
         case ["systemctl", "reload", "conclaved"]:
             reload_member()

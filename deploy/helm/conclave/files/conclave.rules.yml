@@ -273,5 +273,5 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The certificate {{ $labels.subject }} on the {{ $labels.port }} port of {{ $labels.instance }} has expired or expires within 14 days"
-          description: "New connections fail once it has expired. Replace the file, or remove an authority that is no longer used; the member reloads it without a restart."
+          description: "New connections fail once it has expired. Replace the file, as with conclavectl setup renew, or remove an authority that is no longer used. A member needs no restart, but a client's old certificate is reported until the client reconnects."
           runbook: "docs/operate/alarms.md#conclavecertificateexpiry"

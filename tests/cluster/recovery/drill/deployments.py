@@ -107,6 +107,7 @@ class FromSetup(Deployment):
     """Follows docs/start/production.md: TLS, users and an encrypted backup."""
 
     native_port, etcd_port = 7400, 7402
+    accepted_risks = ("old-bundles",)  # the drill installs only on the new machines
     native_login = {"user": "shop"}  # because the user has a namespace
 
     def found(self, machines: list[Machine]) -> None:

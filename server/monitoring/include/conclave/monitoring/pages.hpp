@@ -33,6 +33,7 @@ struct Sources {
   bool tls = false;                 ///< members serve HTTP with TLS
   std::vector<std::string> cors{};  ///< further origins whose pages may read /ui/state; "*": all
   std::function<std::vector<transport::CertificateExpiry>()> certificates{};
+  std::function<bool()> has_expired_certificate = [] { return false; };
 };
 
 /// GET /livez, /readyz (each check alone at /readyz/NAME; ?verbose, ?exclude=NAME), and /health as etcd has it.

@@ -48,6 +48,7 @@ struct OperatorCall {
   bool has_own_certificate = false;  ///< the caller presents this member's own certificate
   std::promise<Result<protocol::OperatorReply>> reply{};  ///< any thread sets it, exactly once
   std::vector<std::string> tls_problems{};  ///< for a rehearsal: expiring certificates and refused files of this member
+  std::vector<std::string> serials_in_use{};  ///< likewise: of its own certificate for clients, and of its clients' certificates
 };
 /// All are called on the loop thread.
 struct Examiner {
@@ -111,6 +112,8 @@ class Transport {
   [[nodiscard]] bool has_approved_client_tls(const std::string& digest) const;
   /// The certificates in force on both ports. Like a new connection, it reloads files that have changed.
   [[nodiscard]] std::vector<CertificateExpiry> certificates();
+  /// On the client port, so that no client can connect.
+  [[nodiscard]] bool has_expired_certificate() const;
 
   /// The time base of run(): this process's monotonic clock.
   [[nodiscard]] static Instant clock();

@@ -1,0 +1,117 @@
+#include "roles.hpp"
+
+#include <algorithm>
+
+#include "programs.hpp"
+
+namespace conclave::setup {
+namespace {
+
+using Grants = std::vector<Grant>;
+
+Grant reading(const std::string& prefix) { return {Keys::prefix(prefix), Permission::read}; }
+Grant writing(const std::string& prefix) { return {Keys::prefix(prefix), Permission::read_write}; }
+
+/// Recipes mark their abandoned requests under the second prefix.
+void add_recipe(Grants& grants, const std::string& prefix) {
+  grants.push_back(writing(prefix));
+  grants.push_back(writing("/conclave/gone" + prefix));
+}
+
+Grants grants_of_fleet_user(const std::string& name) {
+  const std::string scheduler = "/conclave/scheduler/main/";
+  Grants grants;
+  if (name == "locksmith") add_recipe(grants, "/conclave/reboot/");
+  if (name == "discovery") add_recipe(grants, "/conclave/service");
+  if (name == "balancer") grants.push_back(reading("/conclave/service"));
+  if (name == "discovery" || name == "balancer") grants.push_back(reading("/conclave/drain/"));
+  if (name == "scheduler") add_recipe(grants, scheduler);
+  if (name == "scheduler" || name == agent_user) grants.push_back(writing("/conclave/scheduler-run/main/"));
+  if (name != agent_user) return grants;
+  // Every command comes from a spec or a schedule, and only the leader acts on the others' behalf.
+  grants.push_back(reading(scheduler + "/spec/"));
+  add_recipe(grants, scheduler + "/agent/");
+  for (const char* const kind : {"/assign/", "/job/", "/gone/", "/reboot/", "/refused/", "/drain/"})
+    grants.push_back(writing(scheduler + kind));
+  return grants;
+}
+
+Grants grants_of(const Sharing& sharing) {
+  Grants grants{writing(sharing.space + "/")};
+  if (!sharing.is_global) return grants;
+  for (const std::string kind :
+       {"lock", "rwlock", "semaphore", "election", "queue", "partition", "barrier", "double-barrier", "counter", "latch"})
+    add_recipe(grants, "/conclave/" + kind + "/");
+  grants.push_back(reading("/conclave/service"));
+  for (const std::string& service : sharing.services) add_recipe(grants, "/conclave/service/" + service + "//");
+  return grants;
+}
+
+Grants grants_in(const AccessList& rules, const std::string& name) {
+  const auto role = std::ranges::find(rules.roles, name, &AccessRole::name);
+  return role == rules.roles.end() ? Grants() : role->grants;
+}
+
+}  // namespace
+
+std::set<std::string> users_of(const std::string& program) {
+  std::set<std::string> users;
+  if (const Program* const found = find_program(program))
+    for (const auto& [unit, user] : found->users) users.insert(user);
+  return users;
+}
+
+std::string home_of(const Sharing& sharing) { return sharing.is_global ? "" : sharing.space + "/"; }
+
+Result<void> check_user(const AccessList& rules, const Inventory& inventory, const std::string& name, bool takes_over) {
+  const auto user = std::ranges::find(rules.users, name, &AccessUser::name);
+  const bool exists = user != rules.users.end() || std::ranges::count(rules.roles, name, &AccessRole::name) != 0;
+  const bool is_ours = name == agent_user || std::ranges::any_of(inventory.certificates, [&](const auto& entry) {
+                         return entry.second.common_name == name;
+                       });
+  if (user != rules.users.end() && user->has_password)
+    return invalid("the user " + name + " has a password, so no certificate can log in as it; remove the user first");
+  if (exists && !is_ours && !takes_over)
+    return invalid("the cluster has a user or role " + name +
+                   " that this directory did not make; pass --force to give a certificate its rights, or choose another name");
+  return {};
+}
+
+AccessChanges changes_for_user(const AccessList& rules, const Inventory& inventory, const std::string& name, bool reshapes) {
+  const auto user = std::ranges::find(rules.users, name, &AccessUser::name);
+  const bool has_user = user != rules.users.end();
+  // The role is granted last, so a user who has one is complete.
+  if (has_user && !user->roles.empty() && !reshapes) return {};
+  const Sharing sharing = inventory.sharing_of(name);
+  const Grants wanted = is_fleet_user(name) ? grants_of_fleet_user(name) : grants_of(sharing);
+  const Grants present = grants_in(rules, name);
+  const bool moves = !is_fleet_user(name) && (has_user ? user->home : "") != home_of(sharing);
+  AccessChanges changes;
+  if (std::ranges::count(rules.roles, name, &AccessRole::name) == 0) changes.push_back({AccessChange::RoleAdd{name}});
+  // A program that still runs in its previous namespace should fail, and not hold a lock there that nobody else sees.
+  for (const Grant& grant : present)
+    if (reshapes && moves && std::ranges::count(wanted, grant) == 0)
+      changes.push_back({AccessChange::RoleRevoke{name, grant.keys}});
+  for (const Grant& grant : wanted)
+    if (std::ranges::count(present, grant) == 0) changes.push_back({AccessChange::RoleGrant{name, grant}});
+  if (!has_user) changes.push_back({AccessChange::UserAdd{name}});
+  if (moves) changes.push_back({AccessChange::UserHome{name, home_of(sharing)}});
+  if (!has_user || std::ranges::count(user->roles, name) == 0) changes.push_back({AccessChange::UserGrant{name, name}});
+  return changes;
+}
+
+bool has_custom_scheduler(const AccessList& rules) {
+  const auto user = std::ranges::find(rules.users, "scheduler", &AccessUser::name);
+  if (user == rules.users.end() || user->roles.empty()) return false;
+  return user->roles != std::vector<std::string>{"scheduler"} || !user->home.empty() ||
+         !std::ranges::is_permutation(grants_in(rules, "scheduler"), grants_of_fleet_user("scheduler"));
+}
+
+AccessChanges narrowing_of_discovery(const AccessList& rules) {
+  Grants old{writing("/conclave/drain/")};
+  add_recipe(old, "/conclave/service");
+  if (!std::ranges::is_permutation(grants_in(rules, "discovery"), old)) return {};
+  return {{AccessChange::RoleGrant{"discovery", reading("/conclave/drain/")}}};
+}
+
+}  // namespace conclave::setup

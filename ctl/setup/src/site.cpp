@@ -1,0 +1,101 @@
+#include "site.hpp"
+
+#include <algorithm>
+
+#include "conclave/connection_file.hpp"
+#include "programs.hpp"
+
+namespace conclave::setup {
+namespace {
+
+/// With the directory's own CA and password, so that no flag or variable can lead to another cluster.
+Result<Cluster> connect_as_root(const Directory& directory, const Arguments& arguments) {
+  auto login = read_connection_file(directory.path() / "connection.toml");
+  if (!login) return fail(login.error());
+  login->endpoints.insert(login->endpoints.end(), arguments.endpoints.begin(), arguments.endpoints.end());
+  login->name = "conclavectl setup";
+  login->request_timeout = arguments.timeout;
+  return Cluster::open(std::move(*login));
+}
+
+Report report_of(const Path& directory, const std::set<std::string>& changed, const Report& notes) {
+  if (changed.empty()) return {"The files in " + directory.string() + " are up to date."};
+  Report report;
+  for (const std::string& folder : changed) report.push_back("Wrote " + (directory / folder).string());
+  if (changed.begin()->starts_with("machines/"))
+    report.emplace_back(
+        "Next: copy each of these bundles to its machine, and run `conclavectl setup install BUNDLE` there as root.");
+  if (changed.rbegin()->starts_with("users/"))
+    report.emplace_back("Next: give each user's folder to its program, which connects with the file connection.toml in it.");
+  report.insert(report.end(), notes.begin(), notes.end());
+  return report;
+}
+
+}  // namespace
+
+Result<Site> Site::open(const Arguments& arguments) {
+  auto directory = Directory::open(arguments.directory);
+  if (!directory) return fail(directory.error());
+  auto cluster = connect_as_root(*directory, arguments);
+  Site site{std::move(*directory), std::move(cluster)};
+  if (!site.cluster) {
+    site.warnings.push_back(
+        "Warning: the cluster was not reached, so this copy of the directory may lack later changes, and the cluster lacks this "
+        "one. Repeat the command when the cluster serves. The cause: " +
+        site.cluster.error().message());
+    return site;
+  }
+  if (site.cluster->has_foreign_inventory())
+    site.warnings.emplace_back(
+        "Warning: the cluster's inventory was not signed by this directory's CA, and is replaced. Its revocations stay.");
+  if (const auto taken = site.directory.take_over(site.cluster->inventory_text(), site.cluster->revoked()); !taken)
+    return fail(taken.error());
+  return site;
+}
+
+Result<void> Site::narrow_roles() {
+  const auto has_agent = [](const auto& entry) {
+    return std::ranges::any_of(entry.second.programs,
+                               [](const std::string& program) { return users_of(program).contains(agent_user); });
+  };
+  AccessChanges changes = narrowing_of_discovery(cluster->rules());
+  if (!changes.empty())
+    warnings.emplace_back("The user discovery may no longer drain instances or machines; use root's login for that.");
+  if (!inventory().has_agent_login && std::ranges::any_of(inventory().machines, has_agent)) {
+    const AccessChanges for_agents = changes_for_user(cluster->rules(), inventory(), agent_user);
+    if (!for_agents.empty() && has_custom_scheduler(cluster->rules())) {
+      warnings.push_back(
+          std::string(
+              "Warning: any job can still run commands on all machines, because you have changed the rights of the user scheduler. "
+              "Create the user ") +
+          agent_user + " as in docs/operate/access.md, and run `setup renew`.");
+      return cluster->apply(changes);
+    }
+    changes.insert(changes.end(), for_agents.begin(), for_agents.end());
+  }
+  inventory().has_agent_login = true;
+  return cluster->apply(changes);
+}
+
+/// The files come before the users, because the record of a certificate marks a user as ours when the command is repeated.
+Result<Report> Site::save(const Report& notes, const AccessChanges& changes, bool renews) {
+  const auto changed = directory.save(renews);
+  if (!changed) return fail(changed.error());
+  if (cluster) {
+    // While the old CA signs, copies that lack the new one can still read the inventory, and so learn that they are outdated.
+    const auto key_of = [&](int number) { return read_file(directory.ca_file(number, ".key")); };
+    const std::string key = key_of(inventory().signing_ca()).value_or(key_of(inventory().newest_ca()).value_or(""));
+    auto told = cluster->apply(cluster->missing_revocations(inventory()));
+    if (told) told = cluster->apply(changes);
+    if (told) told = cluster->store(inventory(), key);
+    if (told) told = directory.note_stored();
+    if (!told)
+      return fail(told.error().code,
+                  "the files are written, but the cluster lacks a part of the change; repeat the command: " + told.error().context);
+  }
+  Report report = report_of(directory.path(), *changed, notes);
+  report.insert(report.end(), warnings.begin(), warnings.end());
+  return report;
+}
+
+}  // namespace conclave::setup

@@ -1,0 +1,25 @@
+#pragma once
+
+#include "cluster.hpp"
+#include "directory.hpp"
+
+namespace conclave::setup {
+
+/// A setup directory together with its cluster, which knows what other copies of the directory have done.
+struct Site {
+  /// Succeeds without the cluster too.
+  [[nodiscard]] static Result<Site> open(const Arguments& arguments);
+
+  /// Saves the directory, and then gives the cluster the revocations, the `changes` and the inventory. The report says which
+  /// folders the operator must copy, and has the `notes` if there are any such.
+  [[nodiscard]] Result<Report> save(const Report& notes = {}, const AccessChanges& changes = {}, bool renews = false);
+  /// Gives a fleet of version 0.4 the narrower roles. The agents use theirs with the next bundles.
+  [[nodiscard]] Result<void> narrow_roles();
+  [[nodiscard]] Inventory& inventory() { return directory.inventory(); }
+
+  Directory directory;
+  Result<Cluster> cluster;
+  Report warnings{};
+};
+
+}  // namespace conclave::setup

@@ -1,0 +1,57 @@
+#!/usr/bin/env python3
+"""setup_directory.py BIN [--record]: a setup directory of 0.4.0, with its member's files and data, goes on with the programs in BIN.
+
+With --record, BIN has the programs of 0.4.0, which write the archive. Its keys protect nothing, and its certificates last 3,000 days.
+"""
+import pathlib
+import sys
+
+from fleet import Machine, Operator, blocks, main, shell
+
+ARCHIVE = pathlib.Path(__file__).resolve().parent / "testdata/setup-0.4.0.tar.xz"
+
+
+def boot(site):
+    own, n1 = Operator(site, "own", 100), Machine(site, "n1", 1)
+    n1.run(blocks("start/production.md")[1])
+    return own, n1
+
+
+def record(site):
+    own, n1 = boot(site)
+    own.run("conclavectl setup create cluster n1=10.0.0.1 --backup-to /mnt/backup/conclave/1 --days 3000")
+    own.deliver([n1])
+    own.run("""conclavectl setup add cluster w1=10.0.0.2 --run discovery,scheduler
+        for user in shop leaked; do conclavectl setup user cluster $user; done
+        conclavectl --connection cluster/users/shop/connection.toml put order paid
+        cp -a cluster safe-copy; conclavectl setup revoke cluster leaked""")
+    own.deliver([n1])
+    own.await_healthy()
+    n1.run("systemctl stop conclaved")
+    shell(f"tar -cJf '{ARCHIVE}' -C '{site.directory}' own/cluster own/safe-copy n1/etc/conclave n1/lib/conclave share/backup")
+
+
+def upgrade(site):
+    own, n1 = boot(site)
+    shell(f"tar -xf '{ARCHIVE}' -C '{site.directory}'")
+    w1 = Machine(site, "w1", 2)
+    w1.run("apt install -y conclave-discovery conclave-scheduler")
+    own.deliver([n1, w1])
+    w1.run("systemctl enable --now conclave-scheduler conclave-scheduler-agent")
+    submit = "conclave-scheduler --connection /etc/conclave/tls/{} submit --wait -- true"
+    assert "paid" in own.run("conclavectl --connection cluster/users/shop get order")
+    w1.run(submit.format("conclave-scheduler-agent"))
+    assert "no record of the revoked keys of leaked" in own.as_root("! conclavectl doctor")
+
+    own.run("conclavectl setup renew cluster; cp -a safe-copy/users/leaked .; rm -r cluster; mv safe-copy cluster")
+    assert "leaked" not in own.run("conclavectl setup renew cluster")
+    own.deliver([n1, w1])
+    own.check_revoked("leaked", [n1])
+    w1.run(submit.format("conclave-scheduler"))
+    for command in submit.format("conclave-scheduler-agent"), "conclavectl --connection /etc/conclave/tls/conclave-discovery-agent put /conclave/drain/x x":
+        assert "permission denied" in w1.run(f"! {command} 2>&1")
+    own.await_healthy()
+
+
+if __name__ == "__main__":
+    sys.exit(main(record if "--record" in sys.argv else upgrade))
