@@ -247,6 +247,7 @@ def follow_fleet_page(own, members, balancer):
 
 
 def follow_pages(site):
+    require("haproxy", "curl")
     *members, balancer, n4 = (Machine(site, name, number) for number, name in enumerate(("n1", "n2", "n3", "lb", "n4"), 1))
     own = Operator(site, "own", 100)
     follow_production_page(own, members)
@@ -257,7 +258,6 @@ def follow_pages(site):
 def main(story):
     """Starts the calling script again in namespaces of its own, and there calls story(site)."""
     if "CONCLAVE_ALONE" not in os.environ:
-        require("haproxy", "curl")
         pages.check_namespaces()
         environment = {name: value for name, value in os.environ.items() if name.startswith(("PYTHON", "TMPDIR"))}
         return subprocess.run([*pages.ALONE, sys.executable, *sys.argv], env={**environment, "CONCLAVE_ALONE": "1"}, check=False).returncode
