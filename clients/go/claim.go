@@ -49,10 +49,41 @@ func newRequestID() string {
 	return hex.EncodeToString(id[:])
 }
 
+// Each waiter costs the members work, and without HTTP/2 a connection. A few for one name keep its handovers just as fast.
+const waitersPerName = 16
+
+type waiters struct {
+	gate
+	count int // inside and before the gate
+}
+
+// joinWaiters returns when the caller may queue in the cluster, or ctx has ended.
+func (c *Client) joinWaiters(ctx context.Context, name string) (leave func()) {
+	c.mu.Lock()
+	w := c.waiters[name]
+	if w == nil {
+		w = &waiters{gate: make(gate, waitersPerName)}
+		c.waiters[name] = w
+	}
+	w.count++
+	c.mu.Unlock()
+	makeRoom := w.enter(ctx)
+	return func() {
+		makeRoom()
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if w.count--; w.count == 0 {
+			delete(c.waiters, name)
+		}
+	}
+}
+
 // acquire makes claims until one holds. A caller that waits loses only its place with a lease.
 func (c *Client) acquire(ctx context.Context, kind, name string, fields object) (*Hold, error) {
 	limited, waits := ctx, fields["timeout_ms"] == nil
-	if !waits {
+	if waits {
+		defer c.joinWaiters(ctx, kind+"/"+name)()
+	} else {
 		var cancel context.CancelFunc
 		limited, cancel = context.WithTimeout(ctx, c.config.Timeout)
 		defer cancel()

@@ -23,6 +23,8 @@ type Client struct {
 	revocations sync.WaitGroup // leases that are not revoked yet
 	unrevoked   error          // why Close could not revoke a lease
 
+	waiters map[string]*waiters // by kind and name; guarded by mu
+
 	shared chan *lease // holds the lease of all holds, or nil; empty while a caller replaces it
 }
 
@@ -48,6 +50,7 @@ func (config Config) Connect(ctx context.Context, endpoints string) (*Client, er
 	}
 	life := newScope()
 	c := &Client{access: access{t, life, life.err, ""}, config: config, leases: newScope(), shared: make(chan *lease, 1)}
+	c.waiters = map[string]*waiters{}
 	c.shared <- nil
 	return c, nil
 }

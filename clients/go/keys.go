@@ -3,6 +3,7 @@ package conclave
 import (
 	"context"
 	"errors"
+	"fmt"
 )
 
 // An Entry is the state of a key.
@@ -82,6 +83,9 @@ func (a *access) Delete(ctx context.Context, key string) error {
 
 // CompareAndSwap sets a key if its Entry.Revision is the given one, and reports whether it did.
 func (a *access) CompareAndSwap(ctx context.Context, key string, revision int64, value []byte) (bool, error) {
+	if revision < 0 {
+		return false, fmt.Errorf("%w: the revision is negative", ErrInvalid)
+	}
 	var response struct{ Changed, Succeeded bool }
 	put := pair(key, value)
 	old := &request{probe: readOf(key), path: "/v3/kv/txn", body: object{

@@ -27,11 +27,15 @@ func TestCallsOverHTTP1QueueButRenewalsAndWaitsDoNot(t *testing.T) {
 	l := must(c.sharedLease(background))
 	reads, waits, renewals := m.intercept("kv/range"), m.intercept("lock/acquire"), m.intercept("lease/keepalive")
 	for i := 0; i < 2*http1Requests; i++ {
+		name := strings.Repeat("l", i+1)
+		start(func() error { return errorOf(c.Lock(background, name)) })
+		next(waits)
+	}
+	for i := 0; i < 2*http1Requests; i++ {
 		start(func() error { return errorOf(c.Get(background, "k")) })
-		start(func() error { return errorOf(c.Lock(background, "l")) })
 	}
 	for i := 0; i < http1Requests; i++ {
-		_, _, _ = next(reads), next(waits), next(waits)
+		next(reads)
 	}
 	renewed := renewNow(l)
 	next(renewals).reply(200, aRenewal)

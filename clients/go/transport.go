@@ -121,6 +121,9 @@ func (t *transport) begin(ctx context.Context, r *request, isFirst bool) *attemp
 		purpose = forRenewals
 	} else if isFirst || !r.lasts() {
 		a.makeRoom = t.gates[gateKind{t.http1.Load(), r.lasts()}].enter(ctx)
+		if r.lasts() { // behind the calls of earlier holders, which would otherwise pile up and time out
+			t.gates[gateKind{t.http1.Load(), false}].enter(ctx)()
+		}
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -102,6 +102,8 @@ export class Cluster {
       for (let failures = 0, silences = this.silences, isFirst = true; ; isFirst = false) {
         const isGated = lasts ? isFirst : !isUrgent(path);
         const place = isGated ? await (lasts ? this.#newWaits : this.#calls).enter(scope) : undefined;
+        // A new wait goes behind the calls of earlier holders, which would otherwise pile up and time out.
+        if (lasts && isFirst) (await this.#calls.enter(scope)).end();
         scope.throwIfEnded();
         const member = this.#members[this.#current];
         const started = performance.now();

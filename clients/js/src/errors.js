@@ -1,4 +1,5 @@
 /** @import { ErrorCode } from "../index.js" */
+import { format } from "node:util";
 import { ConclaveError } from "./index.cjs";
 
 export { ConclaveError };
@@ -36,4 +37,4 @@ export const hasFault = (error, ...faults) => error instanceof AttemptError && f
 export const causeOf = (error) => (error instanceof ConclaveError ? (error.cause ?? error) : error);
 
 /** @param {unknown} error */
-export const messageOf = (error) => (error instanceof Error ? error.message : String(error));
+export const messageOf = (error) => (error instanceof Error ? error.message : format("%s", error));

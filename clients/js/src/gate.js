@@ -12,6 +12,10 @@ export class Gate {
     this.#limit = limit;
   }
 
+  get isEmpty() {
+    return this.#inside === 0;
+  }
+
   /**
    * Waits for a place, or for the end of `parent`. The place is free again when the returned scope ends.
    * @param {Scope} parent @returns {Promise<Scope>}

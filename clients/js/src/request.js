@@ -28,6 +28,7 @@ export async function acquire(session, wanted, Hold, signal) {
   const { timeoutMs, backoffMsMax } = session.cluster.settings;
   if (wanted.tries) scope.expireAfter(timeoutMs, () => `no member served the ${wanted.kind} "${wanted.name}"`);
   try {
+    if (!wanted.tries) await session.joinWaiters(`${wanted.kind}/${wanted.name}`, scope);
     for (let failures = 0; ; failures++) {
       scope.throwIfEnded();
       try {

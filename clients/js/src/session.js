@@ -1,7 +1,11 @@
 /** @import { Cluster } from "./cluster.js" */
 import { ConclaveError } from "./errors.js";
+import { Gate } from "./gate.js";
 import { Lease } from "./lease.js";
 import { Scope, waitAtMost } from "./scope.js";
+
+// Each waiter costs the members work, and without HTTP/2 a connection. A few for one name keep its handovers just as fast.
+const WAITERS_PER_NAME = 16;
 
 /** What the calls of one client share: its lease, and the work that must finish before it closes. */
 export class Session {
@@ -11,11 +15,22 @@ export class Session {
   #granting;
   /** @type {Set<Promise<unknown>>} */
   #pending = new Set();
+  /** @type {Map<string, Gate>} */
+  #waiters = new Map();
   scope = new Scope();
 
   /** @param {Cluster} cluster */
   constructor(cluster) {
     this.cluster = cluster;
+  }
+
+  /** Resolves when the caller may queue in the cluster, or `scope` has ended. @param {string} name @param {Scope} scope */
+  async joinWaiters(name, scope) {
+    const gate = this.#waiters.get(name) ?? new Gate(() => WAITERS_PER_NAME);
+    this.#waiters.set(name, gate);
+    (await gate.enter(scope)).onEnd(() => {
+      if (this.#waiters.get(name)?.isEmpty) this.#waiters.delete(name);
+    });
   }
 
   async lease() {

@@ -36,11 +36,11 @@ scenario(
   async ({ mock, clock, client, signal, abort }) => {
     mock.on("range");
     mock.on("take");
-    const calls = Array.from({ length: 64 }, () => client.take("q", { signal }));
-    await mock.seen("take");
+    const calls = Array.from({ length: 64 }, (_, index) => client.take(`q${index}`, { signal }));
+    await waitFor(() => mock.calls("take").length === 64);
     calls.push(...Array.from({ length: 64 }, () => client.get("k", { signal })));
     await clock.fire(...RENEWAL_MS);
-    await waitFor(() => mock.calls("keepalive").length > 0 && mock.calls("take").length === 64 && mock.calls("range").length >= 32);
+    await waitFor(() => mock.calls("keepalive").length > 0 && mock.calls("range").length >= 32);
     assert.deepEqual([mock.calls("range").length, getEventListeners(signal, "abort").length], [32, 1]);
     mock.on("take", (call) => call.reply({}));
     abort();

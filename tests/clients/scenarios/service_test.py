@@ -25,8 +25,14 @@ class Service(Scenario):
             leader = driver.send("campaign", name=driver.name, value="v").wait()
             driver.send("burst", name=driver.name, count=count, slots=count).wait(timeout=2 * TIMEOUT)
             self.assertLess(len(network.connections), connections_max, language)
-            # More wait here than a pool has connections, so a release must not queue behind them.
-            driver.send("burst", name=driver.name, count=80, slots=1).wait(timeout=2 * TIMEOUT)
+            name, prefix = f"{driver.name}/0", f"/conclave/lock/{driver.name}/0//"
+            holder = driver.send("lock", name=name).wait()
+            burst = driver.send("burst", name=driver.name, count=80, slots=1)
+            wait_for("the waiters", lambda: len(self.cluster.read(prefix)) > 16)
+            driver.send("lock", name=f"{name}-other").wait().send("release").wait()
+            self.assertEqual(len(self.cluster.read(prefix)), 1 + 16, "the others wait in the client")
+            holder.send("release").wait()
+            burst.wait(timeout=2 * TIMEOUT)
             self.assertEqual(sum(map(len, self.cluster.read(f"{driver.name}/").values())), count + 80)
             self.assertTrue(leader.send("held")["held"])
             for megabytes in 2, 5:
