@@ -140,6 +140,15 @@ std::vector<std::string> alternatives_text(const Session& session, const advice:
   };
   if (diagnosis.step == advice::Step::start && !setup_directory_of(session).empty())
     lines.emplace_back("On a machine that has no bundle yet, or has lost it, run `conclavectl setup install BUNDLE` instead.");
+  // The member that has looked passes on only the text of a failed handshake.
+  for (const advice::Report::Member& member : diagnosis.members) {
+    if (member.detail.find("is revoked by `conclavectl setup") != std::string::npos)
+      lines.push_back(member.name + " is revoked. Run `conclavectl member remove " + member.name +
+                      "`, or give it a new key with `conclavectl setup add`.");
+    else if (member.detail.find("conclave member") != std::string::npos && member.detail.find(" expired on ") != std::string::npos)
+      lines.push_back("The certificate of " + member.name +
+                      " has expired. Run `conclavectl setup renew`, and install the bundles.");
+  }
   const auto* const silent = silent_member(diagnosis);
   const std::string subject = silent != nullptr ? silent->name : "a machine";
   add("If " + subject + " has lost its data directory, do this instead:", steps_if_emptied(session, diagnosis));

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """setup_test.py BIN_DIR: the files of `conclavectl setup`. tests/project/docs/fleet.py runs a cluster on them."""
+import re
 import shutil
 import subprocess
 import tomllib
@@ -70,6 +71,16 @@ class Setup(TestCase):
             self.assertIn("They stay in force", self.setup("install", "copy/machines/n1", "--root", "m", "--replace"))
             self.assertIn(revocations, installed.read_text())
             self.setup("renew", "copy")
+
+    def test_the_inventory_forgets_replaced_certificates_that_have_expired(self):
+        file = self.folder / "c/cluster.json"
+        for _ in range(4):
+            file.write_text(re.sub(r'"expires_at": \d+', '"expires_at": 1', file.read_text()))
+            self.setup("renew", "c")
+        self.assertEqual(file.read_text().count("expires_at"), 2 * 3)
+
+    def test_an_adoption_that_finds_no_data_says_so(self):
+        self.assertIn("starts empty", self.install("--replace"))
 
     def test_a_missing_connection_file_in_the_environment_does_not_matter(self):
         self.call("env", "CONCLAVE_CONNECTION=new/connection.toml", self.programs / "conclavectl", "setup", "create", "new", *CREATE[2:])

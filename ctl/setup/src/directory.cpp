@@ -69,6 +69,13 @@ Result<Directory> Directory::open_or_create(const Path& path, const Inventory& i
 
 /// Version 0.4 recorded only serial numbers, but a key must be revoked with all the certificates that it may ever get.
 void Directory::complete_records() {
+  std::map<std::string, std::set<std::int64_t>> revocations;
+  for (const auto& [serial, issued] : inventory_.certificates)
+    if (issued.revoked_at != 0) revocations[issued.holder].insert(issued.revoked_at);
+  for (auto& [serial, issued] : inventory_.certificates) {
+    const auto& times = revocations[issued.holder];
+    issued.epoch = static_cast<int>(std::distance(times.begin(), times.find(issued.revoked_at)));
+  }
   std::error_code failed;
   for (std::filesystem::recursive_directory_iterator entry(path_, failed), end; !failed && entry != end; entry.increment(failed)) {
     if (entry->path().filename() != "client.pem" && entry->path().filename() != "member.pem") continue;
@@ -180,7 +187,8 @@ Result<void> Directory::plan_certificate(const std::string& stem, const Subject&
                                              facts.key,
                                              stem,
                                              facts.expires_at,
-                                             std::max(facts.valid_from, previous + 1)};
+                                             std::max(facts.valid_from, previous + 1),
+                                             epochs_[subject.holder]};
   }
   planned_[stem + ".key"] = *key;
   planned_[stem + ".pem"] = *certificate;
@@ -261,6 +269,13 @@ Result<std::set<std::string>> Directory::save(bool renew) {
   renews_ = renew;
   planned_.clear();
   current_ = inventory_.current_serials();
+  epochs_ = inventory_.valid_epochs();
+  // The inventory must not grow with every renewal for good. The current certificate keeps the key on record.
+  std::erase_if(inventory_.certificates, [&, long_ago = std::time(nullptr) - 30 * day_seconds](const auto& entry) {
+    const auto current = current_.find(entry.second.file);
+    return entry.second.expires_at < long_ago && current != current_.end() && current->second != entry.first &&
+           inventory_.certificates.at(current->second).key == entry.second.key;
+  });
   for (const auto& [id, holder] : revoked_ids(inventory_)) revoked_.insert(id);
   if (const auto valid = validate(inventory_); !valid) return fail(valid.error());
   if (const auto done = plan_shared(); !done) return fail(done.error());

@@ -56,8 +56,9 @@ class Directory {
   Inventory inventory_;
   Files planned_;                               ///< what save() is about to write
   std::map<std::string, std::string> current_;  ///< Inventory::current_serials() when save() began
-  std::set<std::string> revoked_;               ///< the ids that the cluster or the inventory has revoked
-  std::string base_;                            ///< the inventory as the cluster last had it from this copy
+  std::map<std::string, int> epochs_;
+  std::set<std::string> revoked_;  ///< the ids that the cluster or the inventory has revoked
+  std::string base_;               ///< the inventory as the cluster last had it from this copy
   bool renews_ = false;
 };
 

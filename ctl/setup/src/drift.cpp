@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "certificates.hpp"
 #include "cluster.hpp"
 #include "directory.hpp"
 #include "programs.hpp"
@@ -52,15 +53,20 @@ Drift find_drift(const ClientOptions& login, const std::string& directory, const
   const std::string path = directory.empty() ? "DIR" : directory;
   find_missing_users(*inventory, cluster->rules(), path, drift.problems);
   std::map<std::string, std::string> current = inventory->current_serials();
-  std::set<std::string> outdated;
+  std::map<std::string, std::string> first_steps;
   for (const std::string& serial : serials) {
     const auto found = inventory->certificates.find(serial);
-    if (found != inventory->certificates.end() && inventory->machines.contains(found->second.holder) &&
-        current[found->second.file] != serial)
-      outdated.insert(found->second.holder);
+    if (found == inventory->certificates.end()) continue;
+    const Issued& issued = found->second;
+    const std::string& newest = current[issued.file];
+    if (!inventory->machines.contains(issued.holder) || newest == serial) continue;
+    std::string& first = first_steps[issued.holder];
+    if (!directory.empty() && !newest.empty() &&
+        facts_of(read_file(Path(directory) / (issued.file + ".pem")).value_or("")).serial != newest)
+      first = "another copy of the directory has made it, so run `conclavectl setup renew " + path + "`, ";
   }
-  for (const std::string& name : outdated)
-    drift.old_bundles.push_back(name + " lacks its newest bundle; copy " + path + "/machines/" + name +
+  for (const auto& [name, first] : first_steps)
+    drift.old_bundles.push_back(name + " lacks its newest bundle; " + first + "copy " + path + "/machines/" + name +
                                 " there, and run `conclavectl setup install BUNDLE`");
   return drift;
 }

@@ -178,6 +178,11 @@ class Installer {
     }
     if (const std::string why = obstacle(); !why.empty()) return invalid(why);
     adopts_ = has_foreign_member();
+    if (arguments_.replace && has_member() && installed_.cluster != manifest_.cluster && !adopts_)
+      report_.push_back("Warning: " + data_directory().string() +
+                        " has no data, so this member starts empty. To adopt one that has its data elsewhere, stop conclaved, and "
+                        "set data-dir in /" +
+                        member_file + ".");
     const std::string why = arguments_.replace ? "" : conflict();
     return why.empty() ? Result<void>() : invalid(why + "; if the bundle is right, pass --replace");
   }

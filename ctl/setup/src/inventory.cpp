@@ -16,7 +16,7 @@
 namespace conclave::setup {
 
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Machine, host, programs, aliases)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Issued, holder, common_name, host, authority, revoked_at, key, file, expires_at, order)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Issued, holder, common_name, host, authority, revoked_at, key, file, expires_at, order, epoch)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Sharing, space, is_global, services)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Inventory, id, generation, backup_to, backup_endpoint, days, machines, users, certificates,
                                    revocation_list, ca_steps, sharing, has_agent_login)
@@ -38,7 +38,7 @@ Result<Record> parse_record(const std::string& text, const std::string& name) {
     if constexpr (std::is_same_v<Record, Inventory>) {
       add_defaults<Inventory>(json, {"sharing", "has_agent_login"});
       for (auto& machine : json.at("machines")) add_defaults<Machine>(machine, {"aliases"});
-      for (auto& issued : json.at("certificates")) add_defaults<Issued>(issued, {"key", "file", "expires_at", "order"});
+      for (auto& issued : json.at("certificates")) add_defaults<Issued>(issued, {"key", "file", "expires_at", "order", "epoch"});
     } else {
       add_defaults<Manifest>(json, {"aliases"});
     }

@@ -28,6 +28,9 @@ struct Issued {
   std::string file{};  ///< in the directory, without the extension
   std::int64_t expires_at = 0;
   std::int64_t order = 0;  ///< of the certificates for one file, the greatest is the current one
+  /// Rises when a revoked holder is added again. A revocation covers its whole epoch, and so also the keys that another copy of
+  /// the directory has made without knowing of it.
+  int epoch = 0;
 };
 
 /// What a user shares with others. By default it has the namespace of its own name.
@@ -60,6 +63,8 @@ struct Inventory {
   }
   /// The serial number of the newest certificate that is not revoked, by file.
   [[nodiscard]] std::map<std::string, std::string> current_serials() const;
+  /// The lowest epoch that is not revoked, by holder; missing: zero.
+  [[nodiscard]] std::map<std::string, int> valid_epochs() const;
 };
 
 struct Manifest {
@@ -80,8 +85,8 @@ inline constexpr const char* manifest_file = "etc/conclave/bundle.json";
 /// Adds what other copies of the directory have told the cluster. `base` is `own` as of its last contact, so that the side which
 /// has changed a value decides it.
 void merge_into(Inventory& own, const Inventory& base, const Inventory& stored);
-/// Revokes the certificates that have one of these ids, or share a key with a revoked one. Then drops the holders that have no
-/// other.
+/// Revokes the certificates that have one of these ids, or share a key or an epoch with a revoked one. Then drops the holders
+/// that have no other.
 void spread_revocations(Inventory& inventory, std::set<std::string> ids);
 /// The holders by the ids that members must refuse: that of the key where it is known, else the serial number.
 [[nodiscard]] std::map<std::string, std::string> revoked_ids(const Inventory& inventory);

@@ -15,6 +15,13 @@ std::map<std::string, std::string> Inventory::current_serials() const {
   return serials;
 }
 
+std::map<std::string, int> Inventory::valid_epochs() const {
+  std::map<std::string, int> epochs;
+  for (const auto& [serial, issued] : certificates)
+    if (issued.revoked_at != 0) epochs[issued.holder] = std::max(epochs[issued.holder], issued.epoch + 1);
+  return epochs;
+}
+
 void merge_into(Inventory& own, const Inventory& base, const Inventory& stored) {
   // A cluster that was restored from a snapshot file may be behind the directory.
   const auto follow = [is_behind = stored.generation < base.generation](auto& value, const auto& before, const auto& theirs) {
@@ -38,8 +45,10 @@ void merge_into(Inventory& own, const Inventory& base, const Inventory& stored) 
   for (const auto& [serial, theirs] : stored.certificates) {
     Issued& issued = own.certificates.emplace(serial, theirs).first->second;
     const std::int64_t revoked_at = std::max(issued.revoked_at, theirs.revoked_at);
+    const int epoch = std::min(issued.epoch, theirs.epoch);
     if (issued.key.empty() || theirs.order > issued.order) issued = theirs;
     issued.revoked_at = revoked_at;
+    issued.epoch = epoch;
   }
   own.has_agent_login = own.has_agent_login || stored.has_agent_login;
   own.generation = std::max(own.generation, stored.generation);
@@ -49,10 +58,14 @@ void merge_into(Inventory& own, const Inventory& base, const Inventory& stored) 
 void spread_revocations(Inventory& inventory, std::set<std::string> ids) {
   for (const auto& [serial, issued] : inventory.certificates)
     if (!issued.key.empty() && (issued.revoked_at != 0 || ids.contains(serial))) ids.insert(issued.key);
+  const std::int64_t now = std::max<std::int64_t>(std::time(nullptr), 1);
+  for (auto& [serial, issued] : inventory.certificates)
+    if (issued.revoked_at == 0 && (ids.contains(serial) || (!issued.key.empty() && ids.contains(issued.key))))
+      issued.revoked_at = now;
+  std::map<std::string, int> epochs = inventory.valid_epochs();
   std::map<std::string, bool> has_valid;
   for (auto& [serial, issued] : inventory.certificates) {
-    if (issued.revoked_at == 0 && (ids.contains(serial) || (!issued.key.empty() && ids.contains(issued.key))))
-      issued.revoked_at = std::max<std::int64_t>(std::time(nullptr), 1);
+    if (issued.revoked_at == 0 && issued.epoch < epochs[issued.holder]) issued.revoked_at = now;
     has_valid[issued.holder] = has_valid[issued.holder] || issued.revoked_at == 0;
   }
   for (const auto& [holder, stays] : has_valid) {

@@ -70,7 +70,8 @@ Result<void> check_user(const AccessList& rules, const Inventory& inventory, con
                          return entry.second.common_name == name;
                        });
   if (user != rules.users.end() && user->has_password)
-    return invalid("the user " + name + " has a password, so no certificate can log in as it; remove the user first");
+    return invalid("the user " + name +
+                   " has a password, so no certificate can log in as it; give its program only ca.pem, or remove the user first");
   if (exists && !is_ours && !takes_over)
     return invalid("the cluster has a user or role " + name +
                    " that this directory did not make; pass --force to give a certificate its rights, or choose another name");

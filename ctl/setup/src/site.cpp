@@ -79,13 +79,16 @@ Result<void> Site::narrow_roles() {
 
 /// The files come before the users, because the record of a certificate marks a user as ours when the command is repeated.
 Result<Report> Site::save(const Report& notes, const AccessChanges& changes, bool renews) {
+  // Revocations come first, because the files of a large fleet take many seconds.
+  auto told = validate(inventory());
+  if (!told) return fail(told.error());
+  if (cluster) told = cluster->apply(cluster->missing_revocations(inventory()));
   const auto changed = directory.save(renews);
   if (!changed) return fail(changed.error());
   if (cluster) {
     // While the old CA signs, copies that lack the new one can still read the inventory, and so learn that they are outdated.
     const auto key_of = [&](int number) { return read_file(directory.ca_file(number, ".key")); };
     const std::string key = key_of(inventory().signing_ca()).value_or(key_of(inventory().newest_ca()).value_or(""));
-    auto told = cluster->apply(cluster->missing_revocations(inventory()));
     if (told) told = cluster->apply(changes);
     if (told) told = cluster->store(inventory(), key);
     if (told) told = directory.note_stored();

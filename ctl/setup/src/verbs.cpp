@@ -61,6 +61,13 @@ Result<Report> save_with_users(Site& site, const std::set<std::string>& users, b
   return report;
 }
 
+std::string others_in(const AccessList& rules, const std::string& home, const std::string& name) {
+  std::vector<std::string> others;
+  for (const AccessUser& user : rules.users)
+    if (user.name != name && user.home == home && !is_fleet_user(user.name)) others.push_back(user.name);
+  return others.empty() ? "nobody" : absl::StrJoin(others, ", ");
+}
+
 Result<void> enter_sharing(Inventory& inventory, const AccessList& rules, const Arguments& arguments) {
   const std::string& with = arguments.with.empty() ? arguments.name : arguments.with;
   if (!inventory.users.contains(with)) return invalid(arguments.directory + " has no user '" + with + "' to share with");
@@ -80,7 +87,8 @@ Result<void> enter_sharing(Inventory& inventory, const AccessList& rules, const 
   const auto user = std::ranges::find(rules.users, arguments.name, &AccessUser::name);
   if (user != rules.users.end() && !user->roles.empty() && user->home != home_of(sharing) && !arguments.force)
     return invalid("that changes the namespace of " + arguments.name +
-                   ", and its present keys, locks and queues stay behind; stop its programs, and pass --force");
+                   ", and its present keys, locks and queues, which it shares with " +
+                   others_in(rules, user->home, arguments.name) + ", stay behind; stop its programs, and pass --force");
   inventory.sharing[arguments.name] = sharing;
   return validate(inventory);
 }
@@ -89,10 +97,7 @@ Result<void> enter_sharing(Inventory& inventory, const AccessList& rules, const 
 std::string sharing_text(const Inventory& inventory, const AccessList& rules, const std::string& name) {
   const auto own = std::ranges::find(rules.users, name, &AccessUser::name);
   const std::string home = own == rules.users.end() ? "" : own->home;
-  std::vector<std::string> others;
-  for (const AccessUser& user : rules.users)
-    if (user.name != name && user.home == home && !is_fleet_user(user.name)) others.push_back(user.name);
-  const std::string whom = others.empty() ? "nobody" : absl::StrJoin(others, ", ");
+  const std::string whom = others_in(rules, home, name);
   if (!home.empty())
     return name + " has the namespace " + home + ", and shares its keys, locks and queues with " + whom +
            ". Service discovery does not see it.";

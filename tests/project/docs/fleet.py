@@ -172,6 +172,7 @@ def check_logins(own):
         f"conclavectl del {scheduler}leader/none": {"scheduler"},
         f"conclavectl get --prefix {scheduler}spec/": {"scheduler", "agent@scheduler"},
         f"conclavectl del {scheduler}job/none": {"scheduler", "agent@scheduler"},
+        f"conclavectl del {scheduler}drain/none": {"scheduler", "agent@scheduler"},
         "locksmithctl pause --group other": {"locksmith"},
         "conclavectl del /conclave/service/pay//none": {"discovery"},
         "conclave-discovery ls": {"discovery", "balancer"},

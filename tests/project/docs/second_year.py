@@ -50,7 +50,7 @@ class SecondYear:
         wait_for("root sees the instance", lambda: "10.0.0.9" in self.own.as_root("conclavectl discover www || true"))
         self.own.run(f"kill {pid}")
         self.own.fails(register.format("www2"), "permission denied")
-        self.own.fails("conclavectl setup user cluster shop --service web", "stay behind")
+        self.own.fails("conclavectl setup user cluster shop --service web", "shares with mailer, stay behind")
 
     def revoke_one(self):
         self.before_revocation = self.revision, list(self.written)
@@ -60,6 +60,12 @@ class SecondYear:
         assert "not reached" in self.own.run("unshare --net conclavectl --timeout 50ms setup renew second-day")
         self.own.run("cp second-day/users/mailer/* mailer")
         self.check_logins()
+        # A key that such a copy makes is revoked as soon as the cluster learns of it.
+        self.own.run("rm -r second-day/users/mailer; unshare --net conclavectl --timeout 50ms setup renew second-day; cp -a second-day/users/mailer unknown")
+        assert "mailer" not in self.own.run("conclavectl setup renew second-day")
+        self.own.check_revoked("unknown", self.members)
+        self.own.fails("conclavectl --connection cluster doctor", "another copy of the directory")
+        self.own.run("conclavectl setup renew cluster")
         self.own.deliver(self.members)
 
     def replace_a_member(self):
