@@ -121,7 +121,8 @@ class WholeArchive(Installation):
         # Every machine gets both steps, so they must pass without their agents.
         self.shell("for step in /opt/conclave/lib/locksmith/steps.d/*; do for action in gate drain check undrain health accept forget; do\n"
                    "LOCKSMITH_HOST=n2 LOCKSMITH_BOOT=1 $step $action; done; done")
-        self.assertRegex(self.shell(f". /etc/profile.d/conclave.sh; conclavectl setup install {BUNDLE}"), r"\AThe bundle of n1 was already installed")
+        self.assertRegex(self.shell(f". /etc/profile.d/conclave.sh; conclavectl setup install {BUNDLE}"),
+                         r"\AWarning: .* n1.test does not resolve .*\nThe bundle of n1 was already installed")
 
         self.write("var/lib/conclave/data/log", "")
         kept = self.files("etc", "var/lib") - self.files(UNITS, "etc/profile.d")
