@@ -28,8 +28,9 @@ Grants grants_of_fleet_user(const std::string& name) {
   if (name == "scheduler") add_recipe(grants, scheduler);
   if (name == "scheduler" || name == agent_user) grants.push_back(writing("/conclave/scheduler-run/main/"));
   if (name != agent_user) return grants;
-  // Every command comes from a spec or a schedule, and only the leader acts on the others' behalf.
-  grants.push_back(reading(scheduler + "/spec/"));
+  // The step of `locksmithctl forget` lists all keys with this login.
+  grants.push_back(reading(scheduler));
+  // It writes no spec and no schedule, from which every command comes, and it cannot lead.
   add_recipe(grants, scheduler + "/agent/");
   for (const char* const kind : {"/assign/", "/job/", "/gone/", "/reboot/", "/refused/", "/drain/"})
     grants.push_back(writing(scheduler + kind));
