@@ -59,6 +59,7 @@ conclave_script_test(docs_site docs/site_test.py TIMEOUT 300 ARGS "${bin}")
 conclave_script_test(docs_changing_steps docs/changing.py ARGS "${bin}")
 
 conclave_script_test(dev_install dev/install_test.py ARGS "${tree}")
+conclave_script_test(dev_release dev/release_test.py ARGS "${tree}")
 conclave_script_test(dev_elsewhere dev/elsewhere_test.py ARGS "${tree}")
 conclave_script_test(dev_nothing_static dev/nothing_static.sh ARGS "${conclave_BINARY_DIR}")
 conclave_script_test(deploy_units packaging/units.py ARGS "${tree}")

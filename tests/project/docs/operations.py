@@ -17,6 +17,8 @@ PAGES = ["operate/start", "operate/members", "operate/capacity", "operate/repair
 PLACES = {"REVISION": "2", "KEY": "greeting"}
 # Verbs that a longer command has, that the program says, or that belong to the page on disasters.
 NAMED_ONLY = {"conclavectl", "conclaved", "conclavectl discovery new", "conclavectl member add", "conclavectl doctor --config", "conclavectl recover"}
+# For a cluster from setup. fleet.py runs both.
+FOR_SETUP = {"conclavectl setup renew", "export CONCLAVE_CONNECTION=/etc/conclave/connection.toml"}
 
 
 class Site(Group):
@@ -31,6 +33,7 @@ class Site(Group):
                      for _, command in pages.commands(start, lines) if command.strip() and not re.search(r"\b(apt|systemctl) |\barchive[ /]", command)}
         prose = re.sub(r"^ *```.*?^ *```$", "", self.text, flags=re.M | re.S)
         self.left |= {self.plain(code) for code in re.findall(r"`([^`]+)`", prose) if re.match(r"(conclaved|conclavectl)( |$)", code)} - NAMED_ONLY
+        self.left -= FOR_SETUP
         self.environment = {**os.environ, "PATH": f"{programs}:{os.environ['PATH']}",
                             "CONCLAVECTL_ENDPOINTS": "10.0.0.1:7400,10.0.0.2:7400,10.0.0.3:7400"}
         self.commands = {}  # by machine

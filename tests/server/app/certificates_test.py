@@ -12,7 +12,7 @@ import tempfile
 import time
 import urllib.error
 
-from harness import ETCDCTL, TIMEOUT, Certificates, Cluster, Group, TestCase, encode, main, require, wait_for
+from harness import ETCDCTL, TIMEOUT, Certificates, Cluster, Group, TestCase, encode, http_get, main, require, wait_for
 
 ACCESS_PAGE = pathlib.Path(__file__).resolve().parents[3] / "docs/operate/access.md"
 SMALL = ["--preallocate-bytes", "1MiB"]
@@ -99,6 +99,15 @@ class Renewal(TestCase):
             report = doctor()
             self.assertEqual(report.count("n1 needs a renewal: the certificate of CN=member expires on"), reports, report)
             self.assertNotIn("has refused", report)
+
+    def test_the_health_checks_fail_while_the_certificate_has_expired(self):
+        member, = self.start(1)
+        unverified = self.old.client_context()
+        unverified.check_hostname, unverified.verify_mode = False, ssl.CERT_NONE
+        for seconds, status in (20, 503), (86400, 200):
+            self.set_validity(-60, seconds)
+            self.reload(member, [self.old], self.old)
+            wait_for(f"status {status}", lambda status=status: {http_get(member.url + path, unverified)[0] for path in ("/health", "/readyz")} == {status})
 
     def test_a_member_asks_the_others_with_the_certificate_in_force_and_not_with_refused_files(self):
         n1, _, _ = self.start(3)
