@@ -23,18 +23,18 @@ import sys
 
 from harness.golang import TREE
 
+from .. import common
 from ..failures.__main__ import SYSTEMS, absolute
 from ..failures.testbed import run_isolated
+from ..failures.tools import build_late_packets
+from ..systems import build_etcdload
 from .rows import ROWS, Round, Row, table
-from .world import CloudTools, World
+from .world import World
 
 
 def command_line() -> argparse.ArgumentParser:
-    parser = argparse.ArgumentParser("./dev bench cloud", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = common.command_line("cloud", __doc__, "systems", rounds=1, seconds=2)
     parser.add_argument("--only", default="", metavar="REGEX", help="Measure only the rows whose names match, such as 'put x64 .* leader'")
-    parser.add_argument("--systems", default=",".join(SYSTEMS), metavar="NAME,...", help="Systems to measure (default: %(default)s)")
-    parser.add_argument("--seconds", type=float, default=2, metavar="N", help="Length of each measurement (default: %(default)s)")
-    parser.add_argument("--rounds", type=int, default=1, metavar="N", help="Number of rounds, each with new clusters (default: %(default)s)")
     parser.add_argument("--etcd", type=absolute, default=shutil.which("etcd"), metavar="PATH", help="The etcd program (default: the one on PATH)")
     parser.add_argument("--programs", type=absolute, action="append", metavar="DIR",
                         help="Folder of conclaved and conclavectl; repeat it to compare builds (default: build/bin)")
@@ -59,7 +59,6 @@ def run_inside(options: argparse.Namespace) -> None:
 
 
 def run_cluster(options: argparse.Namespace, name: str, flags: list[str]) -> Round:
-    print(f"measuring {name}", file=sys.stderr)
     try:
         return json.loads(run_isolated("bench.cloud", [*sys.argv[1:], *flags], 60 + len(ROWS) * (options.seconds + 3)).stdout)
     except (subprocess.CalledProcessError, subprocess.TimeoutExpired) as error:
@@ -94,16 +93,16 @@ def main() -> None:
     options = parser.parse_args()
     if options.inside:
         run_inside(options)
-    if options.rounds < 1 or not 0.2 <= options.seconds <= 120:
-        parser.error("--rounds must be at least 1, and --seconds 0.2 to 120")
+    if not 0.2 <= options.seconds <= 120:
+        parser.error("--seconds must be 0.2 to 120")
     clusters = clusters_of(parser, options)
     if os.geteuid() != 0:
         parser.error("the benchmark creates namespaces and mounts; run it as root")
     options.work.mkdir(parents=True, exist_ok=True)
-    CloudTools(options.work).build_all()
-    # The order alternates, so that a drift of the machine's speed favours no system.
-    print(table([{name: run_cluster(options, name, clusters[name]) for name in sorted(clusters, reverse=number % 2 == 1)} for number in range(options.rounds)]))
+    build_etcdload()
+    build_late_packets()
+    print(table(common.alternate(list(clusters), options.rounds, lambda name: run_cluster(options, name, clusters[name]))))
 
 
 if __name__ == "__main__":
-    main()
+    common.run_main(main)

@@ -2,7 +2,9 @@
 import dataclasses
 import statistics
 
-Figures = dict[str, float]
+from .. import common
+from ..common import Figures
+
 Round = dict[str, Figures]  # of one system, by the names of the rows and FLOORS
 FLOORS = "floors"
 ROLES = {"leader": "L", "follower": "F", "all": "LFG"}
@@ -55,20 +57,14 @@ def with_ratios(row: Row, own: Round, etcd: Round) -> Figures:
     return figures | ratios
 
 
-def cell(key: str, runs: list[Figures]) -> str:
-    if key not in runs[0]:
-        return ""
-    values, form = [run[key] for run in runs], COLUMNS[key][1]
-    has_range = key in ("to_etcd", "processor") and len(values) > 1
-    return format(statistics.median(values), form) + (f" ({min(values):{form}} to {max(values):{form}})" if has_range else "")
-
-
-def table(rounds: list[dict[str, Round]]) -> str:
-    """Medians over the rounds, each of which has the results by system. Ratios are taken within a round."""
-    lines = [["row", "system", *(title for title, _ in COLUMNS.values())], ["---"] * 2 + ["---:"] * len(COLUMNS)]
+def table(found: dict[str, list[Round]]) -> str:
+    """Medians over the rounds of each system. Ratios are taken within a round."""
+    lines = []
     for row in ROWS:
-        for system in sorted(system for system, results in rounds[0].items() if row.name in results):
-            runs = [with_ratios(row, one[system], one.get("etcd", {})) for one in rounds]
-            lines.append([row.name, system, *(cell(key, runs) for key in COLUMNS)])
-    flush, round_trip = (statistics.median(results[FLOORS][key] for one in rounds for results in one.values()) for key in ("flush", "round_trip"))
-    return "".join(f"| {' | '.join(line)} |\n" for line in lines) + f"\nA flush took {flush:.2f} ms, and a round trip {round_trip:.2f} ms."
+        for system, rounds in found.items():
+            if row.name in rounds[0]:
+                runs = [with_ratios(row, own, etcd) for own, etcd in zip(rounds, found.get("etcd", rounds))]
+                lines.append([row.name, system, *(common.spread(common.column(runs, key), form) for key, (_, form) in COLUMNS.items())])
+    flush, round_trip = (statistics.median(one[FLOORS][key] for rounds in found.values() for one in rounds) for key in ("flush", "round_trip"))
+    header = ["row", "system", *(title for title, _ in COLUMNS.values())]
+    return common.table(header, lines, labels=2) + f"\nA flush took {flush:.2f} ms, and a round trip {round_trip:.2f} ms."

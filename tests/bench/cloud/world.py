@@ -12,13 +12,13 @@ import timeit
 from typing import Any
 
 from harness import TIMEOUT, Failure, processes, wait_for
-from harness.golang import DEBIAN, TREE
+from harness.golang import TREE
 from harness.web import encode
 
 from ..failures.members import API_PORT
 from ..failures.network import address
 from ..failures.testbed import Needs, Testbed
-from ..failures.tools import Tools
+from ..systems import ETCDLOAD
 from .rows import FLOORS, ROLES, Figures, Round, Row
 
 # Only a program that the disk has started feels its delay.
@@ -32,28 +32,13 @@ LOGIN = ["--cacert", "ca.pem", "--user", "bench", "--password-file", "password"]
 LOAD_ENVIRONMENT = {"GOMAXPROCS": "1", "GOGC": "400", "PATH": os.defpath}  # leaves more processor time to the members
 
 
-class CloudTools(Tools):
-    def etcdload(self) -> str:
-        return self._build("etcdload", "../compare/etcdload/*.go", f'GO111MODULE=off GOFLAGS= GOPATH={DEBIAN} go build -o "$OUT" ../compare/etcdload')
-
-    def served(self) -> str:
-        return self._build("served", "../cloud/served/*.go", f"""mkdir -p "$OUT.path/src" &&
-            protoc -I ../../../server/gateway/messages/conclave --go_out=plugins=grpc:"$OUT.path/src" recipes.proto &&
-            GO111MODULE=off GOFLAGS= GOPATH="$OUT.path":{DEBIAN} go build -o "$OUT" ../cloud/served""")
-
-    def build_all(self) -> None:
-        super().build_all()
-        self.etcdload()
-        self.served()
-
-
 def percentiles(times_ms: list[float]) -> Figures:
     return {"p50": statistics.median(times_ms), "p99": sorted(times_ms)[len(times_ms) * 99 // 100]}
 
 
 class World:
     def __init__(self, options: argparse.Namespace, logs: pathlib.Path) -> None:
-        self._options, self._tools = options, CloudTools(options.work)
+        self._options = options
         self._bed = Testbed(options, Needs(slow_disks=True, much_data=True, tls=True), logs)
         self._leader = self._bed.members["L"]
         self._require_login()
@@ -112,7 +97,7 @@ class World:
         return subprocess.check_output(command, cwd=self._bed.logs, env=LOAD_ENVIRONMENT, timeout=self._options.seconds + 30)
 
     def _requests(self, row: Row) -> Figures:
-        command = [self._tools.etcdload(), "--connections", "1"]
+        command = [str(ETCDLOAD), "--connections", "1"]
         if row.client == "native":
             command = [str(TREE / "build/bin/conclave-bench"), *(["--no-follow-leader"] if row.at == "follower" else [])]
         flags = f"--workload {row.load} --clients {row.callers} --rate {row.rate} --keys 1000 --duration {self._options.seconds} --warm-up {WARM_UP_SECONDS} --json"
@@ -128,9 +113,11 @@ class World:
         return sum(processes.processor_seconds(member.process.pid) for member in self._bed.members.values())
 
     def _recipe_command(self, row: Row) -> list[str]:
-        program = str(TREE / "build/bin/conclave-handover-bench") if row.client == "native" else self._tools.served()
-        mode = row.load if self._bed.is_conclave else f"etcd-{row.load}"
-        return [program, mode, self._endpoints(row), row.name.replace(" ", "-"), str(round(self._options.seconds * 1e3)), str(row.pause_ms)]
+        name, seconds = row.name.replace(" ", "-"), self._options.seconds
+        if row.client == "native":
+            return [str(TREE / "build/bin/conclave-handover-bench"), row.load, self._endpoints(row), name, str(round(seconds * 1e3)), str(row.pause_ms)]
+        flags = f"--workload served-{row.load} --prefix {name} --duration {seconds} --pause {row.pause_ms}ms --etcd-lock={not self._bed.is_conclave}"
+        return [str(ETCDLOAD), *LOGIN, "--endpoints", self._endpoints(row), *flags.split()]
 
     def _handovers(self, row: Row) -> Figures:
         """The first handover is the warm-up."""

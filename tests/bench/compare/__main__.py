@@ -3,14 +3,16 @@
     ./dev bench --quick            under five minutes
     ./dev bench                    everything
     ./dev bench --report           only the table and chart of existing results
+    ./dev bench --cases recover --rounds 20 --keys 1000    twenty elections of each system
 """
-import argparse
 import os
 import subprocess
 import sys
 
-from harness import processes
+from harness import Failure, processes
 
+from .. import common
+from ..common import say
 from . import chart, floors, longer, machine, plan as plans, programs, results, table
 from .rounds import Round
 
@@ -18,10 +20,9 @@ ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "../../.."))
 
 
 def parse(arguments):
-    parser = argparse.ArgumentParser(prog="./dev bench", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = common.command_line("", __doc__, "programs", "etcd", systems=",".join(plans.SYSTEMS))
     parser.add_argument("--quick", action="store_true", help="Run fewer workloads, with fewer keys and shorter measurements")
-    parser.add_argument("--cases", help="Cases to run, comma-separated: names from the table, or recover")
-    parser.add_argument("--systems", default=",".join(plans.SYSTEMS), help="Systems to measure, comma-separated (default: %(default)s)")
+    parser.add_argument("--cases", help="Cases to run, comma-separated: " + ", ".join(case.name for case in plans.FULL) + ", recover")
     parser.add_argument("--rounds", type=int, help="Number of rounds")
     parser.add_argument("--keys", type=int, help="Number of keys to write before the first workload")
     parser.add_argument("--seconds", type=float, help="Length of each measurement, in seconds")
@@ -29,8 +30,6 @@ def parse(arguments):
     parser.add_argument("--long", help="Long-running measurements, comma-separated, or none: " + ", ".join(longer.MEASURES))
     parser.add_argument("--append", action="store_true", help="Add to the existing results")
     parser.add_argument("--report", action="store_true", help="Only print the table and chart of the existing results")
-    parser.add_argument("--programs", default=os.path.join(ROOT, "build", "bin"), help="Directory of conclave's programs (default: build/bin)")
-    parser.add_argument("--etcd", default="etcd", help="The etcd program to run (default: %(default)s)")
     parser.add_argument("--build", default=os.path.join(ROOT, "build", "bench"),
                         help="Directory in which the other load generators are built (default: build/bench)")
     parser.add_argument("--data", help="Directory for the members' data, on the disk to measure (default: below --build)")
@@ -58,12 +57,8 @@ def long_names(options, plan):
     return names
 
 
-def say(text):
-    print(text, file=sys.stderr, flush=True)
-
-
 def measure(options, plan, found):
-    names = [name for name in options.systems.split(",") if name in plans.SYSTEMS]
+    names = [name for name in options.systems.split(",") if name in plans.SYSTEMS and (name != "etcd" or options.etcd)]
     systems = programs.prepare(names, options.build, {"conclave": options.programs, "etcd": options.etcd})
     os.makedirs(options.data, exist_ok=True)
     found.setdefault("machine", machine.describe(options.data))
@@ -71,7 +66,7 @@ def measure(options, plan, found):
     chain = os.path.join(options.programs, "conclave-least-chain")
     first = len(found["rounds"])
     for number in range(first, first + (plan.rounds if plan.cases or plan.recover else 0)):
-        least = floors.measure(options.data, plan.floor_seconds, chain)
+        least = floors.measure(options.data, plan.floor_seconds, chain) if plan.cases else {}  # an election has no floor
         found["rounds"].append(Round(plan, systems, options.data, say).run(number, least))
         results.save(options.out, found)
     for name in long_names(options, plan):
@@ -97,7 +92,7 @@ def main(arguments):
             processes.end_on_signals(plan.bound_seconds)
             measure(options, plan, found)
         report(options, found)
-    except (OSError, ValueError, subprocess.SubprocessError, programs.BuildFailed) as failure:
+    except (OSError, ValueError, subprocess.SubprocessError, Failure) as failure:
         say(f"compare: {failure}")
         return 2
     except processes.Interrupted as interrupted:

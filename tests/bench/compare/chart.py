@@ -2,10 +2,10 @@
 import html
 import math
 
-from . import summary
+from . import plan as plans, summary
 
 COLOURS = {"conclave": "#1b6ca8", "etcd": "#d98f2b", "zookeeper": "#8a8a8a"}
-WIDTH, LEFT, RIGHT, TOP = 900, 170, 150, 60
+WIDTH, LEFT, RIGHT, TOP = 1000, 270, 150, 60
 BAR, BAR_GAP, GROUP_GAP = 13, 2, 12
 
 
@@ -65,8 +65,8 @@ def bars(groups, low, high):
     parts, y = [], TOP
     for case, rows in groups.items():
         height = len(rows) * (BAR + BAR_GAP)
-        workload, _, clients = case.rpartition("-")
-        parts.append(text(LEFT - 8, y + height / 2 + 3, f"{workload}, {int(clients):,}", text_anchor="end"))
+        clients = int(case.rpartition("-")[2])
+        parts.append(text(LEFT - 8, y + height / 2 + 3, f"{plans.label(case)}, {clients:,} client{'s' * (clients > 1)}", text_anchor="end"))
         for row in rows:
             parts += bar(row, y, low, high)
             y += BAR + BAR_GAP

@@ -6,14 +6,14 @@ import subprocess
 import threading
 import time
 
-from harness import processes
+from harness import Failure, processes
 
 from . import sampling
 
 GRACE_SECONDS = 60
 
 
-class LoadFailed(Exception):
+class LoadFailed(Failure):
     pass
 
 

@@ -7,7 +7,7 @@ CONNECTIONS = 8
 
 @dataclasses.dataclass(frozen=True)
 class Case:
-    """One workload with one number of clients; the name stands in the table and in --cases."""
+    """One workload with one number of clients; the name stands in results.json and in --cases."""
     workload: str
     clients: int
     keys: int = 0       # 0: as many as were filled in
@@ -36,6 +36,16 @@ FULL = (
 )
 RECOVER = Case("recover", 8)  # kills a member: the last of a round
 RECOVER_SECONDS = 8.0  # etcd may need two elections of up to 2 s
+LABELS = {"put-large": "put of 16 KiB", "get": "linearizable get", "get-serializable": "serializable get", "mixed": "90 % gets, 10 % puts",
+          "cas": "compare-and-swap", "cas-contended": "compare-and-swap on one key", "txn": "transaction of 8 operations",
+          "lease-grant": "lease grant", "lease-renew": "lease renewal", "lock": "lock handover", "watch": "watch events, 1 writer",
+          "watch-stream": "watch events, 16 writers", "range": "read of 1,000 keys", "recover": "failover after the leader is killed"}
+
+
+def label(case_name: str) -> str:
+    """The workload as the table and the chart name it."""
+    workload = case_name.rpartition("-")[0]
+    return LABELS.get(workload, workload)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -70,12 +80,6 @@ def choose(plan, names):
         raise ValueError(f"unknown case {', '.join(unknown)}; choose from {', '.join(sorted(known))} and recover")
     cases = tuple(known[name] for name in names if name in known)
     return dataclasses.replace(plan, cases=cases, recover="recover" in names)
-
-
-def order(systems, number):
-    """The systems take turns in being first."""
-    turn = number % len(systems)
-    return systems[turn:] + systems[:turn]
 
 
 def arguments(case, plan, endpoints):

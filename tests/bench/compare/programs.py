@@ -1,43 +1,18 @@
 """Building the load programs of the other systems, and naming those of all."""
 import glob
 import os
-import subprocess
+import pathlib
 
 from harness import processes
 
-from . import conclave, etcd, loads, zookeeper
+from .. import common, systems
+from . import loads, zookeeper
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-BUILD_SECONDS = 600
-
-
-class BuildFailed(Exception):
-    pass
 
 
 def newest(paths):
     return max((os.path.getmtime(path) for path in paths), default=0)
-
-
-def run(command, directory, environment):
-    done = subprocess.run(command, cwd=directory, env={**os.environ, **environment}, capture_output=True, text=True,
-                          timeout=BUILD_SECONDS, check=False)
-    if done.returncode != 0:
-        raise BuildFailed(f"{command[0]} failed: {done.stderr[-3000:]}")
-
-
-def build_etcdload(build):
-    return build_go(build, os.path.join(HERE, "etcdload"), "etcdload")
-
-
-def build_go(build, folder, name):
-    """The Go client of Debian lies in a GOPATH; nothing is downloaded."""
-    program = os.path.join(build, name)
-    sources = glob.glob(os.path.join(folder, "*.go"))
-    if not os.path.exists(program) or os.path.getmtime(program) < newest(sources):
-        run(["go", "build", "-o", program, "."], folder,
-            {"GO111MODULE": "off", "GOPATH": "/usr/share/gocode", "GOCACHE": os.path.join(build, "gocache"), "GOFLAGS": ""})
-    return program
 
 
 def build_zkload(build):
@@ -45,7 +20,7 @@ def build_zkload(build):
     sources = sorted(glob.glob(os.path.join(HERE, "zkload", "*.java")))
     main = os.path.join(classes, "Load.class")
     if not os.path.exists(main) or os.path.getmtime(main) < newest(sources):
-        run(["javac", "-nowarn", "-proc:none", "-implicit:none", "-cp", zookeeper.JAR, "-d", classes, *sources], HERE, {})
+        common.run("javac", "-nowarn", "-proc:none", "-implicit:none", "-cp", zookeeper.JAR, "-d", classes, *sources)
     return classes
 
 
@@ -54,7 +29,7 @@ class Conclave:
         self.programs = where["conclave"]
 
     def cluster(self, directory):
-        return conclave.Conclave(directory, self.programs)
+        return systems.Conclave(directory, self.programs)
 
     def load(self, directory):
         return loads.LoadProcess([os.path.join(self.programs, "conclave-bench")], serves=False, directory=directory)
@@ -66,18 +41,17 @@ class Conclave:
 
 class Etcd:
     def __init__(self, build, where):
-        self.program = build_etcdload(build)
+        self.program = systems.build_etcdload(pathlib.Path(build, "etcdload"))
         self.etcd = where["etcd"]
 
     def cluster(self, directory):
-        return etcd.Etcd(directory, self.etcd)
+        return systems.Etcd(directory, self.etcd)
 
     def load(self, directory):
         return loads.LoadProcess([self.program], serves=False, directory=directory)
 
     def version(self):
-        words = processes.output_of([self.etcd, "--version"]).split()
-        return words[2] if len(words) > 2 else "unknown"
+        return systems.etcd_version(self.etcd)
 
 
 class ZooKeeper:

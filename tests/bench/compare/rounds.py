@@ -1,6 +1,7 @@
 """One round: every system's cases, one system after the other, each on a new cluster."""
 from harness import Failure
 
+from ..common import order
 from . import plan as plans
 from .loads import LoadFailed
 
@@ -46,10 +47,10 @@ class Round:
         """`floors` are those of this moment."""
         self.say(f"round {number + 1}")
         found = {"floors": floors, "runs": [], "failures": {}}
-        for name in plans.order(tuple(self.systems), number):
+        for name in order(tuple(self.systems), number):
             try:
                 found["runs"] += self.run_system(name)
-            except (Failure, LoadFailed) as failure:
+            except Failure as failure:
                 self.say(f"    {name} failed: {failure}")
                 found["failures"][name] = str(failure)
         return found

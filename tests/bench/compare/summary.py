@@ -104,6 +104,7 @@ def others_share(rounds, cores):
 
 def floor_medians(rounds):
     """{"flush_1": {"p50_us": ...}, ...}: medians over the rounds."""
+    rounds = [one for one in rounds if one["floors"]]
     if not rounds:
         return {}
     return {name: {field: statistics.median(one["floors"][name][field] for one in rounds) for field in rounds[0]["floors"][name]}

@@ -1,5 +1,6 @@
 """The results as a text that is a table in Markdown too. Pure."""
-from . import summary
+from .. import common
+from . import plan as plans, summary
 
 COLUMNS = ("system", "workload", "clients", "rate/s", "p50 ms", "p99 ms", "p99.9 ms", "members CPU s/1,000", "load CPU s/1,000",
            "memory MiB", "disk bytes/op", "conclave: rate", "p99")
@@ -25,22 +26,24 @@ def times(ratio):
 def cells(row):
     values = row.values
     other = row.system != "conclave"
-    return (row.system, row.case.rpartition("-")[0], number(row.clients), number(values["rate"]) if row.workload not in summary.ONE_LATENCY else "",
+    return (row.system, plans.label(row.case), number(row.clients), number(values["rate"]),
             milliseconds(values["p50_us"]), milliseconds(values["p99_us"]), milliseconds(values["p999_us"]),
             number(values["members_cpu"], 3), number(values["load_cpu"], 3), number(values["resident_bytes"] / 2**20),
             number(values["written_bytes"]), times(row.ratio) if other else "", times(row.tail_ratio) if other else "")
 
 
 def aligned(header, lines):
-    """Rows of a Markdown table, padded so that it reads as a table without being rendered."""
-    widths = [max(len(line[i]) for line in [header, *lines]) for i in range(len(header))]
+    return common.table(header, lines, labels=2)
 
-    def text(line):
-        padded = [cell.ljust(width) if i < 2 else cell.rjust(width) for i, (cell, width) in enumerate(zip(line, widths))]
-        return "| " + " | ".join(padded) + " |"
 
-    rule = "|" + "|".join("-" * (width + 2) if i < 2 else "-" * (width + 1) + ":" for i, width in enumerate(widths)) + "|"
-    return "\n".join([text(header), rule, *(text(line) for line in lines)]) + "\n"
+def failover_text(rounds: list[dict]) -> str:
+    """A table of its own, because the length of an election is random: its range matters, and it has no rate."""
+    lines = []
+    for row in summary.rows(rounds):
+        if row.workload in summary.ONE_LATENCY:
+            took = [run["p50_us"] / 1000 for one in rounds for run in one["runs"] if (run["case"], run["system"]) == (row.case, row.system) and summary.good(run)]
+            lines.append((row.system, plans.label(row.case), str(row.rounds), common.spread(took, ",.0f"), times(row.ratio) if row.system != "conclave" else ""))
+    return aligned(("system", "workload", "elections", "ms until a write succeeds", "conclave: speed"), lines) if lines else ""
 
 
 def machine_text(found):
@@ -114,7 +117,7 @@ def longer_text(found):
 
 def render(found):
     rounds = found["rounds"]
-    rows = summary.rows(rounds)
+    rows = [row for row in summary.rows(rounds) if row.workload not in summary.ONE_LATENCY]
     parts = [machine_text(found), floors_text(rounds), aligned(COLUMNS, [cells(row) for row in rows]) if rows else "",
-             floor_ratio_text(rounds), others_text(found), failures_text(rounds), longer_text(found["longer"])]
+             failover_text(rounds), floor_ratio_text(rounds), others_text(found), failures_text(rounds), longer_text(found["longer"])]
     return "\n".join(part for part in parts if part)

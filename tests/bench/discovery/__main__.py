@@ -8,15 +8,12 @@ import argparse
 import json
 import os
 import re
-import statistics
-import subprocess
-import sys
 import tempfile
 
 from harness import Failure, Group, free_ports, processes, processor_seconds, wait_for
 
+from .. import common, systems
 from . import churn
-from ..compare import conclave
 
 SERVER_PROCESSOR, CLIENT_PROCESSOR = 0, 1
 OPERATIONS_MAX = 128  # of a transaction
@@ -38,7 +35,7 @@ def figure(said: str, name: str) -> float:
 class Servers(Group):
     """A cluster with services, and two DNS servers that know them."""
 
-    def __init__(self, members: conclave.Conclave, directory: str, options: argparse.Namespace) -> None:
+    def __init__(self, members: systems.Conclave, directory: str, options: argparse.Namespace) -> None:
         super().__init__(directory)
         self.start_options["start_new_session"] = True
         self.members, self.options = members, options
@@ -70,10 +67,7 @@ class Servers(Group):
 
     def ask(self, system: str, *words: str) -> str:
         command = ["dnsperf", "-s", "127.0.0.1", "-p", str(self.ports[system]), "-d", str(self.questions), *words]
-        done = subprocess.run(on_processor(CLIENT_PROCESSOR, command), capture_output=True, text=True, timeout=120, check=False)
-        if done.returncode != 0:
-            raise Failure(f"dnsperf: {done.stdout}{done.stderr}")
-        return done.stdout
+        return common.run(*on_processor(CLIENT_PROCESSOR, command), timeout=120)
 
     def speed(self, system: str) -> tuple[float, float]:
         """Answers for each second of the server's processor time, and of the clock."""
@@ -88,43 +82,31 @@ class Servers(Group):
         said = self.ask(system, "-v", "-l", str(self.options.seconds), "-Q", str(self.options.steady), "-c", "8")
         return sorted(1000 * float(line.split()[-1]) for line in said.splitlines() if line.startswith("> NOERROR"))
 
-
-def compare(servers: Servers, options: argparse.Namespace) -> dict[str, dict[str, float]]:
-    found: dict[str, list[tuple[float, ...]]] = {system: [] for system in SYSTEMS}
-    for _ in range(options.rounds):
-        for system in SYSTEMS:
-            times = servers.latencies(system)
-            found[system].append((*servers.speed(system), times[len(times) // 2], times[len(times) * 99 // 100]))
-    names = ("rate", "clock_rate", "p50", "p99")
-    return {system: {name: statistics.median(values) for name, values in zip(names, zip(*rounds))} for system, rounds in found.items()}
+    def measure(self, system: str) -> common.Figures:
+        times = self.latencies(system)
+        rate, clock_rate = self.speed(system)
+        return {"answers per second of processor time": rate, "answers a second": clock_rate,
+                "p50, ms": times[len(times) // 2], "p99, ms": times[len(times) * 99 // 100]}
 
 
 def print_speed(directory: str, options: argparse.Namespace) -> None:
-    with conclave.Conclave(directory, options.programs) as members:
+    with systems.Conclave(directory, options.programs) as members:
         servers = Servers(members, directory, options)
         servers.register()
         with servers:
-            found = compare(servers, options)
-    print(f"{options.services} names with {options.instances} addresses each; medians of {options.rounds} rounds\n")
-    print("| server | answers for a second of its processor | answers a second | p50 | p99 |")
-    print("|---|---|---|---|---|")
-    for system, values in found.items():
-        print(f"| {system} | {values['rate']:,.0f} | {values['clock_rate']:,.0f} | {values['p50']:.2f} ms | {values['p99']:.2f} ms |")
-    ratio = found["conclave-discovery"]["rate"] / found["dnsmasq"]["rate"]
-    print(f"\nconclave-discovery gives {ratio:.2f} times dnsmasq's answers")
+            found = common.alternate(SYSTEMS, options.rounds, servers.measure)
+    print(common.comparison(f"{options.services} names with {options.instances} addresses each", found))
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(prog="bench discovery", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--rounds", type=int, default=5, help="Number of rounds (default: %(default)s)")
-    parser.add_argument("--seconds", type=float, default=3, help="Length of each measurement, in seconds (default: %(default)s)")
+    parser = common.command_line("discovery", __doc__, "programs", seconds=3)
+    parser.add_argument("--rounds", type=int, default=5, help="Number of rounds; 0 runs only the churn test (default: %(default)s)")
     parser.add_argument("--services", type=int, default=200, help="Number of services (default: %(default)s)")
     parser.add_argument("--instances", type=int, default=3, help="Instances per service (default: %(default)s)")
     parser.add_argument("--steady", type=int, default=5000, help="Queries per second while latency is measured (default: %(default)s)")
     parser.add_argument("--churn", type=float, default=200, help="Changes per second in the churn test (default: %(default)s)")
     parser.add_argument("--churn-instances", type=int, default=10000, help="Number of instances in the churn test (default: %(default)s)")
     parser.add_argument("--churn-seconds", type=float, default=20, help="Length of the churn test, in seconds (default: %(default)s)")
-    parser.add_argument("--programs", default="build/bin", help="Directory of conclave's programs (default: %(default)s)")
     options = parser.parse_args()
     options.programs = os.path.abspath(options.programs)
     processes.end_on_signals(options.rounds * options.seconds * 10 + options.churn_seconds + 480)
@@ -137,7 +119,4 @@ def main() -> int:
 
 
 if __name__ == "__main__":
-    try:
-        sys.exit(main())
-    except (processes.Interrupted, Failure) as why:
-        sys.exit(f"bench discovery: {why}")
+    common.run_main(main)

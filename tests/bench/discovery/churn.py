@@ -12,7 +12,7 @@ import typing
 
 from harness import Failure, encode, free_ports, processes, resident
 
-from ..compare import conclave
+from .. import systems
 
 PUTTERS = 16
 INSTANCES_OF_A_SERVICE = 10
@@ -23,7 +23,7 @@ PATIENCE = 60
 class Registrations:
     """What agents would write, through the HTTP interface of the members."""
 
-    def __init__(self, members: conclave.Conclave, count: int) -> None:
+    def __init__(self, members: systems.Conclave, count: int) -> None:
         self.members, self.count = members, count
         self.addresses = {number: self.address(number, 0) for number in range(count)}
         self.over = False
@@ -111,7 +111,7 @@ class Questions:
 def measure(directory: str, options: argparse.Namespace) -> None:
     place = pathlib.Path(directory)
     reloads = place / "reloads"
-    with conclave.Conclave(directory, options.programs, http=True) as members:
+    with systems.Conclave(directory, options.programs, http=True) as members:
         registrations = Registrations(members, options.churn_instances)
         registrations.register()
         port = free_ports(1)[0]

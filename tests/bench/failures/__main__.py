@@ -40,9 +40,11 @@ import time
 
 from harness.golang import TREE
 
+from .. import common
+from ..systems import build_etcdload
 from . import around, report, scenarios
 from .testbed import Testbed, run_isolated
-from .tools import Tools
+from .tools import build_late_packets
 
 SYSTEMS = ["conclave", "etcd"]
 RESULTS = "results.jsonl"
@@ -54,9 +56,9 @@ def absolute(text: str) -> pathlib.Path:
 
 
 def command_line() -> argparse.ArgumentParser:
-    parser = argparse.ArgumentParser("./dev bench failures", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = common.command_line("failures", __doc__)
     parser.add_argument("words", nargs="*", default=["list"], metavar="SCENARIO", help="Scenarios, or one of the words above (default: list)")
-    parser.add_argument("--bin", type=absolute, default=TREE / "build/bin", metavar="DIR", help="Folder of conclave's programs (default: build/bin)")
+    parser.add_argument("--bin", "--programs", type=absolute, default=TREE / "build/bin", metavar="DIR", help="Folder of conclave's programs (default: build/bin)")
     parser.add_argument("--etcd", type=absolute, default=shutil.which("etcd"), metavar="PATH", help="The etcd program (default: the one on PATH)")
     parser.add_argument("--only", choices=SYSTEMS, help="Run only this system")
     parser.add_argument("--work", type=absolute, default=TREE / "build/bench-failures", metavar="DIR",
@@ -86,7 +88,7 @@ def run_in_namespaces(options: argparse.Namespace, name: str, system: str) -> bo
     try:
         ran = run_isolated("bench.failures", arguments, options.seconds + SPARE_SECONDS)
     except (subprocess.CalledProcessError, subprocess.TimeoutExpired) as error:
-        print(f"{name} on {system} did not finish:\n{(error.stderr or b'').decode()[-2000:] or error}", file=sys.stderr)
+        common.say(f"{name} on {system} did not finish:\n{(error.stderr or b'').decode()[-2000:] or error}")
         return False
     with (options.work / RESULTS).open("ab") as results:
         results.write(ran.stdout)
@@ -109,7 +111,8 @@ def run_scenarios(parser: argparse.ArgumentParser, options: argparse.Namespace) 
             parser.error(f"cannot find {program or system}; set {option}, or leave {system} out with --only")
     if os.geteuid() != 0:
         parser.error("the scenarios create namespaces and mounts; run them as root")
-    Tools(options.work).build_all()
+    build_etcdload()
+    build_late_packets()
     runs = [(name, system) for name in names for system in systems]
     with concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:
         finished = list(pool.map(lambda run: run_in_namespaces(options, *run), runs))
@@ -137,4 +140,4 @@ def main() -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    common.run_main(main)

@@ -5,7 +5,7 @@ import subprocess
 from harness.processes import LIBC
 
 from .network import ADD_LATE_DEVICE, LATE_TABLE, start_and_await_line
-from .tools import Tools
+from .tools import LATE_PACKETS, build_late_packets
 
 CLONE_NEWNET = 0x40000000
 # Packets that processes send (iif lo) take the detour. When they come back from the device, the local table delivers them.
@@ -21,11 +21,11 @@ DELAY_LOOPBACK = f"""ip link set lo up
 
 def run(options: argparse.Namespace, command: list[str]) -> int:
     if options.rtt_ms:
-        late_packets = Tools(options.work).late_packets()
+        build_late_packets()
         if LIBC.unshare(CLONE_NEWNET) != 0:
             raise SystemExit("cannot create a network namespace; run as root, or with --rtt-ms 0")
         subprocess.run(["sh", "-ec", DELAY_LOOPBACK], check=True)
-        start_and_await_line([late_packets, str(options.rtt_ms / 2)])
+        start_and_await_line([LATE_PACKETS, str(options.rtt_ms / 2)])
     if options.flush_ms:
         command = [str(options.bin / "conclave-slow-disk"), str(round(options.flush_ms * 1000)), *command]
     return subprocess.call(command)

@@ -1,4 +1,4 @@
-"""The load: etcd's Go client (load/main.go lists its modes), and conclave's native client through the Python package."""
+"""The load: etcd's Go client (../etcdload/failures.go), and conclave's native client through the Python package."""
 import asyncio
 import itertools
 import json
@@ -13,14 +13,16 @@ import conclave
 import conclave.aio
 from harness import TIMEOUT, Failure, processes, wait_for
 
+from ..systems import ETCDLOAD
 from .figures import Record
 
 NATIVE_LEASES = 20
+COUNT_OPTIONS = {"fill": "--keys", "steady": "--leases", "many": "--leases", "flood": "--clients", "list": "--clients"}
 
 
 class GoClients:
-    def __init__(self, program: str, endpoints: dict[str, str], logs: pathlib.Path) -> None:
-        self._program, self._endpoints, self._logs = program, endpoints, logs
+    def __init__(self, endpoints: dict[str, str], logs: pathlib.Path) -> None:
+        self._endpoints, self._logs = endpoints, logs
         self._running: dict[str, subprocess.Popen[bytes]] = {}
 
     def run(self, mode: str, roles: str, count: int, size: int) -> bytes:
@@ -54,7 +56,8 @@ class GoClients:
             raise Failure(f"the load '{mode}' failed; see {self._logs}/{mode}.log")
 
     def _command(self, mode: str, roles: str, count: int, size: int) -> list[str]:
-        return [self._program, mode, str(count), str(size), *(f"{role}={self._endpoints[role]}" for role in roles)]
+        return [str(ETCDLOAD), "--workload", f"failures-{mode}", COUNT_OPTIONS[mode], str(count), "--value-size", str(size),
+                "--roles", roles, "--endpoints", ",".join(self._endpoints[role] for role in roles)]
 
 
 class NativeClient:

@@ -1,4 +1,5 @@
 """Results as text."""
+from .. import common
 from .figures import Figures
 from .scenarios import ALL
 
@@ -27,11 +28,11 @@ def lost(result: Figures, *clients: str) -> str:
 def table(results: list[Figures]) -> str:
     """The last run of each fault on each system, in Markdown."""
     last = {(result["scenario"], result["system"]): result for result in results if "elections" in result}
-    rows = [COLUMNS, ["---"] + ["---:"] * (len(COLUMNS) - 1)]
+    rows = []
     for name in dict.fromkeys([*ALL, *(name for name, _ in last)]):
         ours, etcd = last.get((name, "conclave"), {}), last.get((name, "etcd"), {})
         if ours or etcd:
             rows.append([f"`{name}`", gap(ours, "api"), gap(ours, "native"), gap(etcd, "api"),
                          lost(ours, "many", "any"), lost(ours, "native"), lost(etcd, "many", "any"),
                          str(ours.get("elections", "-")), str(etcd.get("elections", "-"))])
-    return "\n".join(f"| {' | '.join(row)} |" for row in rows)
+    return common.table(COLUMNS, rows)

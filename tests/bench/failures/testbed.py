@@ -20,7 +20,7 @@ from .clients import GoClients
 from .disks import MemoryDisk
 from .members import Member, conclave_flags, etcd_flags
 from .network import CLIENTS, Links, Network, address
-from .tools import Tools
+from .tools import LATE_PACKETS
 
 CLOUD_FLUSH_MS = 5
 
@@ -46,8 +46,8 @@ class Testbed:
     def __init__(self, options: argparse.Namespace, needs: Needs, logs: pathlib.Path) -> None:
         self.options, self.needs, self.logs = options, needs, logs
         self.is_conclave = options.inside == "conclave"
-        tools, hosts = Tools(options.work), range(1, needs.members + 1)
-        self.network = Network(hosts, tools.late_packets())
+        hosts = range(1, needs.members + 1)
+        self.network = Network(hosts, LATE_PACKETS)
         tls, tls_flags = self._issue_certificates(hosts) if needs.tls else (None, [])
         members = []
         for host in hosts:
@@ -60,7 +60,7 @@ class Testbed:
         self.endpoints = ",".join(member.native for member in members)
         self.members = dict(zip("LFGHI", sorted(members, key=lambda member: member is not leader)))
         self.roles = "".join(self.members)
-        self.go = GoClients(tools.load(), {role: member.api for role, member in self.members.items()}, logs)
+        self.go = GoClients({role: member.api for role, member in self.members.items()}, logs)
 
     def _issue_certificates(self, hosts: range) -> tuple[ssl.SSLContext, list[str]]:
         certificates = Certificates(self.logs)

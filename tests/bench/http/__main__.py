@@ -9,19 +9,16 @@ All processes share one machine's CPUs. To measure the members rather than the k
 the members and the binary clients run with real-time priority, and the HTTP clients get the
 remaining CPU time. --shared turns this off.
 """
-import argparse
 import contextlib
 import json
 import os
 import pathlib
-import statistics
 import subprocess
 import sys
-import tempfile
 
 from harness import Failure, processes, processor_seconds, resident
 
-from ..compare import conclave
+from .. import common, systems
 
 HERE = pathlib.Path(__file__).resolve().parent
 
@@ -34,11 +31,8 @@ def put(members, options):
     command = [members.program("conclave-bench"), "put", "--endpoints", members.endpoints(), "--clients", str(options.clients),
                "--rate", str(options.put_rate), "--duration", str(options.seconds), "--warm-up", "1", "--keys", "1000", "--prefix", "puts/", "--json"]
     before = sum(map(processor_seconds, members.pids()))
-    ran = subprocess.run(command, capture_output=True, text=True, timeout=options.seconds + 30, check=False,
-                         preexec_fn=None if options.shared else as_from_elsewhere)
-    if ran.returncode != 0:
-        raise Failure(f"conclave-bench: {ran.stderr}")
-    return {**json.loads(ran.stdout), "members_cpu": (sum(map(processor_seconds, members.pids())) - before) / (options.seconds + 1)}
+    output = common.run(*command, timeout=options.seconds + 30, preexec_fn=None if options.shared else as_from_elsewhere)
+    return {**json.loads(output), "members_cpu": (sum(map(processor_seconds, members.pids())) - before) / (options.seconds + 1)}
 
 
 @contextlib.contextmanager
@@ -81,9 +75,7 @@ def millis(outcome, percentile):
 
 
 def main():
-    parser = argparse.ArgumentParser(prog="bench http", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--rounds", type=int, default=5, help="Number of rounds (default: %(default)s)")
-    parser.add_argument("--seconds", type=float, default=5, help="Length of each measurement, in seconds (default: %(default)s)")
+    parser = common.command_line("http", __doc__, "programs", rounds=5, seconds=5)
     parser.add_argument("--polls", type=int, default=1000, help="Number of v2 long polls (default: %(default)s)")
     parser.add_argument("--streams", type=int, default=200, help="Number of watch streams, half v2 and half v3 (default: %(default)s)")
     parser.add_argument("--rate", type=float, default=10, help="Writes per second to the watched key (default: %(default)s)")
@@ -92,13 +84,12 @@ def main():
     parser.add_argument("--at", choices=("leader", "follower", "all"), default="all",
                         help="Members that the HTTP clients connect to (default: %(default)s)")
     parser.add_argument("--shared", action="store_true", help="Run all processes with the same priority")
-    parser.add_argument("--programs", default="build/bin", help="Directory of conclave's programs (default: %(default)s)")
     options = parser.parse_args()
     processes.end_on_signals(options.rounds * (2 * options.seconds + 30) + 60)
     if not options.shared:
         may_take_priority()
     ratios = []
-    with tempfile.TemporaryDirectory(prefix="conclave-bench-") as directory, conclave.Conclave(directory, options.programs, [] if options.shared else ["--realtime"], http=True) as members:
+    with systems.Conclave(None, options.programs, [] if options.shared else ["--realtime"], http=True) as members:
         put(members, options)
         print(f"{options.polls} long polls and {options.streams} streams at {options.at}, {options.rate:g} writes/s that concern all of them; "
               f"{options.clients} binary clients, {options.put_rate:g} puts/s\n")
@@ -110,12 +101,8 @@ def main():
             print(f"| {number + 1} | {millis(alone, 'p50'):.2f}, {millis(beside, 'p50'):.2f} ms | {millis(alone, 'p99'):.2f}, {millis(beside, 'p99'):.2f} ms | "
                   f"{ratios[-1]:.2f} | {alone['members_cpu']:.2f}, {beside['members_cpu']:.2f} | {told['heard']} ({told['missed']}) | "
                   f"{told['p50_ms']:.0f}, {told['p99_ms']:.0f} ms | {told['resident'] >> 20} MiB |", flush=True)
-    print(f"\nmedian of the ratios: {statistics.median(ratios):.2f}")
-    return 0
+    print(f"\nmedian of the ratios: {common.spread(ratios)}")
 
 
 if __name__ == "__main__":
-    try:
-        sys.exit(main())
-    except (processes.Interrupted, Failure) as why:
-        sys.exit(f"bench http: {why}")
+    common.run_main(main)

@@ -23,8 +23,10 @@ from typing import Any
 
 from harness import TIMEOUT, Cluster, Etcd, Failure, encode, processes, wait_for
 
+from .. import common
+from ..systems import etcd_version
 from .holders import Holders, allow_many_connections
-from .volumes import MIB, flushes_and_bytes, make_mounts_private, run, volume
+from .volumes import MIB, flushes_and_bytes, make_mounts_private, volume
 
 DAY = 86_400
 LARGE_MIB = 32 * 1024
@@ -82,7 +84,7 @@ class System:
         return sizes
 
     def observe(self, group: Any) -> Figures:
-        run("sync", "--file-system", *self.volumes)
+        common.run("sync", "--file-system", *self.volumes)
         old, before, began = self.segments(), list(map(flushes_and_bytes, self.volumes)), time.monotonic()
         segments: dict[str, int] = {}
         for _ in range(self.options.seconds):
@@ -136,7 +138,7 @@ class System:
                         urllib.request.urlopen(f"http://{self.addresses[0]}/v3/kv/put", put, TIMEOUT).close()
                     found[f"a put on {label}"] = "succeeds"
                 except (Failure, OSError) as error:
-                    print(f"  on {label}: {error}", file=sys.stderr)
+                    common.say(f"  on {label}: {error}")
                     found[f"a put on {label}"] = "fails"
         return found
 
@@ -146,13 +148,11 @@ ROWS: dict[str, Callable[[System], Figures]] = {"leases-30": lambda system: syst
 
 
 def parse() -> tuple[argparse.Namespace, dict[str, System]]:
-    parser = argparse.ArgumentParser(prog="./dev bench idle", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = common.command_line("idle", __doc__, "etcd", "directory")
     parser.add_argument("rows", nargs="*", default=list(ROWS), metavar="ROW", help="Rows to measure (default: all)")
     parser.add_argument("--seconds", type=int, default=60, help="Length of each measurement (default: %(default)s)")
-    parser.add_argument("--etcd", default="etcd", help="The etcd program, or '' for conclave alone (default: %(default)s)")
     parser.add_argument("--programs", action="append", metavar="DIR",
                         help="Folder of conclaved, with libconclave.so in ../lib; repeat it to compare builds (default: build/bin)")
-    parser.add_argument("--directory", default=None, help="Directory for the volumes' images (default: a temporary one)")
     options = parser.parse_args()
     if not set(options.rows) <= set(ROWS) or options.seconds < 1:
         parser.error(f"the rows are {', '.join(ROWS)}, and --seconds must be at least 1")
@@ -163,7 +163,7 @@ def parse() -> tuple[argparse.Namespace, dict[str, System]]:
         systems[folder if options.programs else "conclave"] = System(pathlib.Path(folder).resolve(), options)
     if options.etcd:
         program = shutil.which(options.etcd) or parser.error(f"cannot find {options.etcd}; set --etcd")
-        systems[processes.output_of([program, "--version"]).partition("\n")[0].replace("Version: ", "")] = System(pathlib.Path(program).absolute(), options)
+        systems[f"etcd {etcd_version(program)}"] = System(pathlib.Path(program).absolute(), options)
     return options, systems
 
 
@@ -175,15 +175,10 @@ def main() -> None:
     table: dict[str, Figures] = {}
     for row, name in itertools.product(options.rows, systems):
         for what, figure in ROWS[row](systems[name]).items():
-            print(f"  {name}: {row}: {what}: {figure}", file=sys.stderr, flush=True)
+            common.say(f"  {name}: {row}: {what}: {figure}")
             table.setdefault(f"{row}: {what}", {})[name] = figure
-    print(f"| | {' | '.join(systems)} |\n|---|{'---:|' * len(systems)}")
-    for what, figures in table.items():
-        print(f"| {what} | {' | '.join(figures.get(name, '') for name in systems)} |")
+    print(common.table(["", *systems], [[what, *(figures.get(name, "") for name in systems)] for what, figures in table.items()]))
 
 
 if __name__ == "__main__":
-    try:
-        main()
-    except (Failure, processes.Interrupted) as failure:
-        sys.exit(f"bench idle: {failure}")
+    common.run_main(main)

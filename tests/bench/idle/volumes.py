@@ -2,21 +2,15 @@
 import contextlib
 import os
 import pathlib
-import subprocess
 from collections.abc import Iterator
 
-from harness import TIMEOUT, Failure, processes, require
+from harness import Failure, processes, require
 
+from ..common import run
 from ..compare import sampling
 
 MIB = 1 << 20
 CLONE_NEWNS = 0x20000
-
-
-def run(*command: object) -> None:
-    ran = subprocess.run(list(map(str, command)), capture_output=True, text=True, timeout=TIMEOUT, check=False)
-    if ran.returncode != 0:
-        raise Failure(f"{' '.join(ran.args)} failed: {ran.stderr.strip()}")
 
 
 def make_mounts_private() -> None:

@@ -6,7 +6,6 @@ the leader. The other two clients have no asyncio API, so conclave's tasks are c
 """
 import argparse
 import json
-import math
 import pathlib
 import statistics
 import subprocess
@@ -16,7 +15,8 @@ from typing import Any
 from harness import Failure, processes
 from harness.checks import require, require_modules
 
-from ..compare import conclave, etcd, zookeeper
+from .. import common, systems
+from ..compare.zookeeper import ZooKeeper
 from . import load
 
 MARGIN_SECONDS = 180
@@ -47,63 +47,36 @@ def run_system(members: Any, options: argparse.Namespace) -> dict[str, float]:
     rates: dict[str, float] = json.loads(output)
     if not all(rates.values()):
         raise Failure(f"{members.name} completed no put in one of the cases; try more --seconds: {rates}")
-    print(f"  {members.name:10}", *(f"{case}: {rate:,.0f}/s" for case, rate in rates.items()), sep="  ", file=sys.stderr, flush=True)
+    common.say(f"  {members.name:10}", *(f" {case}: {rate:,.0f}/s" for case, rate in rates.items()))
     return rates
 
 
 def table(found: Found) -> str:
     """Markdown. A rate is the median over the rounds, and a ratio the median of the ratios within rounds."""
-    names = PEERS.values()
-    rows = [["callers", "conclave puts/s", *(f"{name} puts/s" for name in names), *(f"x {name}" for name in names), "aim"]]
-    rows.append(["---", *["---:"] * (len(rows[0]) - 2), "---"])
+    peers, rows = {peer: client for peer, client in PEERS.items() if peer in found}, []
     for case, peer_case, aim in CASES:
-        ours = [rates[case] for rates in found["conclave"]]
-        theirs = [[rates[peer_case] for rates in found[peer]] for peer in PEERS]
-        ratios = [statistics.median(our / their for our, their in zip(ours, peer)) for peer in theirs]
-        # Ratios are rounded down, so that a miss never shows the number of its aim.
-        rows.append([case, *(f"{statistics.median(rates):,.0f}" for rates in [ours, *theirs]),
-                     *(f"{math.floor(ratio * 10) / 10:.1f}" for ratio in ratios), f"{aim}: {'met' if min(ratios) >= aim else 'missed'}"])
-    return "\n".join("| " + " | ".join(row) + " |" for row in rows)
-
-
-def parse() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(prog="./dev bench python", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--rounds", type=int, default=3, help="Number of rounds (default: %(default)s)")
-    parser.add_argument("--seconds", type=float, default=4, help="Length of each measurement, in seconds (default: %(default)s)")
-    parser.add_argument("--warm-up", type=float, default=10, help="Seconds of load on each new cluster before it is measured (default: %(default)s)")
-    parser.add_argument("--etcd", default="etcd", help="The etcd program to run (default: %(default)s)")
-    parser.add_argument("--programs", default="build/bin", help="Directory of conclave's programs (default: %(default)s)")
-    parser.add_argument("--directory", default=None, help="Directory for the members' data (default: a temporary one)")
-    parser.add_argument("--json", help="Also write every single result to this file")
-    options = parser.parse_args()
-    if not (options.rounds > 0 and 0 < options.seconds < math.inf and 0 < options.warm_up < math.inf):
-        parser.error("--rounds, --seconds and --warm-up must be positive numbers")
-    if options.directory and not pathlib.Path(options.directory).is_dir():
-        parser.error(f"--directory: {options.directory} is not a directory")
-    return options
+        ours, theirs = common.column(found["conclave"], case), [common.column(found[peer], peer_case) for peer in peers]
+        ratios = [common.ratios(ours, rates) for rates in theirs]
+        is_met = all(statistics.median(of_peer) >= aim for of_peer in ratios)
+        rows.append([case, *map(common.spread, [ours, *theirs, *ratios]), f"{aim}: {'met' if is_met else 'missed'}"])
+    return common.table(["callers", "conclave puts/s", *peers.values(), *(f"times {client}" for client in peers.values()), "aim"], rows)
 
 
 def main() -> None:
-    options = parse()
-    require(options.etcd, "java", str(pathlib.Path(options.programs, "conclaved").absolute()))
+    parser = common.command_line("python", __doc__, "etcd", "programs", "directory", "json", rounds=3, seconds=4)
+    parser.add_argument("--warm-up", type=common.positive(float), default=10, help="Seconds of load on each new cluster before it is measured (default: %(default)s)")
+    options = parser.parse_args()
+    require("java", str(pathlib.Path(options.programs, "conclaved").absolute()))
     require_modules(etcd3="python3-etcd3", kazoo="python3-kazoo")
-    make = {"conclave": lambda: conclave.Conclave(options.directory, options.programs),
-            "etcd": lambda: etcd.Etcd(options.directory, options.etcd), "zookeeper": lambda: zookeeper.ZooKeeper(options.directory)}
-    found: Found = {name: [] for name in make}
-    processes.end_on_signals(options.rounds * len(found) * (time_limit(options) + MARGIN_SECONDS))
-    for number in range(options.rounds):
-        print(f"round {number + 1}", file=sys.stderr, flush=True)
-        for name in list(found)[::1 if number % 2 == 0 else -1]:
-            found[name].append(run_system(make[name](), options))
+    names = [*systems.names(options), "zookeeper"]
+    processes.end_on_signals(options.rounds * len(names) * (time_limit(options) + MARGIN_SECONDS))
+    found = common.alternate(names, options.rounds, lambda name: run_system(
+        ZooKeeper(options.directory) if name == "zookeeper" else systems.cluster(name, options, http=False), options))
     print(table(found))
-    etcd_version = processes.output_of([options.etcd, "--version"]).split()[2]
-    print(f"\nPython {sys.version.split()[0]}, etcd {etcd_version}, ZooKeeper {zookeeper.ZooKeeper.version()}")
+    print(f"Python {sys.version.split()[0]}, etcd {systems.etcd_version(options.etcd)}, ZooKeeper {ZooKeeper.version()}")
     if options.json:
         pathlib.Path(options.json).write_text(json.dumps(found, indent=1), encoding="utf-8")
 
 
 if __name__ == "__main__":
-    try:
-        main()
-    except (Failure, processes.Interrupted) as failure:
-        sys.exit(f"bench python: {failure}")
+    common.run_main(main)

@@ -6,6 +6,7 @@ etcdctl and etcdutl are taken from the directory of --etcd.
 """
 import argparse
 import contextlib
+import functools
 import json
 import os
 import pathlib
@@ -19,9 +20,10 @@ from typing import Any
 
 from harness import Failure, processes, wait_for
 
-from ..compare import conclave, etcd, programs
+from .. import common, systems
+from ..common import STEP_SECONDS, Figures, run, seconds_of
+from ..kubernetes import load_command
 from . import scale
-from .timing import PHASE_SECONDS, Figures, run, seconds_of
 
 UPDATES_BESIDE = 500
 QUIET_SECONDS = 20
@@ -34,13 +36,13 @@ class Trial:
         self.members, self.options, self.directory = members, options, directory
         self.is_etcd = members.name == "etcd"
         self.found: Figures = {}
-        addresses = (members.endpoints() if self.is_etcd else members.http_endpoints()).split(",")
+        addresses = members.http_endpoints().split(",")
         self.addresses = dict(zip(members.nodes, addresses))
         statuses = {name: self.status(name) for name in members.nodes}
         self.leader = next(name for name, status in statuses.items() if status["leader"] == status["header"]["member_id"])
         self.victim = members[next(name for name in members.nodes if name != self.leader)]
         endpoints = ",".join(address for name, address in self.addresses.items() if name != self.victim.name)
-        self.load = [options.load, "--endpoints", endpoints, "--objects", options.objects, "--value-size", options.size]
+        self.load = functools.partial(load_command, endpoints, options.objects, options.size)
 
     def etcdctl(self, name: str, *words: object) -> str:
         return run(self.options.tools / "etcdctl", "--endpoints", self.addresses[name], *words)
@@ -50,25 +52,21 @@ class Trial:
 
     def note(self, name: str, figure: float) -> None:
         self.found[name] = figure
-        print(f"  {self.members.name}: {name}: {figure:.2f}", file=sys.stderr, flush=True)
+        common.say(f"  {self.members.name}: {name}: {figure:.2f}")
 
     @contextlib.contextmanager
     def updates(self, what: str) -> Iterator[None]:
-        load = processes.start([*self.load, "--phase", "beside", "--rate", UPDATES_BESIDE], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        load = processes.start([*self.load("beside"), "--rate", UPDATES_BESIDE], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         try:
             assert load.stdout is not None
             load.stdout.readline()
             yield
-            report = load.communicate(timeout=PHASE_SECONDS)[0]
+            report = load.communicate(timeout=STEP_SECONDS)[0]
         finally:
             processes.kill_all([load])
         if load.returncode != 0:
             raise Failure(f"{self.members.name}: the updates beside {what} failed")
         self.note(f"p99 of small writes beside {what}, ms", json.loads(report)["small_write_p99_ms"])
-
-    def start_and_read(self, *nodes: Any) -> None:
-        self.members.launch(*nodes)
-        wait_for("a read", lambda: any(node.check_runs() and node.is_healthy() for node in nodes), PHASE_SECONDS, OSError)
 
     def lose_disk(self) -> None:
         member_id = self.status(self.victim.name)["header"]["member_id"]
@@ -98,9 +96,9 @@ class Trial:
         shutil.rmtree(target)
 
     def measure(self) -> Figures:
-        run(*self.load, "--phase", "fill")
+        run(*self.load("fill"))
         term = self.status(self.leader)["raftTerm"]
-        self.transfer("an empty member's catch-up", self.lose_disk, lambda: self.start_and_read(self.victim))
+        self.transfer("an empty member's catch-up", self.lose_disk, lambda: systems.seconds_to_first_read(self.victim))
         exported, own = self.directory / f"{self.members.name}.db", self.directory / "own.snapshot"
         self.transfer("etcdctl snapshot save", lambda: exported.unlink(missing_ok=True), lambda: self.etcdctl(self.leader, "snapshot", "save", exported))
         if not self.is_etcd:
@@ -114,28 +112,29 @@ class Trial:
             self.restore("import of a file in etcd's format, s", exported)
         for what, nodes in (("one", [self.victim]), ("all", list(self.members.nodes.values()))):
             self.members.kill(*nodes)
-            self.note(f"kill -9 of {what} to the first read, s", seconds_of(lambda: self.start_and_read(*nodes)))
+            self.note(f"kill -9 of {what} to the first read, s", systems.seconds_to_first_read(*nodes))
         self.members.await_ready()
-        run(*self.load, "--page", 10_000)  # nothing was lost
+        run(*self.load("list"), "--page", 10_000)  # nothing was lost
         return self.found
 
 
-def table(ours: Figures, theirs: Figures) -> str:
-    lines = ["| | conclave | etcd | conclave / etcd |", "|---|---:|---:|---:|"]
-    for name, value in ours.items():
-        other = theirs.get("restore of its own snapshot, s" if name.startswith("import") else name.replace("conclavectl", "etcdctl"))
-        lines.append(f"| {name} | {value:,.1f} | {'' if other is None else f'{other:,.1f}'} | {f'{value / other:.2f}' if other else ''} |")
-    return "\n".join(lines)
+def measure(name: str, options: argparse.Namespace) -> Figures:
+    with tempfile.TemporaryDirectory(prefix="conclave-bench-", dir=options.directory) as directory:
+        with systems.cluster(name, options, ["--quota-bytes", "16GiB"]) as members:
+            found = Trial(members, options, pathlib.Path(directory)).measure()
+        os.sync()
+        if name == "conclave":
+            return found | {"copy and flush as many bytes, s": seconds_of(run, "dd", f"if={directory}/own.snapshot", f"of={directory}/copy", "bs=4M", "conv=fsync")}
+    # conclave has two ways to save and to restore, and both are compared with etcd's one.
+    found["import of a file in etcd's format, s"] = found["restore of its own snapshot, s"]
+    return found | {what.replace("etcdctl", "conclavectl"): figure for what, figure in found.items()}
 
 
 def parse() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(prog="./dev bench recovery", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = common.command_line("recovery", __doc__, "etcd", "programs", "directory", rounds=1)
     parser.add_argument("--objects", type=int, default=100_000, help="Number of values (default: %(default)s)")
     parser.add_argument("--size", type=int, default=10_240, help="Bytes of a value (default: %(default)s)")
     parser.add_argument("--scale", action="store_true", help="Instead, compare conclave with itself at ten times as many values")
-    parser.add_argument("--etcd", default="etcd", help="The etcd program, or '' for conclave alone (default: %(default)s)")
-    parser.add_argument("--programs", default="build/bin", help="Directory of conclave's programs (default: %(default)s)")
-    parser.add_argument("--directory", default=None, help="Directory for the members' data (default: a temporary one)")
     options = parser.parse_args()
     program = shutil.which(options.etcd or "etcdctl")
     if program is None:
@@ -146,25 +145,14 @@ def parse() -> argparse.Namespace:
 
 def main() -> None:
     options = parse()
-    options.load = programs.build_go(os.path.abspath("build/bench"), str(pathlib.Path(__file__).parent.parent / "kubernetes/load"), "kubernetes-load")
-    processes.end_on_signals(24 * PHASE_SECONDS)
+    systems.build_etcdload()
+    processes.end_on_signals(options.rounds * 24 * STEP_SECONDS)
     if options.scale:
         return print(scale.table(options))
-    with tempfile.TemporaryDirectory(prefix="conclave-bench-", dir=options.directory) as name:
-        directory, theirs = pathlib.Path(name), {}
-        with conclave.Conclave(name, options.programs, ["--quota-bytes", "16GiB"], http=True) as cluster:
-            ours = Trial(cluster, options, directory).measure()
-        os.sync()
-        ours["copy and flush as many bytes, s"] = seconds_of(lambda: run("dd", f"if={name}/own.snapshot", f"of={name}/copy", "bs=4M", "conv=fsync"))
-        if options.etcd:
-            print(run(options.etcd, "--version").partition("\n")[0])
-            with etcd.Etcd(name, options.etcd) as peer:
-                theirs = Trial(peer, options, directory).measure()
-        print(table(ours, theirs))
+    if options.etcd:
+        print("etcd", systems.etcd_version(options.etcd))
+    print(common.comparison("", common.alternate(systems.names(options), options.rounds, lambda name: measure(name, options))))
 
 
 if __name__ == "__main__":
-    try:
-        main()
-    except (Failure, programs.BuildFailed, processes.Interrupted) as failure:
-        sys.exit(f"bench recovery: {failure}")
+    common.run_main(main)

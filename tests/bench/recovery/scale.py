@@ -4,13 +4,13 @@ import contextlib
 import os
 import pathlib
 import shutil
-import sys
 from collections.abc import Callable
 
 from harness import MemberGroup, processes, wait_for
 
+from ..common import STEP_SECONDS, Figures, alternate, comparison, run, say, seconds_of
+from ..kubernetes import load_command
 from ..memory import cap
-from .timing import PHASE_SECONDS, Figures, run, seconds_of
 
 
 def mebibytes_read() -> int:
@@ -35,11 +35,11 @@ def measure(options: argparse.Namespace, objects: int) -> Figures:
         drop_from_cache(group.directory)
         before = mebibytes_read()
         found[f"{what}, s"] = seconds_of(work)
-        print(f"  {objects} values: {what}: {found[f'{what}, s']:.1f} s, {mebibytes_read() - before} MiB read from disk", file=sys.stderr, flush=True)
+        say(f"  {objects} values: {what}: {found[f'{what}, s']:.1f} s, {mebibytes_read() - before} MiB read from disk")
 
     def start_and_read(name: str) -> None:
         group.launch(name)
-        wait_for("a read", lambda: group[name].check_runs() and '"true"' in group[name].get("/health")[1], PHASE_SECONDS, OSError)
+        wait_for("a read", lambda: group[name].check_runs() and '"true"' in group[name].get("/health")[1], STEP_SECONDS, OSError)
 
     limit = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") * 15 // 16
     with cap.capped(limit) as (enter_cap, _), MemberGroup(options.programs, ["--quota-bytes", "16GiB"], parent=options.directory) as group:
@@ -47,7 +47,7 @@ def measure(options: argparse.Namespace, objects: int) -> Figures:
         first = group.add("n1")
         start_and_read("n1")
         address = first.url.removeprefix("http://")
-        run(options.load, "--endpoints", address, "--objects", objects, "--value-size", options.size, "--phase", "fill")
+        run(*load_command(address, objects, options.size, "fill"))
         group.kill(first)
         note("kill -9 to the first read", lambda: start_and_read("n1"))
         target = group.directory / "restored"
@@ -68,6 +68,5 @@ def measure(options: argparse.Namespace, objects: int) -> Figures:
 
 
 def table(options: argparse.Namespace) -> str:
-    small, large = measure(options, options.objects), measure(options, 10 * options.objects)
-    rows = [f"| {name} | {value:,.1f} | {large[name]:,.1f} | {large[name] / value:.1f} |" for name, value in small.items()]
-    return "\n".join([f"| | {options.objects:,} values | ten times as many | ratio |", "|---|---:|---:|---:|", *rows])
+    found = alternate([options.objects, 10 * options.objects], options.rounds, lambda objects: measure(options, objects))
+    return comparison("", {f"{objects:,} values": found[objects] for objects in reversed(found)})

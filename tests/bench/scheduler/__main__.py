@@ -5,24 +5,19 @@ Assign is the time from a submission or report until the store confirms the assi
 possible. Turnaround is the time from the end of a run until the next run starts in its slot. The
 cost of an agent comes from the members' counters, idle and under load.
 """
-import argparse
-import contextlib
 import json
 import statistics
 import subprocess
-import sys
-import tempfile
-from typing import Iterator
 
 from harness import Failure, processes
 
-from ..compare import conclave
+from .. import common, systems
 
 COUNTED = {"requests": "conclave_requests_total", "commands": "conclave_commands_proposed_total", "revision": "conclave_revision",
            "events": "conclave_watch_events_total"}
 
 
-class WithMetrics(conclave.Conclave):
+class WithMetrics(systems.Conclave):
     fleets = 0
 
     def sums(self):
@@ -34,12 +29,6 @@ class WithMetrics(conclave.Conclave):
                     if name.partition("{")[0] == metric:
                         found[what] = max(found[what], value) if what == "revision" else found[what] + value
         return found
-
-
-@contextlib.contextmanager
-def new_cluster(programs: str) -> Iterator[WithMetrics]:
-    with tempfile.TemporaryDirectory(prefix="conclave-bench-") as directory, WithMetrics(directory, programs, http=True) as members:
-        yield members
 
 
 def run(members, options, agents, jobs, rest):
@@ -87,7 +76,7 @@ def cost(options):
     print("|---|---|---|---|---|---|---|---|")
     for agents in options.fleets:
         # The leases of an earlier fleet would run out while this one rests, and count as its cost.
-        with new_cluster(options.programs) as members:
+        with WithMetrics(None, options.programs, http=True) as members:
             _, spent = run(members, options, agents, options.cost_jobs, options.rest)
         rest = {what: value / options.rest / agents for what, value in spent["rest"].items()}
         work = {what: value / options.cost_jobs for what, value in spent["work"].items()}
@@ -96,9 +85,9 @@ def cost(options):
 
 
 def main():
-    parser = argparse.ArgumentParser(prog="bench scheduler", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--rounds", type=int, default=5, help="Number of rounds (default: %(default)s)")
-    parser.add_argument("--jobs", type=int, default=1000, help="Number of jobs in each round (default: %(default)s)")
+    parser = common.command_line("scheduler", __doc__, "programs")
+    parser.add_argument("--rounds", type=int, default=5, help="Number of rounds; 0 measures only the cost per agent (default: %(default)s)")
+    parser.add_argument("--jobs", type=int, default=1000, help="Number of jobs in each round, a multiple of 100 (default: %(default)s)")
     parser.add_argument("--agents", type=int, default=50, help="Number of agents (default: %(default)s)")
     parser.add_argument("--slots", type=int, default=4, help="Number of slots on each agent (default: %(default)s)")
     parser.add_argument("--work-ms", type=float, default=50, help="Duration of each job, in milliseconds (default: %(default)s)")
@@ -106,19 +95,14 @@ def main():
     parser.add_argument("--fleets", type=int, nargs="*", default=[10, 50, 100],
                         help="Numbers of agents for measuring the cost per agent (default: %(default)s)")
     parser.add_argument("--rest", type=float, default=20, help="Length of the idle measurement, in seconds (default: %(default)s)")
-    parser.add_argument("--cost-jobs", type=int, default=500, help="Number of jobs for measuring the cost per agent (default: %(default)s)")
-    parser.add_argument("--programs", default="build/bin", help="Directory of conclave's programs (default: %(default)s)")
+    parser.add_argument("--cost-jobs", type=int, default=500, help="Number of jobs for measuring the cost per agent, a multiple of 100 (default: %(default)s)")
     options = parser.parse_args()
     processes.end_on_signals(options.rounds * 150 + len(options.fleets) * (options.rest + 150) + 60)
     if options.rounds > 0:
-        with new_cluster(options.programs) as members:
+        with WithMetrics(None, options.programs, http=True) as members:
             speed(members, options)
     cost(options)
-    return 0
 
 
 if __name__ == "__main__":
-    try:
-        sys.exit(main())
-    except (processes.Interrupted, Failure) as why:
-        sys.exit(f"bench scheduler: {why}")
+    common.run_main(main)

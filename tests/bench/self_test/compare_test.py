@@ -8,7 +8,8 @@ import types
 import unittest
 import xml.dom.minidom
 
-from bench.compare import chart, conclave, floors, longer, plan as plans, results, sampling, summary, table
+from bench import common, systems
+from bench.compare import chart, floors, longer, plan as plans, results, sampling, summary, table
 from harness import free_ports, processes, wait_for
 
 FLOORS = {"flush_1": {"per_second": 4000, "p50_us": 250, "p99_us": 400}, "flush_3": {"per_second": 2000, "p50_us": 480, "p99_us": 900},
@@ -30,9 +31,9 @@ def round_of(*runs, failures=None):
 
 class Plans(unittest.TestCase):
     def test_each_system_is_first_in_turn(self):
-        firsts = [plans.order(plans.SYSTEMS, number)[0] for number in range(4)]
+        firsts = [common.order(plans.SYSTEMS, number)[0] for number in range(4)]
         self.assertEqual(firsts, ["conclave", "etcd", "zookeeper", "conclave"])
-        self.assertEqual(sorted(plans.order(plans.SYSTEMS, 2)), sorted(plans.SYSTEMS))
+        self.assertEqual(sorted(common.order(plans.SYSTEMS, 2)), sorted(plans.SYSTEMS))
 
     def test_names_of_cases_are_unique(self):
         names = [case.name for case in plans.FULL]
@@ -167,6 +168,17 @@ class Texts(unittest.TestCase):
         for part in ("8.0x (8.0-8.0)", "2 cores", "1.50 s", "1 / 2 / 3 MiB", "no leader"):
             self.assertIn(part, text)
 
+    def test_a_comparison_alternates_and_takes_ratios_within_rounds(self) -> None:
+        values = iter([800, 100, 20, 80, 300, 50])
+        found = common.alternate(["conclave", "etcd"], 3, lambda _: {"rate": next(values)})
+        self.assertIn("| 300 (80 to 800) | 50.0 (20.0 to 100.0) | 6.00 (4.00 to 8.00) |", common.comparison("", found))
+
+    def test_appended_elections_show_their_range_and_keep_the_floors(self) -> None:
+        elections = [{"floors": {}, "runs": [report("etcd", 1, case="recover-8", p50_us=took)]} for took in (1e6, 3e6, 1.5e6)]
+        text = table.render({**self.found, "rounds": self.found["rounds"] + elections})
+        self.assertIn("1,500 (1,000 to 3,000)", text)
+        self.assertIn("round trip over loopback", text)
+
     def test_no_results_are_no_error(self):
         self.assertEqual(table.render(results.empty()), "")
         xml.dom.minidom.parseString(chart.render(results.empty()))
@@ -211,7 +223,7 @@ class Processes(unittest.TestCase):
         self.assertEqual(stubborn.returncode, -signal.SIGKILL)
 
     def test_members_find_programs_that_were_named_by_a_relative_path(self):
-        cluster = conclave.Conclave(None, "build/bin")
+        cluster = systems.Conclave(None, "build/bin")
         self.addCleanup(cluster.close)
         self.assertEqual(cluster.program("conclaved"), os.path.join(os.getcwd(), "build/bin/conclaved"))
 

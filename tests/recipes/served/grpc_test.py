@@ -6,7 +6,7 @@ import random
 import subprocess
 
 from harness import Cluster, TestCase, main, processes, resident, wait_for
-from harness.golang import build_recipes_caller
+from harness.golang import build_go_program
 
 ROUNDS = int(os.environ.get("ROUNDS", "60"))
 
@@ -14,7 +14,7 @@ ROUNDS = int(os.environ.get("ROUNDS", "60"))
 class Grpc(TestCase):
     def setUp(self):
         super().setUp()
-        self.caller = build_recipes_caller("tests/recipes/served/go", self.folder / "caller")
+        self.caller = build_go_program("tests/recipes/served/go", self.folder / "caller")
         self.cluster = self.own(Cluster(self.programs))
         self.cluster.start()
         self.cluster.await_ready()

@@ -1,8 +1,7 @@
-"""Builds Go programs that call the served recipes, from Debian's packages."""
+"""Builds Go programs that use etcd's client or the served recipes, from Debian's packages."""
 import os
 import pathlib
 import subprocess
-import tempfile
 
 from .checks import require, skip
 
@@ -16,15 +15,16 @@ def module_environment(build: pathlib.Path) -> dict[str, str]:
             "GOPATH": str(build / "client_programs/gopath")}
 
 
-def build_recipes_caller(folder: str, program: pathlib.Path) -> pathlib.Path:
-    """`folder` is relative to the source tree."""
+def build_go_program(folder: str, program: pathlib.Path) -> pathlib.Path:
+    """`folder` is relative to the source tree, and `program` is absolute."""
     require("go", "protoc")
     if not (DEBIAN / "src/go.etcd.io/etcd/clientv3").is_dir():
         skip("the Go programs need the client of etcd 3.4, from golang-etcd-server-dev of Debian 12")
     require("protoc-gen-go")
-    with tempfile.TemporaryDirectory() as generated:
-        os.mkdir(f"{generated}/src")
-        subprocess.run(["protoc", f"--go_out=plugins=grpc:{generated}/src", "recipes.proto"], cwd=TREE / "server/gateway/messages/conclave", check=True)
-        environment = {**os.environ, "GOPATH": f"{generated}:{DEBIAN}", "GO111MODULE": "off", "GOFLAGS": ""}
-        subprocess.run(["go", "build", "-o", program, "."], cwd=TREE / folder, env=environment, timeout=900, check=True)
+    # Go's cache goes by the path of a source, so a temporary folder would make it compile and link each time.
+    generated = program.with_suffix(".generated")
+    (generated / "src").mkdir(parents=True, exist_ok=True)
+    subprocess.run(["protoc", f"--go_out=plugins=grpc:{generated}/src", "recipes.proto"], cwd=TREE / "server/gateway/messages/conclave", check=True)
+    environment = {**os.environ, "GOPATH": f"{generated}:{DEBIAN}", "GO111MODULE": "off", "GOFLAGS": ""}
+    subprocess.run(["go", "build", "-o", program, "."], cwd=TREE / folder, env=environment, timeout=900, check=True)
     return program

@@ -1,4 +1,4 @@
-// A caller of the served recipes: main MODE ENDPOINTS NUMBER, where MODE is work (see grpc_test.py), crowd, handoff or etcd-handoff.
+// A caller of the served recipes: main MODE ENDPOINTS NUMBER, where MODE is work (see grpc_test.py) or crowd.
 package main
 
 import (
@@ -9,14 +9,12 @@ import (
 	"os"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	recipes "conclave/recipes/v1"
 
 	"go.etcd.io/etcd/clientv3"
 	"go.etcd.io/etcd/clientv3/concurrency"
-	"go.etcd.io/etcd/etcdserver/api/v3lock/v3lockpb"
 	pb "go.etcd.io/etcd/etcdserver/etcdserverpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -82,32 +80,6 @@ func crowd(callers int) {
 	must(io.Copy(io.Discard, os.Stdin))
 }
 
-// handoff prints how often a second one lock changes hands among so many callers.
-func handoff(callers int, ofEtcd bool) {
-	var turns atomic.Int64
-	name := strconv.Itoa(os.Getpid())
-	for caller := 0; caller < callers; caller++ {
-		connection, lease := connect()
-		service, etcd := recipes.NewRecipesClient(connection), v3lockpb.NewLockClient(connection)
-		go func() {
-			for turn := 0; ; turn++ {
-				if ofEtcd {
-					key := must(etcd.Lock(background, &v3lockpb.LockRequest{Name: []byte(name), Lease: lease})).Key
-					must(etcd.Unlock(background, &v3lockpb.UnlockRequest{Key: key}))
-				} else {
-					hold := must(service.AcquireLock(background, &recipes.AcquireRequest{Name: name, Lease: lease, RequestId: strconv.Itoa(turn)}))
-					must(service.ReleaseLock(background, &recipes.ReleaseRequest{Name: name, Guard: hold.Guard}))
-				}
-				turns.Add(1)
-			}
-		}()
-	}
-	const seconds = 3
-	before := turns.Load()
-	time.Sleep(seconds * time.Second)
-	fmt.Println((turns.Load() - before) / seconds)
-}
-
 func main() {
 	switch number := must(strconv.Atoi(os.Args[3])); os.Args[1] {
 	case "work":
@@ -115,6 +87,6 @@ func main() {
 	case "crowd":
 		crowd(number)
 	default:
-		handoff(number, os.Args[1] == "etcd-handoff")
+		log.Fatal("unknown mode ", os.Args[1])
 	}
 }

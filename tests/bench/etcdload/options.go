@@ -33,6 +33,11 @@ type Options struct {
 	timeout      time.Duration
 	pids         []int
 	fill         bool
+	changes      int
+	roles        string
+	pause        time.Duration
+	etcdLock     bool
+	keepAlive    bool  // ping the member, to notice a dead connection
 	operations   int64 // ends a run of a known length, such as fill
 }
 
@@ -56,6 +61,10 @@ func declare(set *flag.FlagSet, o *Options) {
 	set.IntVar(&o.idleWatches, "idle-watches", 0, "Number of extra watches on keys that never change")
 	set.IntVar(&o.leases, "leases", 100000, "Number of leases (lease-renew)")
 	set.IntVar(&o.page, "page", 1000, "Keys per page (range)")
+	set.IntVar(&o.changes, "changes", 50000, "Number of changes since the listed revision (kubernetes-past)")
+	set.StringVar(&o.roles, "roles", "LFGHI", "One letter for each endpoint, which names it in the records (failures-steady)")
+	set.DurationVar(&o.pause, "pause", 0, "Time for which a lock is held or a worker waits, such as 20ms (served-*)")
+	set.BoolVar(&o.etcdLock, "etcd-lock", false, "Use etcd's Lock service instead of conclave's (served-*)")
 	set.Int64Var(&o.seed, "seed", 1, "Seed of the random number generator")
 	set.StringVar(&o.prefix, "prefix", "bench/", "Prefix of all keys that the benchmark writes")
 }

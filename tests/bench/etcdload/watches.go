@@ -33,31 +33,10 @@ func openWatch(client *clientv3.Client, key string) (clientv3.WatchChan, error) 
 }
 
 // openWatches opens them in parallel, spread over the connections.
-func (l *Load) openWatches(number int, key func(i int) string) ([]clientv3.WatchChan, error) {
+func (l *Load) openWatches(number int, key func(i int) string) []clientv3.WatchChan {
 	channels := make([]clientv3.WatchChan, number)
-	failures := make([]error, len(l.connections))
-	var group sync.WaitGroup
-	for c := range l.connections {
-		group.Add(1)
-		go func(c int) {
-			defer group.Done()
-			for i := c; i < number && failures[c] == nil; i += len(l.connections) {
-				channels[i], failures[c] = openWatch(l.connections[c], key(i))
-			}
-		}(c)
-	}
-	group.Wait()
-	for _, err := range failures {
-		if err != nil {
-			return nil, err
-		}
-	}
-	return channels, nil
-}
-
-func (l *Load) openIdleWatches() error {
-	_, err := l.openWatches(l.options.idleWatches, func(i int) string { return fmt.Sprintf("idle/%d", i) })
-	return err
+	inParallel(number, len(l.connections), func(i int) { channels[i] = must(openWatch(l.connections[i%len(l.connections)], key(i))) })
+	return channels
 }
 
 // Broadcast is one writer and the watchers of its key.
@@ -115,10 +94,7 @@ func (b *Broadcast) await(writes int64, deadline time.Time) bool {
 func watch(l *Load) (Report, error) {
 	o := l.options
 	b := &Broadcast{options: o, key: o.prefix + "watched", latencies: make([][]time.Duration, o.clients)}
-	channels, err := l.openWatches(o.clients, func(int) string { return b.key })
-	if err != nil {
-		return Report{}, err
-	}
+	channels := l.openWatches(o.clients, func(int) string { return b.key })
 	writer, err := connect(o)
 	if err != nil {
 		return Report{}, err

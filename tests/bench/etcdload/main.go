@@ -1,4 +1,4 @@
-// etcdload drives etcd with its Go client and prints one line of JSON with the same fields as conclave-bench --json.
+// etcdload drives etcd or conclave with etcd's Go client, for all benchmarks.
 package main
 
 import (
@@ -27,10 +27,20 @@ func (l *Load) client(w *Worker) *clientv3.Client { return l.connections[w.numbe
 
 func (l *Load) anyKey(w *Worker) string { return l.options.key(w.random.Intn(l.options.keys)) }
 
+// workloads print one line of JSON with the same fields as conclave-bench --json.
 var workloads = map[string]func(*Load) (Report, error){
 	"fill": fill, "put": put, "put-large": put, "get": get, "get-serializable": getSerializable, "mixed": mixed,
 	"cas": cas, "cas-contended": casContended, "txn": txn,
 	"lease-grant": leaseGrant, "lease-renew": leaseRenew, "lock": lock, "watch": watch, "range": rangeKeys, "recover": recoverWrites,
+}
+
+// scripts are the workloads that conclave-bench lacks. Each opens its own connections and has its own output.
+var scripts = map[string]func(Options){
+	"kubernetes-fill": fillObjects, "kubernetes-list": phase((*Model).timeList), "kubernetes-update": phase((*Model).timeUpdates),
+	"kubernetes-beside": phase((*Model).updateUntilEndOfInput), "kubernetes-past": phase((*Model).pastAndPresent),
+	"failures-fill": fillBulk, "failures-steady": recorded(startSteady), "failures-many": recorded(holdManyLeases),
+	"failures-flood": recorded(startFlood), "failures-list": recorded(startLists),
+	"served-lock": handOverLock, "served-queue": handOverItems, "served-first-lock": holdFirstLock, "served-lock-rate": countHandovers,
 }
 
 var readsKeys = map[string]bool{"get": true, "get-serializable": true, "mixed": true, "range": true}
@@ -38,6 +48,9 @@ var readsKeys = map[string]bool{"get": true, "get-serializable": true, "mixed": 
 func workloadNames() []string {
 	var names []string
 	for name := range workloads {
+		names = append(names, name)
+	}
+	for name := range scripts {
 		names = append(names, name)
 	}
 	sort.Strings(names)
@@ -48,6 +61,9 @@ func connect(o Options) (*clientv3.Client, error) {
 	quiet := zap.NewProductionConfig()
 	quiet.Level = zap.NewAtomicLevelAt(zap.FatalLevel) // errors are counted and reported
 	config := clientv3.Config{Endpoints: o.endpoints, DialTimeout: dialTimeout, LogConfig: &quiet}
+	if o.keepAlive {
+		config.DialKeepAliveTime, config.DialKeepAliveTimeout = 10*time.Second, 3*time.Second
+	}
 	if o.caFile != "" {
 		var err error
 		if config.TLS, err = (transport.TLSInfo{TrustedCAFile: o.caFile}).ClientConfig(); err != nil {
@@ -85,6 +101,10 @@ func start(arguments []string) error {
 	if err != nil {
 		return err
 	}
+	if script, known := scripts[o.workload]; known {
+		script(o)
+		return nil
+	}
 	workload, known := workloads[o.workload]
 	if !known {
 		return fmt.Errorf("unknown workload %q", o.workload)
@@ -98,9 +118,7 @@ func start(arguments []string) error {
 			return err
 		}
 	}
-	if err := load.openIdleWatches(); err != nil {
-		return err
-	}
+	load.openWatches(o.idleWatches, func(i int) string { return fmt.Sprintf("idle/%d", i) })
 	report, err := workload(load)
 	if err != nil {
 		return err

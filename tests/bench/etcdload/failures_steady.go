@@ -1,4 +1,5 @@
-// The light load that runs in every scenario.
+// The light load that runs in every failure scenario: writes, reads, a watch and leases at each member, and holders that know all members.
+
 package main
 
 import (
@@ -17,29 +18,36 @@ const (
 	requestTimeout  = 5 * time.Second
 )
 
-func startSteady(members []member, leases int) {
-	var endpoints []string
-	for _, at := range members {
-		endpoints = append(endpoints, at.endpoint)
-		for i := 0; i < leases; i++ {
+// A member has a client that knows no other endpoint.
+type member struct {
+	role   string
+	client *clientv3.Client
+}
+
+func startSteady(o Options) {
+	var members []member
+	for index := range o.endpoints {
+		at := member{o.roles[index : index+1], dial(o, index)}
+		members = append(members, at)
+		for i := 0; i < o.leases; i++ {
 			holdLease(at.role, at.client, shortestTTL+i)
 		}
-		go watch(at)
+		go recordEvents(at)
 		go writeAndRead(at)
 	}
-	for i := 0; i < 2*leases; i++ {
+	for i := 0; i < 2*o.leases; i++ {
 		// A client learns of the other members only once its stream is open, so that the streams are spread evenly.
-		client := dial(endpoints[i%len(endpoints)])
+		client := dial(o, i%len(members))
 		holdLease("any", client, shortestTTL+i/2)
 		time.Sleep(30 * time.Millisecond)
-		time.AfterFunc(time.Second, func() { client.SetEndpoints(endpoints...) })
+		time.AfterFunc(time.Second, func() { client.SetEndpoints(o.endpoints...) })
 	}
-	for i := 0; i < leases; i++ {
+	for i := 0; i < o.leases; i++ {
 		go renewInTurn(members, i, grant("rotating", members[0].client, shortestTTL+i))
 	}
 }
 
-func watch(at member) {
+func recordEvents(at member) {
 	for response := range at.client.Watch(background, "w/"+at.role, clientv3.WithPrefix(), clientv3.WithRev(1)) {
 		for _, event := range response.Events {
 			record("event", at.role, now(), "", string(event.Kv.Key))

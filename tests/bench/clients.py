@@ -3,17 +3,17 @@
 Each request takes a lock of its own, reads a key and writes it. The program also leads an election, which it must not lose.
 Needs root, for the control group.
 """
-import argparse
+import itertools
 import os
 import pathlib
-import statistics
 import time
 
 from drivers import Driver
 from harness import Certificates, Cluster, Group, Process, processes
 from stage import driver_command
 
-from ..memory.cap import ROOT, own_group
+from . import common
+from .memory.cap import ROOT, own_group
 
 LANGUAGES = ("python", "go", "js")
 PERIOD_MICROSECONDS = 100_000  # the kernel's default
@@ -31,8 +31,7 @@ def accepted(cluster: Cluster) -> float:
     return sum(member.metrics()["conclave_http_connections_total"] for member in cluster.members)
 
 
-def measure(driver: Driver, cluster: Cluster, ca: str, limit: pathlib.Path, calls: int) -> tuple[float, float]:
-    """Requests a second, and new HTTP connections."""
+def measure(driver: Driver, cluster: Cluster, ca: str, limit: pathlib.Path, calls: int) -> common.Figures:
     driver.start()
     try:
         endpoints = cluster.endpoints() if driver.is_native else cluster.http_endpoints()
@@ -43,16 +42,15 @@ def measure(driver: Driver, cluster: Cluster, ca: str, limit: pathlib.Path, call
         driver.send("burst", name=driver.name, count=calls, slots=calls).wait(timeout=600)
         rate = calls / (time.monotonic() - began)
         assert leader.send("held")["held"], f"{driver.name} has lost its leadership"
-        return rate, accepted(cluster) - before - len(cluster.members)  # the metrics take one each
+        return {"rate": rate, "connections": accepted(cluster) - before - len(cluster.members)}  # the metrics take one each
     finally:
         driver.finish()
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser("./dev bench clients", description=__doc__)
+    parser = common.command_line("clients", __doc__, rounds=5)
     parser.add_argument("--calls", type=int, default=1000, help="Requests at once (default: %(default)s)")
     parser.add_argument("--share", type=float, default=0.25, help="The program's share of one core (default: %(default)s)")
-    parser.add_argument("--rounds", type=int, default=5, help="Number of rounds, each with new programs (default: %(default)s)")
     options = parser.parse_args()
     processes.end_on_signals(3600)
     build, limit = pathlib.Path("build").resolve(), make_limit(options.share)
@@ -61,17 +59,17 @@ def main() -> None:
             files = Certificates(group.directory, "member")
             cluster = Cluster(build / "bin", flags=files.member_flags("member"))
             cluster.tls = files.client_context()
+            commands, numbers = {name: driver_command(name, build, False) for name in LANGUAGES}, itertools.count()
             with cluster:
-                rounds = [{name: measure(Driver(group, f"{name}-{number}", driver_command(name, build, False), name), cluster, files.ca, limit, options.calls)
-                           for name in LANGUAGES} for number in range(options.rounds)]
+                found = common.alternate(LANGUAGES, options.rounds, lambda name: measure(
+                    Driver(group, f"{name}-{next(numbers)}", commands[name], name), cluster, files.ca, limit, options.calls))
     finally:
         limit.rmdir()
-    print("| client | requests a second | of Python's rate | most new connections |\n|---|---:|---:|---:|")
-    for name in LANGUAGES:
-        ratios = [one[name][0] / one["python"][0] for one in rounds]
-        print(f"| {name} | {statistics.median(one[name][0] for one in rounds):,.0f} "
-              f"| {statistics.median(ratios):.2f} ({min(ratios):.2f} to {max(ratios):.2f}) | {max(one[name][1] for one in rounds):.0f} |")
+    rates = {name: common.column(rounds, "rate") for name, rounds in found.items()}
+    rows = [[name, common.spread(rates[name]), common.spread(common.ratios(rates[name], rates["python"])),
+             f"{max(common.column(found[name], 'connections')):.0f}"] for name in LANGUAGES]
+    print(common.table(["client", "requests a second", "times Python's rate", "most new connections"], rows))
 
 
 if __name__ == "__main__":
-    main()
+    common.run_main(main)

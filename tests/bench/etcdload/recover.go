@@ -33,12 +33,13 @@ func recoverWrites(l *Load) (Report, error) {
 	if err != nil {
 		return Report{}, err
 	}
-	var killed, back int64 // nanoseconds since 1970
+	var killed int64 // nanoseconds since 1970
+	back := make(chan time.Duration)
 	time.AfterFunc(l.options.warmUp, func() {
 		atomic.StoreInt64(&killed, time.Now().UnixNano())
 		syscall.Kill(pid, syscall.SIGKILL)
 	})
-	report := measure(l.options, newWorkers(l.options), func(parent context.Context, w *Worker) error {
+	go measure(l.options, newWorkers(l.options), func(parent context.Context, w *Worker) error {
 		ctx, cancel := context.WithTimeout(parent, tryTimeout)
 		defer cancel()
 		begin := time.Now().UnixNano()
@@ -48,13 +49,18 @@ func recoverWrites(l *Load) (Report, error) {
 			return err
 		}
 		if kill := atomic.LoadInt64(&killed); kill > 0 && begin > kill+int64(dying) {
-			atomic.CompareAndSwapInt64(&back, 0, time.Now().UnixNano())
+			back <- time.Since(time.Unix(0, kill))
 		}
 		return nil
 	})
-	if back == 0 {
+	// The program ends at the first acknowledgement, so that many elections take little time.
+	report := newReport(l.options)
+	select {
+	case took := <-back:
+		report.setLatencies([]time.Duration{took})
+		report.setTotals(took, 1)
+		return report, nil
+	case <-time.After(l.options.warmUp + l.options.duration):
 		return report, errors.New("no write was acknowledged after the kill")
 	}
-	report.setLatencies([]time.Duration{time.Duration(back - killed)})
-	return report, nil
 }
