@@ -22,13 +22,13 @@ int wait_while_held(const Events& events, const std::function<milliseconds()>& c
 }
 
 /// A command may end because its write was refused, before the watch reports the loss. A slow cluster gets as long to answer as
-/// the hold is certain.
-bool is_fenced(Session& session, const Held& held) {
+/// the hold is certain. Without an answer, as when the loss is known already, the hold's own state decides.
+bool is_lost(Session& session, const Held& held) {
   CallOptions call{held.certain_for(), held.more_guards};
   call.guards.insert(call.guards.begin(), held.guard);
   call.guards.resize(std::min<std::size_t>(call.guards.size(), 16));  // the most that a request carries
   const auto found = session.client().get(held.guard.key, {.keys_only = true}, call);
-  return !found && found.error().code == Errc::fenced;
+  return !found && (found.error().code == Errc::fenced || held.certain_for() <= milliseconds::zero());
 }
 
 int lost(const Held& held) {
@@ -151,7 +151,7 @@ int run_held(Session& session, const EventsPtr& events, const Held& held, const 
     const Ended ended = run_command_under(events, held, {command, {}, {}}, grace);
     code = ended.code;
     was_asked_to_end = ended.asked != 0;
-    was_lost = ended.lost || (ended.could_run && is_fenced(session, held));
+    was_lost = ended.lost || (ended.could_run && is_lost(session, held));
   }
   if (may_retry != nullptr) *may_retry = was_lost && !was_asked_to_end;
   // When it is lost there is nothing to give back, or nobody who answers; what may be left goes with the lease.

@@ -108,6 +108,12 @@ class Recipes(Bench):
         twice = f"test -e second && exit 7; touch second; {depose}"
         self.assertEqual(self.shell(f"conclavectl elect brief me --repeat -- sh -c '{twice}'").returncode, 7)
 
+    def test_a_loss_counts_if_the_end_of_the_command_is_noticed_first(self):
+        holder = self.start("lock", "paused", "--ttl", "3s", "--", "sh", "-c", "kill -STOP $PPID; echo >ran", stderr=subprocess.DEVNULL)
+        wait_for("the end of the lease", lambda: self.text("ran") and not self.out("get", "--prefix", "/conclave/lock/paused/"))
+        holder.send_signal(signal.SIGCONT)
+        self.assertEqual(holder.wait(30), 1)
+
     def test_processes_that_end_while_proc_is_read_do_not_end_the_holder(self):
         """Each signal that is passed on makes conclavectl read /proc, where reading fails for a process that has just ended."""
         churn = "for i in $(seq 3000); do : & kill -CONT $PPID; done; wait"
