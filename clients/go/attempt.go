@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -19,6 +20,7 @@ type attempt struct {
 	link      *link
 	calls     *link // of the same member
 	token     string
+	isFirst   bool
 	limit     time.Duration // for a response that needs no wait
 	makeRoom  func()        // lets another request through the gate
 
@@ -51,7 +53,12 @@ func (a *attempt) run(ctx context.Context, response any) *failure {
 		return &failure{kind: ErrInvalid, code: codeInvalid, text: err.Error()}
 	}
 	defer a.watch(ctx, cancel, a.limit+time.Duration(post.ContentLength/slowBytesPerSecond)*time.Second)()
-	t, f := a.transport, a.exchange(post, response)
+	var once sync.Once
+	t, f := a.transport, a.exchange(post, response, func() {
+		if a.lasts() {
+			once.Do(func() { go a.takeTurn(ctx, cancel) })
+		}
+	})
 	if f == nil || f.outdated || f.kind != ErrUnavailable && !f.broken || f.cause == "unsupported" && a.canDoWithout() {
 		return f
 	}
@@ -104,12 +111,22 @@ func (a *attempt) watch(ctx context.Context, cancel func(), limit time.Duration)
 	}
 }
 
-func (a *attempt) exchange(post *http.Request, response any) *failure {
-	reply, sent, err := a.link.roundTrip(post, func() {
-		if a.lasts() {
-			time.AfterFunc(newWaitTime, a.makeRoom)
-		}
-	})
+// takeTurn cancels a wait or a stream at the end of its turn, unless it may stay open.
+func (a *attempt) takeTurn(ctx context.Context, cancel func()) {
+	if t := a.transport; t.rotates.Load() {
+		end := time.AfterFunc(turnTime, cancel)
+		defer t.rotations[a.waits].lasting.enter(ctx)()
+		end.Stop()
+	}
+	if a.isFirst {
+		sleep(ctx, newWaitTime)
+	}
+	a.makeRoom()
+	<-ctx.Done()
+}
+
+func (a *attempt) exchange(post *http.Request, response any, connected func()) *failure {
+	reply, sent, err := a.link.roundTrip(post, connected)
 	if err != nil {
 		return connectionFailure(err, sent)
 	}

@@ -61,6 +61,7 @@ func (l *link) roundTrip(r *http.Request, connected func()) (_ *http.Response, s
 	})))
 	if err == nil {
 		l.transport.http1.Store(response.ProtoMajor == 1)
+		l.transport.rotates.Store(response.ProtoMajor == 1 || response.Header.Get("Server")+response.Header.Get("Via") != "") // no member sends these
 	}
 	return response, hasConnection.Load(), err
 }

@@ -32,6 +32,18 @@ const (
 	newWaitTime   = 250 * time.Millisecond
 )
 
+// Without HTTP/2, or behind a proxy, each wait takes a connection, and a proxy that has none left blocks the renewals. So only so many
+// waits, and as many streams, stay open. The others take turns, which costs them no place in the cluster's order.
+const (
+	lastingMax = 48
+	turnsMax   = 32
+	turnTime   = time.Second
+)
+
+type rotation struct{ turns, lasting gate }
+
+func newRotation() rotation { return rotation{make(gate, turnsMax), make(gate, lastingMax)} }
+
 type object = map[string]any
 
 type request struct {
@@ -60,7 +72,9 @@ type transport struct {
 	token       chan string   // holds the login token, or ""; empty during a login
 	silences    atomic.Int64  // how often a response was late
 	http1       atomic.Bool   // the protocol of the last response
+	rotates     atomic.Bool   // the last response came over HTTP/1.1 or from a proxy
 	gates       map[gateKind]gate
+	rotations   map[bool]rotation      // by request.waits, so that a burst of waits delays no stream
 	trouble     atomic.Pointer[string] // the last failure, unless a request has succeeded since
 
 	opening gate // guards session
@@ -80,7 +94,7 @@ func newTransport(config Config, credentials *credentials, endpoints string) (*t
 		opening: make(gate, 1), session: &session{}, gates: map[gateKind]gate{
 			{true, false}: make(gate, http1Requests), {true, true}: make(gate, http1Requests),
 			{false, false}: make(gate, http2Requests), {false, true}: make(gate, http2Requests),
-		}}
+		}, rotations: map[bool]rotation{true: newRotation(), false: newRotation()}}
 	t.token <- ""
 	t.timelines.failed = map[int]lineage{}
 	t.silentAfter = shorter(config.TTL/6, attemptMax)
@@ -116,7 +130,7 @@ func (r *request) canDoWithout() bool {
 
 // begin waits until the request may be sent.
 func (t *transport) begin(ctx context.Context, r *request, isFirst bool) *attempt {
-	a, purpose := &attempt{request: r, makeRoom: func() {}}, forCalls
+	a, purpose := &attempt{request: r, isFirst: isFirst, makeRoom: func() {}}, forCalls
 	if r.path == renewalPath || r.path == loginPath { // a renewal may need the login
 		purpose = forRenewals
 	} else if isFirst || !r.lasts() {
@@ -124,6 +138,8 @@ func (t *transport) begin(ctx context.Context, r *request, isFirst bool) *attemp
 		if r.lasts() { // behind the calls of earlier holders, which would otherwise pile up and time out
 			t.gates[gateKind{t.http1.Load(), false}].enter(ctx)()
 		}
+	} else if t.rotates.Load() {
+		a.makeRoom = t.rotations[r.waits].turns.enter(ctx)
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -35,6 +35,13 @@ const FAILED_PRECONDITION = 9;
 const HTTP1_REQUESTS = 32;
 const HTTP2_REQUESTS = 100;
 const NEW_WAIT_MS = 250;
+// Without HTTP/2, or behind a proxy, each wait takes a connection, and a proxy that has none left blocks the renewals. So only so
+// many waits, and as many streams, stay open. The others take turns, which costs them no place in the cluster's order.
+const LASTING_MAX = 48;
+const TURNS_MAX = 32;
+const TURN_MS = 1000;
+
+const newRotation = () => ({ turns: new Gate(() => TURNS_MAX), lasting: new Gate(() => LASTING_MAX) });
 
 /**
  * A renewal may need a login, so that does not queue either.
@@ -53,6 +60,9 @@ export class Cluster {
   #requestsMax = HTTP1_REQUESTS;
   #calls = new Gate(() => this.#requestsMax);
   #newWaits = new Gate(() => this.#requestsMax);
+  #rotates = true;
+  #waits = newRotation();
+  #streams = newRotation();
   /** @type {string | undefined} The last failure, unless a request has succeeded since. */
   trouble;
   /** How often a response was late. Such a member may still have requests that it applies much later. */
@@ -100,8 +110,8 @@ export class Cluster {
     if (!call.background) scope.keepProcessRunning();
     try {
       for (let failures = 0, silences = this.silences, isFirst = true; ; isFirst = false) {
-        const isGated = lasts ? isFirst : !isUrgent(path);
-        const place = isGated ? await (lasts ? this.#newWaits : this.#calls).enter(scope) : undefined;
+        const gate = isUrgent(path) ? undefined : this.#gateFor(call, isFirst);
+        const place = gate && (await gate.enter(scope));
         // A new wait goes behind the calls of earlier holders, which would otherwise pile up and time out.
         if (lasts && isFirst) (await this.#calls.enter(scope)).end();
         scope.throwIfEnded();
@@ -111,7 +121,8 @@ export class Cluster {
         // When all members are slow, only a longer limit lets an attempt finish.
         const rounds = Math.floor(Math.min(failures, this.silences - silences) / this.#members.length);
         try {
-          return await this.#attempt({ member, path, json, scope, place, limitMs: this.settings.attemptMs * 2 ** rounds }, call);
+          const limitMs = this.settings.attemptMs * 2 ** rounds;
+          return await this.#attempt({ member, path, json, scope, place, limitMs, isFirst }, call);
         } catch (failure) {
           place?.end();
           if (!(failure instanceof AttemptError)) throw failure;
@@ -151,7 +162,28 @@ export class Cluster {
     for (const member of this.#members) member.close();
   }
 
-  /** @typedef {{ member: Member, path: string, json: string, scope: Scope, place?: Scope, limitMs: number }} Attempt */
+  /** @typedef {{ member: Member, path: string, json: string, scope: Scope, place?: Scope, limitMs: number, isFirst: boolean }} Attempt */
+
+  /** @param {Call} call @param {boolean} isFirst */
+  #gateFor({ waits, onResult }, isFirst) {
+    if (!waits && !onResult) return this.#calls;
+    if (isFirst) return this.#newWaits;
+    return this.#rotates ? (waits ? this.#waits : this.#streams).turns : undefined;
+  }
+
+  /**
+   * Closes a wait or a stream at the end of its turn, unless it may stay open.
+   * @param {Attempt} attempt @param {Scope} request @param {Gate} lasting
+   */
+  async #takeTurn({ place, isFirst }, request, lasting) {
+    if (this.#rotates) {
+      const end = request.after(TURN_MS, () => request.end("reopen"));
+      await lasting.enter(request);
+      clearTimeout(end);
+    }
+    if (isFirst) place?.after(NEW_WAIT_MS, () => place.end());
+    else place?.end();
+  }
 
   /** @param {Attempt} attempt @param {Call} call */
   async #attempt(attempt, call) {
@@ -183,7 +215,8 @@ export class Cluster {
   }
 
   /** @param {Attempt} attempt @param {Record<string, string>} headers @param {Call} call */
-  async #send({ member, path, json, scope: parent, place, limitMs }, headers, { waits, onResult, onSlow, probe }) {
+  async #send(attempt, headers, { waits, onResult, onSlow, probe }) {
+    const { member, path, json, scope: parent, place, limitMs } = attempt;
     const link = isUrgent(path) ? member.renewals : member.calls;
     const staysOpen = onSlow || probe !== undefined; // A write that cannot be retried can only wait.
     const scope = new Scope(parent, staysOpen ? undefined : link.scope);
@@ -206,7 +239,8 @@ export class Cluster {
     const reopen = waits || onResult ? scope.after(this.settings.reopenMs, onQuiet) : undefined;
     const onSent = () => {
       this.#requestsMax = link.isHttp1 ? HTTP1_REQUESTS : HTTP2_REQUESTS;
-      if (reopen) place?.after(NEW_WAIT_MS, () => place.end());
+      this.#rotates = link.isHttp1 || (member.isBehindProxy ?? this.#rotates);
+      if (reopen) void this.#takeTurn(attempt, scope, (waits ? this.#waits : this.#streams).lasting);
     };
     /** @param {Message} [result] */
     const onLine = (result) => {

@@ -44,7 +44,8 @@ const OLD_TEXTS = Object.entries({
 export class Member {
   #tls;
   #timelines;
-  #hasResponded = false;
+  /** @type {boolean | undefined} Unknown until the first response. */
+  isBehindProxy;
 
   /** @param {URL} url @param {Settings["tls"]} tls @param {Timelines} timelines */
   constructor(url, tls, timelines) {
@@ -128,7 +129,7 @@ export class Member {
   async #read(response, expected, onLine) {
     const { status } = response;
     let text = "";
-    this.#hasResponded = true;
+    this.isBehindProxy = Boolean(response.headers.server ?? response.headers.via); // No member sends these.
     const lineage = response.headers["conclave-timeline"];
     response.body.setEncoding("utf8");
     if (onLine && status === 200) {
@@ -206,7 +207,7 @@ export class Member {
     if (state) return this.wrongEndpoint(`${state} certificate`, connected, "get a new client certificate");
     if (WRONG_ENDPOINT.test(code)) return this.wrongEndpoint(problem, connected);
     const fault = code === "ECONNRESET" || code === "EPIPE" ? "hangup" : "connection";
-    const hint = fault === "hangup" && this.url.protocol === "http:" && !this.#hasResponded ? `; ${TLS_HINT}` : "";
+    const hint = fault === "hangup" && this.url.protocol === "http:" && this.isBehindProxy === undefined ? `; ${TLS_HINT}` : "";
     return new AttemptError("unavailable", `${this.url.origin}: ${problem}${hint}`, connected, fault);
   }
 }

@@ -3,7 +3,7 @@
 import shutil
 
 import proxies
-from harness import TIMEOUT, Certificates, Load, free_ports, http_get, main, wait_for
+from harness import TIMEOUT, Certificates, Load, encode, free_ports, http_get, main, wait_for
 from stage import SCALE, THIN, Scenario
 
 FAST = ["--preallocate-bytes", "1MiB"]
@@ -83,6 +83,43 @@ class Service(Scenario):
             load.stop()
             self.assertEqual(load.failures, [])
             self.assertEqual(sum(map(len, self.cluster.read(f"{driver.name}/").values())), 4 * len(load.values()))
+
+
+class ManyWaits(Scenario):
+    """More waits than nginx has connections."""
+    languages = THIN
+
+    def check(self, count, files=None):
+        self.start_cluster(FAST)
+        port, = free_ports(1)
+        command = proxies.nginx(self.folder, port, self.cluster.http_endpoints().split(","))
+        if files:
+            tls = f"ssl http2; ssl_certificate {files.certificate('proxy')}; ssl_certificate_key {files.key('proxy')};"
+            command[-1].write_text(command[-1].read_text().replace(f":{port};", f":{port} {tls}"))
+        proxy, url = self.group.spawn("proxy", command), f"{'https' if files else 'http'}://127.0.0.1:{port}"
+        wait_for("the proxy", lambda: http_get(f"{url}/health", files and files.client_context())[0] == 200)
+        for language in THIN:
+            holder, = self.drivers("js", ttl=300)
+            driver, = self.drivers(language, ttl=60, timeout=TIMEOUT, endpoints=url, **({"ca": files.ca} if files else {}))
+            for call in [holder.send("lock", name=f"{language}/{number}") for number in range(count)]:
+                call.wait()
+            leader = driver.send("campaign", name=language, value="v").wait()
+            burst = driver.send("burst", name=language, count=count, slots=count)
+            places = {"key": encode(f"/conclave/lock/{language}/"), "range_end": encode(f"/conclave/lock/{language}0"), "count_only": True}
+            wait_for("a place for each wait", lambda: int(self.cluster.call(0, "/v3/kv/range", places)["count"]) == 2 * count or "[alert]" in proxy.log(),
+                     3 * SCALE * TIMEOUT, ignore=OSError)
+            self.assertNotIn("[alert]", proxy.log(), "nginx ran out of connections")
+            driver.send("lock", name=f"free-{language}").wait()
+            holder.send("close").wait()
+            burst.wait(timeout=3 * SCALE * TIMEOUT)
+            self.assertEqual(sum(map(len, self.cluster.read(f"{language}/").values())), count)
+            self.assertTrue(leader.send("held")["held"])
+
+    def test_over_http1(self):
+        self.check(270 * SCALE)
+
+    def test_over_http2(self):
+        self.check(520 * SCALE, Certificates(self.folder, "proxy"))
 
 
 class ConnectionFiles(Scenario):
