@@ -73,6 +73,7 @@ constexpr auto policy_rows = std::to_array<PolicyRow>({
 
   // A change of the membership goes first, and may itself need another leader.
   {"changing", "", "zone=c", "leader-zone: c", "stay"},
+  {"never-leads", "", "", "members: n1 n2", "stay"},
   {"", "behind=1", "", "members: n2 n3", "n3: n1 must give up its vote, and hands over to n3"},
   {"", "behind=1", "", "members: n2 n3 n4", "n3: n1 is not declared as a voter; n3 takes over"},
 
@@ -125,7 +126,6 @@ LeaderFacts facts_of(const PolicyRow& row) {
   facts.cluster.members = {member_of(n1, 1), member_of("n2 votes " + std::string(row.n2), 2),
                            member_of("n3 votes " + std::string(row.n3), 3)};
   read_setting(std::string(row.setting), facts.cluster.wanted);
-  facts.membership_step = next_step(facts.cluster);
   return facts;
 }
 

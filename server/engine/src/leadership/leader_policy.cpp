@@ -43,11 +43,12 @@ bool is_slow_alone(const LeaderFacts& facts) {
 /// The operator's wishes. These are only improvements, so they wait for a successor that has caught up, and for the membership.
 LeaderDecision decide_placement(const LeaderFacts& facts, const MemberSeen& leader) {
   const ClusterSeen& cluster = facts.cluster;
-  if (const auto* const wanted = std::get_if<HandOver>(&facts.membership_step.change))
-    return Transfer{wanted->to, facts.membership_step.text};
+  // From the same facts as the rest. With an older step, a new leader could hand back to the voter that it is about to demote.
+  const NextStep step = next_step(cluster);
+  if (const auto* const wanted = std::get_if<HandOver>(&step.change)) return Transfer{wanted->to, step.text};
   const auto [forbidden, never_leads, elsewhere] = rank_of(cluster, leader);
   if (!forbidden && !never_leads && !elsewhere) return Stay{};
-  if (cluster.changing || !std::holds_alternative<std::monostate>(facts.membership_step.change)) return Stay{};
+  if (cluster.changing || !std::holds_alternative<std::monostate>(step.change)) return Stay{};
 
   const bool urgent = forbidden || never_leads;
   const std::string why = forbidden     ? leader.name + " is not declared as a voter"

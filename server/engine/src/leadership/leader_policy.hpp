@@ -21,7 +21,6 @@ struct LeaderFacts {
 
   // On a leader.
   ClusterSeen cluster{};
-  NextStep membership_step{};     ///< what the reconciler wants to do next
   bool is_reported_slow = false;  ///< by followers that are a quorum without this member (LeaderLatency)
   bool was_flooded = false;       ///< it has had a backlog of writes in the last ten election timeouts
   bool all_committed = false;     ///< no entry of its log waits for a quorum

@@ -42,7 +42,6 @@ LeaderFacts Leadership::gather_facts() {
   if (proposals_.has_backlog()) flooded_until_ = context_.now + 10 * timeout;
   const raft::Status status = context_.core.status();
   facts.cluster = cluster();
-  facts.membership_step = membership_step_;
   facts.is_reported_slow = latency_.is_reported();
   facts.was_flooded = context_.now < flooded_until_;
   facts.all_committed = status.committed == status.last;
@@ -83,7 +82,6 @@ Result<void> Leadership::transfer(const Transfer& decision) {
 }
 
 void Leadership::on_leader_changed() {
-  membership_step_ = {};
   note_.clear();
   last_transfer_.reset();
   stalled_at_.reset();

@@ -20,8 +20,6 @@ class Leadership {
 
   void tick();
   void on_leader_changed();
-  /// The reconciler's latest step. The policy follows a HandOver, and lets any other change go first.
-  void on_membership_step(NextStep step) { membership_step_ = std::move(step); }
   /// For the operator: why this leader would hand over and does not yet; empty if it has no such reason.
   [[nodiscard]] const std::string& note() const { return note_; }
 
@@ -47,7 +45,6 @@ class Leadership {
   Context& context_;
   const Proposals& proposals_;
   LeaderLatency& latency_;
-  NextStep membership_step_;
   std::string note_;
   std::vector<MoveRequest> requests_;
   Duration leading_{};  // the sum of ticks, because this member could not hear its peers while its process was paused

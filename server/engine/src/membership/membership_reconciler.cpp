@@ -71,7 +71,6 @@ void MembershipReconciler::tick() {
   note_alarms(cluster);
   const NextStep step = next_step(cluster);
   step_ = !step.text.empty() ? step.text : !leadership_.note().empty() ? leadership_.note() : remark(cluster);
-  leadership_.on_membership_step(step);
   execute(step);
 }
 
