@@ -2,11 +2,12 @@
 """setup_test.py BIN_DIR: the files of `conclavectl setup`. tests/project/docs/fleet.py runs a cluster on them."""
 import re
 import shutil
+import ssl
 import subprocess
 import tomllib
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import TIMEOUT, TestCase, main
+from harness import TIMEOUT, MemberGroup, TestCase, main
 
 CREATE = ("create", "c", "n1=127.0.0.1", "n2=LocalHost", "n3=[0::1]", "--backup-to", '/mnt/a "b"')
 TLS = "etc/conclave/tls/conclaved"
@@ -71,6 +72,22 @@ class Setup(TestCase):
             self.assertIn("They stay in force", self.setup("install", "copy/machines/n1", "--root", "m", "--replace"))
             self.assertIn(revocations, installed.read_text())
             self.setup("renew", "copy")
+
+    def test_a_bundle_alone_refuses_a_revoked_key_with_any_certificate(self):
+        """As after a restore from a snapshot file that is older than the revocation."""
+        shutil.copytree(self.folder / "c", self.folder / "copy")
+        self.setup("revoke", "c", "n3")
+        self.setup("renew", "copy")
+        own = self.folder / "c/machines/n1" / TLS
+        group = self.own(MemberGroup(self.programs))
+        group.tls = ssl.create_default_context(cafile=own / "ca.pem")
+        member = group.add("n1", f"--cert-file={own}/member.pem", f"--key-file={own}/member.key", f"--trusted-ca-file={own}/ca.pem",
+                           f"--client-crl-file={own}/crl.pem")
+        member.start()
+        for machine, code, text in ("n2", 0, "OK"), ("n3", 1, "revoked"):
+            login = f"copy/machines/{machine}/{TLS}/member"
+            self.assertIn(text, self.call(self.programs / "conclavectl", "--endpoints", member.endpoint, "--cacert=c/ca.pem", f"--cert={login}.pem",
+                                          f"--key={login}.key", "put", "k", "v", code=code))
 
     def test_the_inventory_forgets_replaced_certificates_that_have_expired(self):
         file = self.folder / "c/cluster.json"

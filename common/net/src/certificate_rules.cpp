@@ -28,6 +28,12 @@ bool is_valid_for(X509* certificate, const std::string& host) {
   return X509_check_host(certificate, host.c_str(), host.size(), flags, nullptr) == 1;
 }
 
+bool lists_key(X509_CRL* list, const X509* certificate) {
+  const std::unique_ptr<ASN1_INTEGER, decltype(&ASN1_INTEGER_free)> serial(
+      s2i_ASN1_INTEGER(nullptr, ("0x" + serial_for_key(key_id(certificate))).c_str()), ASN1_INTEGER_free);
+  return serial == nullptr || X509_CRL_get0_by_serial(list, nullptr, serial.get()) != 0;  // without memory, refuse
+}
+
 }  // namespace
 
 std::vector<const ASN1_STRING*> common_names(const X509* certificate) {
@@ -83,10 +89,12 @@ std::optional<CertificateRules::Violation> CertificateRules::check_sent(X509* ce
 }
 
 std::optional<CertificateRules::Violation> CertificateRules::check(X509* certificate, int depth) const {
+  const auto has_key = [certificate](const CrlPtr& list) { return lists_key(list.get(), certificate); };
+  if (depth == 0 && (is_revoked_for_good(certificate) || std::ranges::any_of(lists_, has_key)))
+    return Violation{X509_V_ERR_CERT_REVOKED, "is revoked by `conclavectl setup revoke`"};
   const bool is_root = depth > 0 && (X509_get_extension_flags(certificate) & EXFLAG_SS) != 0;  // no list revokes one
   if (!is_root && is_revoked(certificate, depth)) return Violation{X509_V_ERR_CERT_REVOKED, "is revoked by " + rules_.crl_file};
   if (depth > 0) return std::nullopt;
-  if (is_revoked_for_good(certificate)) return Violation{X509_V_ERR_CERT_REVOKED, "is revoked by `conclavectl setup revoke`"};
   if (const auto& names = rules_.allowed_common_names; !names.empty()) {
     const auto own = common_names(certificate);
     // Otherwise one name could admit a client that logs in under another.

@@ -46,6 +46,9 @@ std::string key_id(const X509* certificate) {
   return to_hex(digest);
 }
 
+// RFC 5280 allows 20 bytes. The first keeps the number positive, and free of leading zeros.
+std::string serial_for_key(const std::string& id) { return "6b" + id.substr(0, 38); }
+
 void revoke_for_good(std::string id) {
   KnownCertificates& known = known_certificates();
   const std::scoped_lock lock(known.mutex);

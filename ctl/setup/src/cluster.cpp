@@ -5,6 +5,7 @@
 
 #include "certificates.hpp"
 #include "conclave/base/base64.hpp"
+#include "conclave/base/limits.hpp"
 #include "conclave/base/parse_number.hpp"
 #include "conclave/base/setup_records.hpp"
 #include "conclave/credentials.hpp"
@@ -16,8 +17,9 @@ namespace conclave::setup {
 namespace {
 
 // A large fleet's inventory does not fit one request. The head has the name of its parts, their number, and the signature.
-constexpr std::size_t part_bytes = std::size_t{256} << 10U;
-constexpr std::size_t parts_max = 256;
+constexpr std::size_t part_bytes_max = std::size_t{256} << 10U;
+constexpr std::size_t part_bytes_min = limits::request_bytes_min / 2;
+constexpr std::size_t inventory_bytes_max = std::size_t{64} << 20U;
 
 std::string head_key() { return std::string(setup_records::inventory_prefix) + "inventory"; }
 std::string prefix_of_parts(const std::string& name) { return head_key() + "/" + name + "/"; }
@@ -40,10 +42,11 @@ Result<void> Cluster::read_inventory() {
   std::size_t count = 0;
   std::string signature, text;
   std::istringstream(head->kv->value.substr(0, 1024)) >> parts_ >> count >> signature;
-  for (std::size_t number = 0; number < std::min(count, parts_max); ++number) {
+  for (std::size_t number = 0; number < count && text.size() < inventory_bytes_max; ++number) {
     const auto part = client_.get(prefix_of_parts(parts_) + std::to_string(number));
     if (!part) return fail(part.error());
-    if (part->kv) text += part->kv->value;
+    if (!part->kv) break;
+    text += part->kv->value;
   }
   const std::string authorities = login_.tls ? read_file(login_.tls->ca_file).value_or("") : "";
   if (is_signed(text, from_base64(signature).value_or(""), authorities)) inventory_ = std::move(text);
@@ -56,10 +59,16 @@ Result<void> Cluster::store(const Inventory& inventory, const std::string& ca_ke
   const std::string name = random_hex(8), signature = signature_of(text, ca_key);
   if (signature.empty()) return invalid("the CA's key is missing, damaged or encrypted");
   std::size_t count = 0;
-  for (; count * part_bytes < text.size(); ++count)
-    if (const auto put = client_.put(prefix_of_parts(name) + std::to_string(count), text.substr(count * part_bytes, part_bytes));
-        !put)
-      return fail(put.error());
+  for (std::size_t stored = 0, part_bytes = part_bytes_max; stored < text.size();) {
+    const auto put = client_.put(prefix_of_parts(name) + std::to_string(count), text.substr(stored, part_bytes));
+    if (!put && put.error().code == Errc::too_large && part_bytes > part_bytes_min) {
+      part_bytes /= 2;  // the cluster has a lower max-request-bytes
+      continue;
+    }
+    if (!put) return fail(put.error());
+    stored += part_bytes;
+    ++count;
+  }
   Txn txn;
   txn.when(Compare::mod_revision_is(head_key(), head_));
   txn.then(PutOp{head_key(), name + " " + std::to_string(count) + " " + to_base64(signature)});

@@ -8,6 +8,7 @@
 
 #include "conclave/base/crc32c.hpp"
 #include "conclave/credentials.hpp"
+#include "conclave/net/known_certificates.hpp"
 #include "conclave/posix/read_file.hpp"
 #include "settings.hpp"
 
@@ -122,7 +123,7 @@ Result<void> Directory::create_newest_ca() const {
   return certificate ? create_once(ca_file(number, ".pem"), *certificate) : fail(certificate.error());
 }
 
-// It is read only when something must be signed, so that a CA whose key is lost can still be replaced.
+// It is needed only when something must be signed, so that a CA whose key is lost can still be replaced.
 Result<Authority> Directory::signing_authority() const {
   const auto key = read_file(ca_file(inventory_.signing_ca(), ".key"));
   if (!key) return with_remedy(key.error(), "replace the CA with `conclavectl setup new-ca`");
@@ -139,13 +140,18 @@ Result<void> Directory::plan_shared() {
     planned_["ca.pem"] += *certificate;
   }
   std::map<std::string, std::int64_t> revoked;
-  for (const auto& [serial, issued] : inventory_.certificates)
-    if (issued.revoked_at != 0) revoked[serial] = issued.revoked_at;
+  const std::set<std::string> listed = serials_in(inventory_.revocation_list);
+  bool needs_list = renews_ || inventory_.revocation_list.empty();
+  for (const auto& [serial, issued] : inventory_.certificates) {
+    if (issued.revoked_at == 0) continue;
+    needs_list = needs_list || !listed.contains(serial);
+    revoked[serial] = issued.revoked_at;
+    if (!issued.key.empty()) revoked[net::serial_for_key(issued.key)] = issued.revoked_at;
+  }
   const auto is_same = [](const std::string& serial, const auto& entry) { return serial == entry.first; };
-  if (!renews_ && !inventory_.revocation_list.empty() &&
-      std::ranges::equal(serials_in(inventory_.revocation_list), revoked, is_same))
-    return {};
   const auto authority = signing_authority();
+  // A list of version 0.4 lacks the keys, which must not stop the replacement of a CA whose own key is lost.
+  if (!needs_list && (!authority || std::ranges::equal(listed, revoked, is_same))) return {};
   const auto list = authority ? revocation_list(*authority, revoked) : fail(authority.error());
   if (!list) return fail(list.error());
   inventory_.revocation_list = *list;

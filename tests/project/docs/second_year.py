@@ -18,7 +18,7 @@ class SecondYear:
         *self.members, self.n4 = (Machine(site, name, number) for name, number in (("n1", 1), ("n2", 2), ("n3", 3), ("n4", 5)))
         self.own, self.written = Operator(site, "own", 100), []
         for step in (self.first_day, self.add_programs, self.revoke_one, self.replace_a_member, self.renew_from_the_first_copy, self.restore,
-                     self.lose_all_machines, self.let_a_certificate_run_out, self.lose_every_copy):
+                     self.lose_all_machines, self.let_a_certificate_run_out, self.lose_every_copy, self.adopt_a_cluster_made_by_hand):
             print(step.__name__, flush=True)
             step()
             self.own.await_healthy()
@@ -41,6 +41,7 @@ class SecondYear:
         self.own.deliver(self.members)
 
     def add_programs(self):
+        self.own.as_root("{ echo max-request-bytes = 4096; conclavectl cluster show; } >small.toml; conclavectl cluster apply small.toml")  # below the inventory
         for block in ADD_SHOP, ADD_MAILER, ADD_SITE:
             self.own.run(block)
         self.own.run("cp -a cluster/users/* .; cp -a cluster second-day")
@@ -121,6 +122,20 @@ class SecondYear:
         self.own.run("conclavectl setup user cluster shop --force; cp cluster/ca.pem mailer")
         assert self.own.run("conclavectl --connection cluster/users/shop get k").split() == ["k", "v"]
         self.own.run("! conclavectl --connection mailer --timeout 1s put k v")
+
+    def adopt_a_cluster_made_by_hand(self):
+        """It has no TLS, users or backup."""
+        self.on_members("systemctl stop conclaved; rm -r /var/lib/conclave /etc/conclave\n" + PACKAGES)
+        for member in self.members:
+            settings = {"name": member.name, "data-dir": "/var/lib/conclave/by-hand", "cluster-token": "by-hand", "listen-client": f"{member.address}:7400",
+                        "listen-peer": f"{member.address}:7401", "members": ",".join(f"{one.name}={one.address}:7401" for one in self.members)}
+            (member.folder / "etc/conclave/conclaved.toml").write_text("".join(f'{name} = "{value}"\n' for name, value in settings.items()))
+        self.on_members("mkdir -p /etc/conclave/tls/conclaved; systemctl start conclaved")
+        self.written = ["steps/by-hand"]
+        self.own.run("conclavectl --endpoints 10.0.0.1:7400 --timeout 1m put steps/by-hand done")
+        self.own.run("rm -r cluster\n" + re.sub(r"--backup-to \S+", r"\g<0>/adopted", CREATE.splitlines()[0].replace("n2=10.0.0.2", "n4=10.0.0.5")))
+        self.own.deliver(self.members, INSTALL_OVER)
+        self.on_members("systemctl restart conclaved")
 
 
 if __name__ == "__main__":

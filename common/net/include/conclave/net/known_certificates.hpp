@@ -13,6 +13,8 @@ namespace conclave::net {
 /// The two ids of a certificate, in lower-case hexadecimal. That of its key stays the same through renewals.
 [[nodiscard]] std::string serial_id(const X509* certificate);
 [[nodiscard]] std::string key_id(const X509* certificate);
+/// The serial number under which a revocation list names a key, and with it all certificates that the key may ever get.
+[[nodiscard]] std::string serial_for_key(const std::string& id);
 
 /// From now on every TlsContext refuses the certificates with this id, and revocation_of() names their connections.
 void revoke_for_good(std::string id);
