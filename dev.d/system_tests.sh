@@ -1,4 +1,4 @@
-# ./dev test-kubernetes and ./dev test-machines: the tests with a real control plane, and with emulated machines.
+# ./dev test-kubernetes, test-machines and test-upgrade: the tests with a real control plane, with emulated machines, and with old programs.
 
 readonly MACHINE_PACKAGES=(qemu-system-x86 qemu-utils mmdebstrap e2fsprogs iproute2 systemd haproxy prometheus)
 
@@ -34,4 +34,16 @@ verb_test_machines() {
   verb_package >/dev/null
   export PYTHONPATH=$PWD/tests/support PYTHONDONTWRITEBYTECODE=1
   exec /usr/bin/python3 tests/machines/run.py build "$@"
+}
+
+verb_test_upgrade() {
+  local commit programs=(conclaved conclavectl locksmithd locksmithctl conclave-discovery conclave-scheduler libconclave.so)
+  [ $# != 0 ] || die "name the commit of a release; dev.d/release_runs.txt has some"
+  install_packages golang-go nodejs
+  build_quietly "${programs[@]}" cpp_driver
+  export PYTHONPATH=$PWD/tests/support:$PWD/tests/clients/scenarios:$PWD/dev.d PYTHONDONTWRITEBYTECODE=1
+  for commit; do
+    tests/cluster/upgrade/build_release.sh . "$commit" "$PWD/build/releases/$commit" "${programs[@]}"
+    /usr/bin/python3 tests/cluster/upgrade/whole_fleet.py "$commit" "build/releases/$commit/bin" build/bin
+  done
 }

@@ -12,14 +12,14 @@ from .site import MACHINES, Site, reserve_ports
 
 
 class Fleet:
-    def __init__(self, programs: pathlib.Path, folder: pathlib.Path) -> None:
+    def __init__(self, programs: pathlib.Path, folder: pathlib.Path, machine: type[Machine] = Machine) -> None:
         listener = reserve_ports()
         self.site = Site(programs, folder, listener.getsockname()[1])
         self.dashboard = f"http://{self.site.address(f'{MACHINES[0]}-http')}/ui#/machines"
         self._processes = Processes()
         self._daemons: dict[str, Process] = {}
         self._balancer = Balancer(listener, folder / "backends")
-        self.machines = [Machine(name, self.site, self._processes) for name in MACHINES]
+        self.machines = [machine(name, self.site, self._processes) for name in MACHINES]
         self.requests, self.jobs = Requests(self.site), Jobs(self.site, self._processes)
         (folder / "backends.mustache").write_text(TEMPLATE)
         (folder / "locksmithctl.default").touch()

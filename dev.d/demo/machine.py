@@ -89,11 +89,16 @@ class Machine:
     def _boot(self) -> None:
         self.boots += 1
         (self.folder / "boot-id").write_text(str(uuid.uuid4()))
+        for name in self._commands():
+            self._start(name)
+
+    def _environment(self) -> dict[str, str]:
         # These point the steps and the agents at each other, instead of at the host's units.
         paths = {"DEMO_MACHINE": "", "LOCKSMITHD_SHOW_FILE": "state.json", "CONCLAVE_SCHEDULER_STATE": "jobs", "CONCLAVE_DISCOVERY_STATE_DIR": "discovery"}
-        environment = self._site.environment() | {variable: str(self.folder / path) for variable, path in paths.items()}
-        for name, command in self._commands().items():
-            self._running[name] = self._processes.start(command, environment, self.folder / f"{name}.log")
+        return self._site.environment() | {variable: str(self.folder / path) for variable, path in paths.items()}
+
+    def _start(self, name: str) -> None:
+        self._running[name] = self._processes.start(self._commands()[name], self._environment(), self.folder / f"{name}.log")
 
     def _shut_down(self) -> None:
         """Sends the signals of the systemd units. The web service stops first, so traffic that was not drained fails."""
