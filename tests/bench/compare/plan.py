@@ -34,7 +34,7 @@ FULL = (
     Case("lock", 10), Case("lock", 50), Case("lock", 200), Case("watch", 1), Case("watch", 1000), STREAM,
     Case("range", 8, systems=WITHOUT_LEASES),  # ZooKeeper cannot read a range
 )
-RECOVER = Case("recover", 8)  # kills a member: the last of a round
+RECOVER = Case("recover", 1)  # kills a member: the last of a round. conclave-bench has one writer here, so the others get one too
 RECOVER_SECONDS = 8.0  # etcd may need two elections of up to 2 s
 LABELS = {"put-large": "put of 16 KiB", "get": "linearizable get", "get-serializable": "serializable get", "mixed": "90 % gets, 10 % puts",
           "cas": "compare-and-swap", "cas-contended": "compare-and-swap on one key", "txn": "transaction of 8 operations",

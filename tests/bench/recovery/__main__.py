@@ -2,7 +2,7 @@
 through a snapshot, and after kill -9. Transfers run idle and beside 500 updates a second. Prints a
 table, with the time to copy and flush as many bytes as the floor.
 
-etcdctl and etcdutl are taken from the directory of --etcd.
+--seconds is the length of the updates without a transfer. etcdctl and etcdutl are taken from the directory of --etcd.
 """
 import argparse
 import contextlib
@@ -26,7 +26,6 @@ from ..kubernetes import load_command
 from . import scale
 
 UPDATES_BESIDE = 500
-QUIET_SECONDS = 20
 
 
 class Trial:
@@ -85,7 +84,7 @@ class Trial:
                 self.note(f"{what}{', beside updates' if busy else ''}, s", seconds_of(work))
         # A disk's latency drifts, and checkpoints come and go, so each transfer has an idle value of its own.
         with self.updates(f"the updates alone, after {what}"):
-            time.sleep(QUIET_SECONDS)
+            time.sleep(self.options.seconds)
 
     def restore(self, what: str, snapshot: pathlib.Path) -> None:
         target = self.directory / "restored"
@@ -131,7 +130,7 @@ def measure(name: str, options: argparse.Namespace) -> Figures:
 
 
 def parse() -> argparse.Namespace:
-    parser = common.command_line("recovery", __doc__, "etcd", "programs", "directory", rounds=1)
+    parser = common.command_line("recovery", __doc__, "etcd", "programs", "directory", rounds=1, seconds=20)
     parser.add_argument("--objects", type=int, default=100_000, help="Number of values (default: %(default)s)")
     parser.add_argument("--size", type=int, default=10_240, help="Bytes of a value (default: %(default)s)")
     parser.add_argument("--scale", action="store_true", help="Instead, compare conclave with itself at ten times as many values")

@@ -126,7 +126,7 @@ class Summaries(unittest.TestCase):
         self.assertEqual(values["members_cpu"], 1000 * 1.0 / 400)
 
     def test_recovery_compares_times(self):
-        rounds = [round_of(report("conclave", 1, case="recover-8", p50_us=100_000.0), report("etcd", 900, case="recover-8", p50_us=1_500_000.0))]
+        rounds = [round_of(report("conclave", 1, case="recover-1", p50_us=100_000.0), report("etcd", 900, case="recover-1", p50_us=1_500_000.0))]
         self.assertEqual(summary.rows(rounds)[1].ratio[0], 15.0)
 
     def test_what_others_took_is_the_median_of_a_round(self):
@@ -174,7 +174,7 @@ class Texts(unittest.TestCase):
         self.assertIn("| 300 (80 to 800) | 50.0 (20.0 to 100.0) | 6.00 (4.00 to 8.00) |", common.comparison("", found))
 
     def test_appended_elections_show_their_range_and_keep_the_floors(self) -> None:
-        elections = [{"floors": {}, "runs": [report("etcd", 1, case="recover-8", p50_us=took)]} for took in (1e6, 3e6, 1.5e6)]
+        elections = [{"floors": {}, "runs": [report("etcd", 1, case="recover-1", p50_us=took)]} for took in (1e6, 3e6, 1.5e6)]
         text = table.render({**self.found, "rounds": self.found["rounds"] + elections})
         self.assertIn("1,500 (1,000 to 3,000)", text)
         self.assertIn("round trip over loopback", text)

@@ -9,7 +9,7 @@
 #include "conclave/recipes/work_queue.hpp"
 
 /// Prints the milliseconds of each handover of a lock or of a queue item, one to a line. The working directory has the files ca.pem
-/// and password. ../served/main.go does the same over gRPC.
+/// and password. ../../etcdload/recipes.go does the same over gRPC.
 namespace {
 
 using namespace conclave;
