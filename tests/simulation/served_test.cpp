@@ -14,7 +14,7 @@ namespace {
 using namespace recipes::core;
 
 /// Counts the rows in all responses.
-class RowCountingStore final : public Store {
+class RowCountingStore : public Store {
  public:
   explicit RowCountingStore(Store& store) : store_(store) {}
 
@@ -56,6 +56,20 @@ class RowCountingStore final : public Store {
 
   Store& store_;
   std::shared_ptr<std::size_t> rows_ = std::make_shared<std::size_t>(0);
+};
+
+/// Deletes the holder and all waiters of the lock just before a chosen request.
+class InterruptedStore final : public RowCountingStore {
+ public:
+  using RowCountingStore::RowCountingStore;
+
+  client::OperationId submit(Request request, Instant deadline, Callback done) override {
+    if (requests_before-- != 0) return RowCountingStore::submit(std::move(request), deadline, std::move(done));
+    const auto go_on = [this, request, deadline, done](const Result<Reply>&) { RowCountingStore::submit(request, deadline, done); };
+    return RowCountingStore::submit(Write{DeleteOp{Keys::prefix(directory_of(kind::lock, "a")), false}, {}}, deadline, go_on);
+  }
+
+  int requests_before = -1;
 };
 
 template <class T>
@@ -273,6 +287,42 @@ TEST_CASE("an attempt that arrives after its withdrawal gets nothing", "[served]
   bench.push({PushRequest()});
   CHECK(bench.error_of(bench.begin(bench.request("queue", bench.attempt("r")))) == request_ended);
   CHECK(bench.keys_on_lease() == 0);
+}
+
+TEST_CASE("an attempt that times out does not take a withdrawn place for a hold", "[served]") {
+  ServedBench bench;
+  InterruptedStore store(bench.one->store);
+  bench.occupy(kind::lock);
+  served::Attempt by = bench.attempt("r", seconds(2));
+  by.store = &store;
+  const auto outcome = bench.begin(bench.request(kind::lock, by));
+  bench.pass(seconds(1));
+  store.requests_before = GENERATE(0, 1, 2);
+  bench.pass(seconds(2));
+  CHECK(store.requests_before < 0);
+  CHECK(bench.error_of(outcome) == request_ended);
+}
+
+TEST_CASE("items with different delays are pushed together, and many items are acknowledged together", "[served]") {
+  ServedBench bench;
+  bench.push(std::vector<PushRequest>(50));
+  std::vector<Guard> claims;
+  for (const served::Item& item : bench.run(served::take(bench.attempt("r"), bench.queue, 50, {}))) claims.push_back(item.guard);
+  REQUIRE(claims.size() == 50);
+  std::vector<PushRequest> delayed(50);
+  for (std::size_t i = 0; i < delayed.size(); ++i) delayed[i].delay = std::chrono::minutes(1 + i);
+  const auto time_of = [&](auto task) {
+    const Instant began = bench.one->store.now();
+    const auto outcome = bench.begin(std::move(task));
+    while (!outcome->has_value() && bench.one->store.now() - began < seconds(10)) bench.pass(milliseconds(1));
+    const Duration took = bench.one->store.now() - began;
+    bench.end(outcome);
+    return took;
+  };
+  const WorkQueue queue(bench.one->hub, bench.one->keeper, bench.queue.directory);
+  const Duration one_push = time_of(queue.push_batch({PushRequest()}, Call{}));
+  CHECK(time_of(queue.push_batch(delayed, Call{})) < 10 * one_push);
+  CHECK(time_of(served::settle(bench.attempt(""), bench.queue, claims, {})) < 10 * one_push);
 }
 
 TEST_CASE("a withdrawn take returns its item untouched", "[served]") {

@@ -90,14 +90,26 @@ Result<Json> rehearse_at(const Session& session, const DiagnosedMember& member, 
   }
 }
 
+/// Without --timeout, a large backup must not make a sound cluster fail the check.
+Result<Json> rehearse_to_the_end(const Session& session, const DiagnosedMember& member) {
+  for (const Deadline all(member_work_max);;) {
+    auto found = rehearse_at(session, member, Deadline(doctor_time_default));
+    const bool only_reads =
+        found && found->value("unfinished", false) && (*found)["problems"].size() == (*found)["risks"].size() + 1;
+    if (!only_reads || all.has_passed()) return found;
+    std::fprintf(stderr, "conclavectl: waiting for %s to read the backup back\n", member.name.c_str());
+  }
+}
+
 DoctorResult rehearse_at_members(const Session& session, const advice::Report& diagnosis, const DoctorFlags& flags,
                                  const Deadline& limit) {
   DoctorResult result;
   std::map<std::string, std::future<Result<Json>>> calls;
   for (const DiagnosedMember& member : diagnosis.members) {
     if (member.state == DiagnosedMember::State::running)
-      calls[member.name] =
-          std::async(std::launch::async, [&session, &member, &limit] { return rehearse_at(session, member, limit); });
+      calls[member.name] = std::async(std::launch::async, [&session, &member, &flags, &limit] {
+        return flags.has_timeout ? rehearse_at(session, member, limit) : rehearse_to_the_end(session, member);
+      });
   }
   std::map<std::string, RevocationFiles> revocations;
   std::set<std::string> serials;
@@ -119,7 +131,7 @@ DoctorResult rehearse_at_members(const Session& session, const advice::Report& d
       if (std::erase(result.problems, found["risks"].value(risk, "")) != 0) result.accepted.insert(risk);
   }
   ClientOptions login = session.options();
-  login.request_timeout = std::max(limit.left(), milliseconds(1));
+  login.request_timeout = flags.has_timeout ? std::max(limit.left(), milliseconds(1)) : doctor_time_default;
   // Every cluster from `setup` has TLS and users.
   setup::Drift drift =
       serials.empty() || login.user.empty() ? setup::Drift() : setup::find_drift(login, setup_directory_of(session), serials);
@@ -237,7 +249,7 @@ void add_doctor(CLI::App& app, Run& run) {
       ->check(CLI::IsMember({"fewer-voters", "no-backup", "old-bundles", "zone-at-risk"}));
   doctor->footer(
       "It exits with code 0 only if each member serves, could rejoin, and could restore the current revision from the backup. It "
-      "ends within --timeout, or within 30s if neither that nor --config is set.");
+      "ends within --timeout. Without that option, it waits up to an hour while the leader checks the backup.");
   doctor->callback([flags, &app, &run] {
     run = [flags, &app](Session& session) {
       flags->has_timeout = app.count("--timeout") != 0;

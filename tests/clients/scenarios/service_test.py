@@ -113,7 +113,12 @@ class ManyWaits(Scenario):
             holder.send("close").wait()
             burst.wait(timeout=3 * SCALE * TIMEOUT)
             self.assertEqual(sum(map(len, self.cluster.read(f"{language}/").values())), count)
-            self.assertTrue(leader.send("held")["held"])
+            observers = [driver.send("observe", name=language) for _ in range(100)]
+            for value in "first", "second":
+                leader.send("proclaim", value=value).wait()
+                for observer in observers:
+                    observer.await_update(value)
+            driver.send("close").wait()
 
     def test_over_http1(self):
         self.check(270 * SCALE)

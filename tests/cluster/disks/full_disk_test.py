@@ -5,7 +5,7 @@ import os
 import shutil
 import subprocess
 
-from harness import TIMEOUT, Cluster, TestCase, encode, main, retry, wait_for
+from harness import TIMEOUT, Cluster, TestCase, encode, http_get, main, retry, wait_for
 from volumes import MIB, enter_mount_namespace, mount_volume, resize_volume
 
 SEGMENT = 4 * MIB  # the ballast and the threshold of the alarm are twice as large
@@ -53,6 +53,7 @@ class FullDisk(TestCase):
             self.fill(member)
         self.cluster.start()
         self.await_full(3)
+        wait_for("only /health fails", lambda: [http_get(self.cluster[0].probe_url() + path)[0] for path in ("/health", "/readyz")] == [503, 200])
         self.assertEqual(self.ctl("get", "kept").stdout, "kept\n1\n")
         wait_for("the refusal names the disk", lambda: "no space" in self.cluster.ctl(*self.login, "put", "more", "1", code=1).stderr)
         deleted = json.loads(self.ctl("-w", "json", "del", "--prefix", "large/").stdout)

@@ -115,12 +115,21 @@ class OneFollower(HungDisks):
             # conclavectl learns of the other members from this one.
             self.cluster.ctl("put", "elsewhere", "v", endpoints=follower.endpoint)
             self.assertEqual(follower.get("/readyz")[0], 503)
+            self.assertIn("disk-stalled", str(self.cluster.ctl("--timeout", "5s", "health", code=1)))
             self.assertIn("(end)", watch.read(-1))
             self.check_refusal(follower, "/v3/kv/put", {"key": encode("k")}, "server stopped")
             self.check_refusal(follower, "/v3/kv/range", {"key": encode("k")}, "disk hangs")
         wait_for("the follower is ready", lambda: follower.get("/readyz")[0] == 200)
         self.assertEqual(self.cluster.ctl("get", "k", endpoints=follower.endpoint).stdout, "k\n99\n")
         self.cluster.ctl("put", "k", "back", endpoints=follower.endpoint)
+
+
+class SlowDisks(HungDisks):
+    def test_a_slow_request_is_logged(self):
+        for member in self.cluster.members:
+            member.disk.delay(0.6)
+        self.cluster.ctl("put", "k", "v")
+        wait_for("the line", lambda: any("slow request" in member.output() for member in self.cluster.members))
 
 
 class LeaderWithCutLink(TestCase):

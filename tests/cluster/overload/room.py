@@ -109,6 +109,7 @@ def memory(programs: str) -> None:
             if stays_full(place):
                 break
         place.await_alarms({"memory-low"})
+        wait_for("/health fails", lambda: any(member.get("/health")[0] == 503 for member in place.cluster.members))
         what_adds_is_refused(place)
         assert place.works("get", "many/", "--prefix", "--count-only").strip() == str(count)
         place.works("del", "many/", "--prefix")

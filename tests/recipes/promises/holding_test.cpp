@@ -60,6 +60,10 @@ TEST_CASE("waits without a limit outlive an outage that is longer than their lea
   Election(waiter, "a", {.ttl = 2s}).campaign("second", next_leader.callback());
   DoubleBarrier(waiter, "a", 2, {.ttl = 2s}).enter(inside.callback());
   queue.take({}, item.callback());
+  Later<void> opened, counted_down;
+  must(Barrier(members.client, "a").close());
+  Barrier(waiter, "a").wait(opened.callback());
+  Latch(waiter, "a", 1).wait(counted_down.callback());
   Hold witness = must(Mutex(waiter, "witness", {.ttl = 2s}).lock());
   REQUIRE(await(20s, [&] { return members.count("/conclave/lock/a") == 2 && members.count("/conclave/queue/a//line/") == 1; }));
 
@@ -77,6 +81,11 @@ TEST_CASE("waits without a limit outlive an outage that is longer than their lea
   const Hold other_party = must(DoubleBarrier(members.client, "a", 2).enter({30s}));
   REQUIRE(await(30s, [&] { return inside.is_done() || members.count("/conclave/double-barrier/") == 2; }));
   must(inside.get());
+  CHECK_FALSE((opened.is_done() || counted_down.is_done()));
+  must(Barrier(members.client, "a").open({30s}));
+  must(Latch(members.client, "a", 1).count_down(1, {30s}));
+  must(opened.get());
+  must(counted_down.get());
 }
 
 TEST_CASE("a timeout of zero takes what is free and waits for nobody; the longest timeout is no limit") {

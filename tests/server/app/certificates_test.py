@@ -100,6 +100,14 @@ class Renewal(TestCase):
             self.assertEqual(report.count("n1 needs a renewal: the certificate of CN=member expires on"), reports, report)
             self.assertNotIn("has refused", report)
 
+    def test_the_doctor_names_a_member_without_the_newest_revocation_list(self):
+        n1, _ = self.start(2)
+        (self.folder / "crl.pem").write_bytes(self.new.revocation_list("member"))
+        n1.stop()
+        n1.flags.append(f"--client-crl-file={self.folder}/crl.pem")
+        n1.start()
+        wait_for("the doctor names n2", lambda: "n2 lacks the newest revocation list" in self.cluster.ctl("--cacert", self.old.ca, "doctor", code=1).stdout)
+
     def test_the_health_checks_fail_while_the_certificate_has_expired(self):
         member, = self.start(1)
         unverified = self.old.client_context()

@@ -19,7 +19,6 @@ struct ForgetOutcome {
   std::vector<std::string> done;
   std::vector<std::string> left;  ///< each says what to do
   std::string why_no_steps;
-  bool has_failed = false;
 };
 
 /// The name under which the other programs know the machine. Empty if it never had one.
@@ -59,7 +58,6 @@ ForgetOutcome forget_in_steps(const Session& session, const GroupView& view, con
     (ran.ok() ? outcome.done : outcome.left).push_back(title + (ran.ok() ? ": " + ran.last_line : " " + ran.detail));
     std::erase_if(untold, [&](const std::string& program) { return title.ends_with("-" + program); });
   }
-  outcome.has_failed = !outcome.left.empty();
   for (const std::string& program : untold)
     outcome.left.push_back("no step on this machine has told conclave-" + program + "; if you use it, run `conclave-" + program +
                            " forget " + report::shell_word(host) + "`");
@@ -95,7 +93,7 @@ int forget_everywhere(Session& session, const std::string& name) {
   }
   if (!others.why_no_steps.empty()) complain("ran no steps: " + others.why_no_steps);
   for (const std::string& left : others.left) complain(left);
-  return others.has_failed ? exit_error : exit_ok;
+  return exit_ok;  // scripts for 0.4.0 read the code as that of the removal from the group
 }
 
 }  // namespace conclave::locksmith::ctl

@@ -28,7 +28,6 @@ bool needs_shell(const std::vector<std::string>& command) {
   const std::string& program = command.front();
   if (std::ranges::count(shell_only_words, program) != 0 || program.starts_with('~')) return true;
   if (program.find('=') < program.find('/')) return true;  // NAME=VALUE
-  if (has_shell_operator(command)) return true;
   // A user who has separated the arguments from a path means the path as it is, spaces included.
   if (command.size() > 1 && (program.starts_with('/') || program.starts_with("./"))) return false;
   return program.find_first_of(" \t\r\n|&;<>()$`\\\"'*?") != std::string::npos;
@@ -59,13 +58,21 @@ Result<void> check_startable(const std::string& field, const std::vector<std::st
   CONCLAVE_ASSERT(!command.empty());
   const std::string& program = command.front();
   const std::string subject = field + ": '" + program + "' ";
-  if (needs_shell(command))
+  if (needs_shell(command) || has_shell_operator(command))
     return fail(Errc::invalid_argument, subject + "needs a shell, and a job has none unless it names one; use these three words: " +
                                             shell_text({"sh", "-c", absl::StrJoin(command, " ")}));
   if (directory.empty() && !program.starts_with('/') && program.find('/') != std::string::npos)
     return fail(Errc::invalid_argument,
                 subject + "is a relative path, but would start in a new, empty directory; use an absolute path");
   return {};
+}
+
+bool may_start_anyway(const std::vector<std::string>& command) {
+  const std::string& program = command.front();
+  if (!needs_shell(command)) return has_shell_operator(command);
+  const bool has_argument = program.find(" -") != std::string::npos || program.find(" /") != std::string::npos;
+  return (program.starts_with('/') || program.starts_with("./")) && !has_argument &&
+         program.find_first_of("|&;<>$`") == std::string::npos;
 }
 
 std::vector<std::string> definition_changes(const ScheduleRecord& stored, const ScheduleRecord& wanted) {

@@ -72,10 +72,18 @@ Result<ScheduleRecord> record_of(const ScheduleFlags& flags) {
   auto submission = parse_submission(job->dump(-1, ' ', false, json::error_handler_t::replace));
   if (!submission) return fail(submission.error());
   record.job = std::move(submission->specs.front());
+  const std::vector<std::string>& command = record.job.command;
+  const auto startable = check_startable("command", command, record.job.directory);
   // Only the file system can tell a path that contains a space from a program with an argument.
-  const std::filesystem::path executable = std::filesystem::path(record.job.directory) / record.job.command.front();
-  if (std::error_code failed; executable.is_absolute() && std::filesystem::is_regular_file(executable, failed)) return record;
-  if (const auto good = check_startable("command", record.job.command, record.job.directory); !good) return fail(good.error());
+  const auto is_file = [&](const std::string& program) {
+    const std::filesystem::path path = std::filesystem::path(record.job.directory) / program;
+    std::error_code failed;
+    return path.is_absolute() && std::filesystem::is_regular_file(path, failed);
+  };
+  if (startable || (command.size() == 1 && is_file(command.front()))) return record;
+  if (!may_start_anyway(command) || (command.size() == 1 && is_file(command.front().substr(0, command.front().find(' ')))))
+    return fail(startable.error());
+  print_notice("warning: the command is stored as it is, but looks like a line of shell; if it is one, put it after `sh -c`");
   return record;
 }
 

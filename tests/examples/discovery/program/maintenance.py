@@ -6,12 +6,13 @@
 import json
 import os
 import pathlib
+import re
 import signal
 import subprocess
 import sys
 import time
 
-from harness import Cluster, TestCase, encode, main, require, wait_for
+from harness import Cluster, TestCase, encode, free_ports, http_get, main, require, wait_for
 from live import WEB, Callers, World
 
 STEP = pathlib.Path(__file__).resolve().parents[4] / "examples/discovery/deploy/20-discovery"
@@ -38,9 +39,10 @@ class MachinesTest(TestCase):
         (self.folder / "new").rename(self.folder / host / "services" / f"{name}.toml")
         return alive
 
-    def start_agent(self, host, drain_time="0", ttl="10m"):
+    def start_agent(self, host, drain_time="0", ttl="10m", flags=()):
         agent = self.world.spawn(host, ["env", f"CONCLAVE_DISCOVERY_STATE_DIR={self.folder / host}", *self.world.command, "agent", "--host", host,
-                                        "--services", self.folder / host / "services", "--ttl", ttl, "--leave-after", "0", "--drain-time", drain_time])
+                                        "--services", self.folder / host / "services", "--ttl", ttl, "--leave-after", "0", "--drain-time", drain_time,
+                                        *flags])
         agent.await_output("watching service files")
         return agent
 
@@ -194,9 +196,11 @@ class MaintenanceTest(MachinesTest):
                     file.unlink(missing_ok=True)
             wait_for(f"{roles} are up", lambda: up() == set(roles), details=up)
 
-        for host in "ab":
-            self.start_agent(host)
+        metrics = f"127.0.0.1:{free_ports(1)[0]}"
+        self.start_agent("a", flags=["--metrics", metrics])
+        self.start_agent("b")
         assign("a:primary", "b:replica")
+        wait_for("one idle role", lambda: re.findall(r"_idle_role\{.*(primary|replica).*\} 1", http_get(f"http://{metrics}/metrics")[1]) == ["replica"])
         self.step("a", "check")
         self.step("a", "drain")
         self.step("b", "gate", code=75)

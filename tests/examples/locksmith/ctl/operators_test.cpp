@@ -173,7 +173,7 @@ TEST_CASE("forget tells the other programs through their steps, and says what is
   CHECK(has(complaint("bare"), "ran no steps: no monitor step is installed"));
   install("10-scheduler", "exit 0");
   install("20-discovery", "echo permission denied; exit 1");
-  const Json partly = forget("old", 1);
+  const Json partly = forget("old", 0);
   CHECK(partly["forgotten"] == true);
   CHECK(has(partly["left"].at(0), "permission denied"));
   CHECK(has(partly["left"].at(1), "`conclave-scheduler forget old`"));

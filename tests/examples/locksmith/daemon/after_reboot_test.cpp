@@ -33,6 +33,16 @@ TEST_CASE("a machine whose need outlives its reboot reboots once, says so, and t
   CHECK(await(20s, [&] { return machine.stage() == "waiting" && !bench.has_slot("m"); }));
 }
 
+TEST_CASE("a command gets the variables that the environment file exports") {
+  Bench bench;
+  FakeMachine machine = bench.machine("m");
+  const std::string file = machine.directory() / "default";
+  std::ofstream(file) << "export HOOK_SETTING=/from/the/file\n";
+  machine.set_flags({"--environment-file", file, "--need-command", "test \"$HOOK_SETTING\" = /from/the/file"});
+  machine.start();
+  CHECK(await(20s, [&] { return machine.asked_to_reboot(); }));
+}
+
 TEST_CASE("a slot goes back where it was taken, though its machine has another group or another id by then") {
   Bench bench;
   FakeMachine machine = bench.machine("m");

@@ -201,6 +201,10 @@ def an_unused_name_gets_a_hint(site):
 
 def a_crontabs_command_is_refused_with_one_that_runs(site):
     assert "sh -c 'cd /tmp && echo hi'" in site.add("line", "--", "cd /tmp && echo hi", code=2).stderr
+    for line in "/bin/echo hi", "/opt/backup --full":
+        site.add("line", "--", line, code=2)
+    for number, command in enumerate((["grep", "-F", "&&", "f"], ["/bin/true", "&&", "false"], ["/only on the agents/report"])):
+        assert "looks like a line of shell" in site.add(f"doubt{number}", "--", *command).stderr
     spaced = pathlib.Path(site.directory, "my report")
     spaced.symlink_to("/bin/sh")
     site.add("line", "--", spaced)

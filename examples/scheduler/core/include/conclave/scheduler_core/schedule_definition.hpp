@@ -25,6 +25,8 @@ struct ScheduleDefinition {
 /// empty directory. Otherwise the user would find out only at the first due time. `command` is not empty.
 [[nodiscard]] Result<void> check_startable(const std::string& field, const std::vector<std::string>& command,
                                            const std::string& directory);
+/// Whether check_startable() only guesses: `&&` may be an argument, and a space may be part of a path on the agents.
+[[nodiscard]] bool may_start_anyway(const std::vector<std::string>& command);
 
 /// One line for each field of the definition that differs, such as `priority: 50 -> 80`.
 [[nodiscard]] std::vector<std::string> definition_changes(const ScheduleRecord& stored, const ScheduleRecord& wanted);
