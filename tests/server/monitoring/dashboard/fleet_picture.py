@@ -2,8 +2,6 @@
 """Takes fleet.png and fleet-stuck.png for the documentation: the demo while its second machine reboots, and after its bad update.
 
     fleet_picture.py BIN_DIRECTORY DIRECTORY
-
-The machines reboot in any order. If the second one serves the page, the moment may be missed; run the script again then.
 """
 import pathlib
 import re
@@ -27,7 +25,9 @@ def main(programs, directory):
     with Page() as page:
         demo = page.spawn("demo", ["env", f"PYTHONPATH={DEMO_PATH}", sys.executable, "-B", "-m", "demo", programs, "--keep"])
         try:
-            url = wait_for("the dashboard", lambda: re.search(r"http://\S+/ui#/machines", demo.log()), TIMEOUT)[0]
+            # The machine that has rebooted first stays up during the second reboot. Each machine has four ports.
+            found = wait_for("the first reboot", lambda: re.search(r"(?s):(\d+)/ui#/machines.*?m(\d) serves version 2", demo.log()), TIMEOUT)
+            url = f"http://127.0.0.1:{int(found[1]) + 4 * (int(found[2]) - 1)}/ui#/machines"
             page.open(url)
             wait_for("the second reboot", lambda: page.run(FREEZE, ["1 of 3 machines done", "web rebooting", "its turn"]), TIMEOUT)
             take_picture(page, directory, "fleet", WIDTH)
