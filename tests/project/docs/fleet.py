@@ -240,8 +240,12 @@ def follow_fleet_page(own, members, balancer):
     # Without root's login in the shell, each step has only its own program's rights.
     n1.run("echo LOCKSMITHD_STEPS_DIR=/etc/steps.d >>/etc/default/locksmithd")
     n3.run("cd /run; kill $(cat locksmithd.pid); kill -INT $(paste conclave-*-agent.pid)")
-    forgotten = eventually("n3 has left, and is forgotten", lambda: n1.run("locksmithctl forget n3"))
-    assert re.findall(r"^step (\S+): .*n3", forgotten, re.M) == ["10-scheduler", "20-discovery"], forgotten
+
+    def forget():
+        forgotten = n1.run("locksmithctl forget n3")
+        assert re.findall(r"^step (\S+): .*n3", forgotten, re.M) == ["10-scheduler", "20-discovery"], forgotten
+
+    eventually("all three programs forget n3", forget)
     for machine in (*members, balancer):
         denied = re.findall(r".*permission denied.*", machine.init.log())
         assert not denied, f"a role lacks a grant on {machine.name}: {denied}"
