@@ -51,8 +51,14 @@ class FakeMachine final : public fleet::Host {
       agent_->look_now();
     });
   }
-  void finish_drain() {
-    on_loop([&] { answer(std::exchange(drain_done_, nullptr), {}); });
+  /// False if no hook runs yet: the stage `draining` begins with a health check.
+  bool finish_drain() {
+    bool runs = false;
+    on_loop([&] {
+      runs = drain_done_ != nullptr;
+      answer(std::exchange(drain_done_, nullptr), {});
+    });
+    return runs;
   }
   [[nodiscard]] bool wants_reboot() const { return wants_reboot_; }
   [[nodiscard]] fleet::Shown shown() const {

@@ -78,7 +78,7 @@ void await_cause(const FakeMachine& machine, Cause cause) {
 }
 
 void reboot(FakeMachine& machine) {
-  machine.finish_drain();
+  REQUIRE(test::await(timeout, [&] { return machine.finish_drain(); }));
   REQUIRE(test::await(timeout, [&] { return machine.wants_reboot(); }));
   machine.power_off();
   machine.boot();
