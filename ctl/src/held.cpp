@@ -22,13 +22,15 @@ int wait_while_held(const Events& events, const std::function<milliseconds()>& c
 }
 
 /// A command may end because its write was refused, before the watch reports the loss. A slow cluster gets as long to answer as
-/// the hold is certain. Without an answer, as when the loss is known already, the hold's own state decides.
+/// the hold is certain.
 bool is_lost(Session& session, const Held& held) {
-  CallOptions call{held.certain_for(), held.more_guards};
+  const milliseconds left = held.certain_for();
+  if (left <= milliseconds::zero()) return true;
+  CallOptions call{left, held.more_guards};
   call.guards.insert(call.guards.begin(), held.guard);
   call.guards.resize(std::min<std::size_t>(call.guards.size(), 16));  // the most that a request carries
   const auto found = session.client().get(held.guard.key, {.keys_only = true}, call);
-  return !found && (found.error().code == Errc::fenced || held.certain_for() <= milliseconds::zero());
+  return !found && found.error().code == Errc::fenced;
 }
 
 int lost(const Held& held) {

@@ -114,6 +114,12 @@ class Recipes(Bench):
         holder.send_signal(signal.SIGCONT)
         self.assertEqual(holder.wait(30), 1)
 
+    def test_an_outage_after_the_command_does_not_change_its_exit_code(self):
+        with MemberGroup(self.programs, http_host=None) as group:
+            member = group.add("default")
+            member.start()
+            group.ctl("lock", "done", "--ttl", "10s", "--", "sh", "-c", f"kill -KILL {member.pid}; exit 7", code=7)
+
     def test_processes_that_end_while_proc_is_read_do_not_end_the_holder(self):
         """Each signal that is passed on makes conclavectl read /proc, where reading fails for a process that has just ended."""
         churn = "for i in $(seq 3000); do : & kill -CONT $PPID; done; wait"
