@@ -3,7 +3,7 @@
   SCENARIO...        run these, such as `isolated stall-all:8000`; each takes about 30 s on each system
   all                run the standard set
   list               describe the scenarios
-  table              print the last run of each fault as Markdown; "Go" and "native" are clients of conclave
+  table              print the last --rounds runs of each fault as Markdown; "Go" and "native" are clients of conclave
   around -- COMMAND  run a command with slow flushes, and with no network but a slow 127.0.0.0/8 and an unchanged ::1
 
 Each run has its own namespaces: a host for each member, one for the clients, and a router between them.
@@ -43,10 +43,10 @@ from harness.golang import TREE
 from .. import common
 from ..systems import build_etcdload
 from . import around, report, scenarios
+from .report import SYSTEMS
 from .testbed import Testbed, run_isolated
 from .tools import build_late_packets
 
-SYSTEMS = ["conclave", "etcd"]
 RESULTS = "results.jsonl"
 SPARE_SECONDS = 400  # that a run may take beyond its fault
 
@@ -56,7 +56,7 @@ def absolute(text: str) -> pathlib.Path:
 
 
 def command_line() -> argparse.ArgumentParser:
-    parser = common.command_line("failures", __doc__)
+    parser = common.command_line("failures", __doc__, rounds=1)
     parser.add_argument("words", nargs="*", default=["list"], metavar="SCENARIO", help="Scenarios, or one of the words above (default: list)")
     parser.add_argument("--bin", "--programs", type=absolute, default=TREE / "build/bin", metavar="DIR", help="Folder of conclave's programs (default: build/bin)")
     parser.add_argument("--etcd", type=absolute, default=shutil.which("etcd"), metavar="PATH", help="The etcd program (default: the one on PATH)")
@@ -113,7 +113,7 @@ def run_scenarios(parser: argparse.ArgumentParser, options: argparse.Namespace) 
         parser.error("the scenarios create namespaces and mounts; run them as root")
     build_etcdload()
     build_late_packets()
-    runs = [(name, system) for name in names for system in systems]
+    runs = [(name, system) for number in range(options.rounds) for name in names for system in common.order(systems, number)]
     with concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:
         finished = list(pool.map(lambda run: run_in_namespaces(options, *run), runs))
     return 0 if all(finished) else 1
@@ -132,7 +132,7 @@ def main() -> int:
     elif options.words == ["table"]:
         if not (options.work / RESULTS).exists():
             parser.error(f"{options.work} has no results; run a scenario first")
-        print(report.table([json.loads(line) for line in (options.work / RESULTS).read_text().splitlines()]))
+        print(report.table([json.loads(line) for line in (options.work / RESULTS).read_text().splitlines()], options.rounds))
     else:
         options.work.mkdir(parents=True, exist_ok=True)
         return around.run(options, command) if command else run_scenarios(parser, options)

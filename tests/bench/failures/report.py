@@ -3,7 +3,8 @@ from .. import common
 from .figures import Figures
 from .scenarios import ALL
 
-COLUMNS = ["scenario", "longest gap, s: Go", "native", "etcd", "leases lost: Go", "native", "etcd", "elections: conclave", "etcd"]
+SYSTEMS = ["conclave", "etcd"]
+COLUMNS = ["scenario", "rounds", "longest gap, s: Go", "native", "etcd", "leases lost: Go", "native", "etcd", "elections: conclave", "etcd"]
 
 
 def describe(result: Figures) -> str:
@@ -16,23 +17,24 @@ def describe(result: Figures) -> str:
     return "\n".join(lines)
 
 
-def gap(result: Figures, client: str) -> str:
-    return f"{result['clients'][client]['gap']:.1f}" if result else "-"
+def gap(rounds: list[Figures], client: str) -> str:
+    return common.spread([result["clients"][client]["gap"] for result in rounds], ".1f")
 
 
-def lost(result: Figures, *clients: str) -> str:
-    """The figure of the first of these clients that took part."""
-    return next((result["clients"][client]["lost"] for client in clients if client in result.get("clients", {})), "-")
+def lost(rounds: list[Figures], *clients: str) -> str:
+    """The sum over all rounds for the first of these clients that took part. A median would hide a rare loss."""
+    shares = [next(result["clients"][client]["lost"] for client in clients if client in result["clients"]).split("/") for result in rounds]
+    return "/".join(str(sum(map(int, counts))) for counts in zip(*shares))
 
 
-def table(results: list[Figures]) -> str:
-    """The last run of each fault on each system, in Markdown."""
-    last = {(result["scenario"], result["system"]): result for result in results if "elections" in result}
+def table(results: list[Figures], rounds: int) -> str:
+    """The last rounds of each fault on each system, in Markdown."""
+    faults = [result for result in results if "elections" in result]
     rows = []
-    for name in dict.fromkeys([*ALL, *(name for name, _ in last)]):
-        ours, etcd = last.get((name, "conclave"), {}), last.get((name, "etcd"), {})
+    for name in dict.fromkeys([*ALL, *(result["scenario"] for result in faults)]):
+        ours, etcd = ([result for result in faults if (result["scenario"], result["system"]) == (name, system)][-rounds:] for system in SYSTEMS)
         if ours or etcd:
-            rows.append([f"`{name}`", gap(ours, "api"), gap(ours, "native"), gap(etcd, "api"),
+            rows.append([f"`{name}`", f"{len(ours)}, {len(etcd)}", gap(ours, "api"), gap(ours, "native"), gap(etcd, "api"),
                          lost(ours, "many", "any"), lost(ours, "native"), lost(etcd, "many", "any"),
-                         str(ours.get("elections", "-")), str(etcd.get("elections", "-"))])
+                         *(common.spread(common.column(runs, "elections"), "g") for runs in (ours, etcd))])
     return common.table(COLUMNS, rows)
