@@ -330,6 +330,15 @@ class Refusals(ChartTest):
                 self.release.upgrade(values)
             self.assertEqual(self.release.fingerprint(), before)
 
+    def test_an_allowed_empty_zone_is_accepted(self):
+        values = {"spares": 1, "spareZones": ["zone-d", "autoscaled"]}
+        with self.assertRaisesRegex(Failure, "zone autoscaled.*allowEmptyZones"):
+            self.release.upgrade(values)
+        self.release.upgrade({**values, "allowEmptyZones": True})
+        self.await_whole(learners=[f"{NAME}-spare-0"])
+        self.release.upgrade({"spares": 0, "spareZones": [], "allowEmptyZones": False})
+        self.await_whole()
+
     def test_a_failed_revision_leaves_no_spare_behind(self):
         zone = ["--selector", "topology.kubernetes.io/zone=zone-d"]
         self.cluster.kubectl("cordon", *zone)

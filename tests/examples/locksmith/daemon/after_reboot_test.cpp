@@ -70,6 +70,26 @@ TEST_CASE("a slot goes back where it was taken, though its machine has another g
   CHECK(await(20s, forgotten));
 }
 
+TEST_CASE("a machine that changed its group leaves the former one at once, because it may soon reboot again") {
+  Bench bench;
+  FakeMachine machine = bench.machine("m");
+  machine.touch("reboot-required");
+  machine.start();
+  REQUIRE(await(20s, [&] { return machine.asked_to_reboot(); }));
+  machine.go_down();
+  REQUIRE(await(20s, [&] {
+    const auto view = bench.group.status();
+    const MachineView* const seen = view ? machine_of(*view, "m") : nullptr;
+    return seen != nullptr && !seen->presence;
+  }));
+  machine.set_flags({"--group", "other", "--presence-ttl", "5m"});  // the pause between its tries
+  machine.come_back();
+  CHECK(await(20s, [&] {
+    const auto view = bench.group.status();
+    return view && machine_of(*view, "m") == nullptr;
+  }));
+}
+
 TEST_CASE("a machine that moved and has lost its journal leaves the slot alone, and says where it is") {
   Bench bench;
   FakeMachine machine = bench.machine("m");

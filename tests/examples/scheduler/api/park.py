@@ -10,9 +10,9 @@ from harness import TIMEOUT, Cluster, Group, free_ports, wait_for
 class Park(Group):
     """Starts everything on entering. `ttl` is that of all leases, in seconds; only a test that waits for an expiry needs a short one."""
 
-    def __init__(self, bin_dir, members=1, agents=1, slots=4, scheduler_flags=(), api_flags=(), ttl=30):
+    def __init__(self, bin_dir, members=1, agents=1, slots=4, scheduler_flags=(), api_flags=(), ttl=30, slow_disks=False):
         super().__init__()
-        self.cluster = Cluster(bin_dir, members)
+        self.cluster = Cluster(bin_dir, members, slow_disks=slow_disks)
         self.program = self.cluster.program("conclave-scheduler")
         self.port = free_ports(1)[0]
         self.agents_wanted = agents
