@@ -1,6 +1,7 @@
 #include "archive.hpp"
 
 #include <absl/strings/ascii.h>
+#include <absl/strings/match.h>
 #include <absl/strings/str_split.h>
 #include <sys/wait.h>
 
@@ -40,13 +41,20 @@ Result<Report> run_installer(const char* action, const Arguments& arguments) {
 
 }  // namespace
 
-bool runs_from_archive() { return !shipped_file(installer_script).empty() && !shipped_file("SHA256SUMS").empty(); }
+// The checksums come first in the archive, so they also identify one that was unpacked only in part.
+bool runs_from_archive() {
+  const Path checksums = shipped_file("SHA256SUMS");
+  if (checksums.empty()) return false;
+  return !shipped_file(installer_script).empty() || absl::StrContains(read_file(checksums).value_or(""), installer_script);
+}
 
 Result<Report> install_archive(const Arguments& arguments) {
   if (!runs_from_archive())
     return invalid(
         "name the folder of a bundle; to install or upgrade the programs, run bin/conclavectl of an unpacked archive, "
         "or unpack the archive again if this is one");
+  if (shipped_file(installer_script).empty())
+    return invalid(shipped_file("SHA256SUMS").parent_path().string() + " lacks " + installer_script + "; unpack the archive again");
   return run_installer(arguments.directory.empty() ? "install" : "install-for-bundle", arguments);
 }
 

@@ -256,6 +256,10 @@ class SmallArchive(Installation):
             (self.root / "usr/bin" / name).unlink()
         self.assert_refused(INSTALL, "commands first: cmp nsenter")
 
+    def test_a_partly_unpacked_archive_installs_no_bundle(self):
+        self.shell(f"{CREATE}; rm -r archive/libexec archive/share")
+        self.assert_refused(f"{INSTALL} {BUNDLE}", "lacks libexec/conclave/installer; unpack the archive again")
+
     def test_only_an_installation_without_a_bundle_goes_back_to_an_older_version(self):
         self.shell(f"{CREATE}; {INSTALL}")
         self.write_script("opt/conclave/bin/conclavectl", "echo conclavectl 100.0.0")
