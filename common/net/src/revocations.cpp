@@ -7,6 +7,7 @@
 
 #include "certificate_rules.hpp"
 #include "conclave/base/crc32c.hpp"
+#include "conclave/base/hex.hpp"
 
 namespace conclave::net {
 
@@ -25,8 +26,10 @@ Result<RevocationSummary> summarize_revocations(const TlsRules& rules) {
       serials.emplace(bytes, bytes + ASN1_STRING_length(serial));
     }
   }
-  summary.count = serials.size();
-  for (const std::string& serial : serials) summary.checksum = crc32c(serial + ",", summary.checksum);
+  for (const std::string& serial : serials) {
+    summary.serials.push_back(to_hex(serial));
+    summary.checksum = crc32c(serial + ",", summary.checksum);
+  }
   return summary;
 }
 

@@ -1,6 +1,8 @@
 #include "cluster.hpp"
 
 #include <algorithm>
+#include <future>
+#include <nlohmann/json.hpp>
 #include <sstream>
 
 #include "certificates.hpp"
@@ -94,6 +96,31 @@ std::set<std::string> Cluster::revoked() const {
   return ids;
 }
 
+Result<std::string> Cluster::ask(const std::string& endpoint, const char* query) const {
+  const auto password = read_password(login_.password_file);
+  if (!password) return fail(password.error());
+  protocol::OperatorRequest request{protocol::OperatorRequest::Action::clients};
+  request.user = login_.user;
+  request.password = *password;
+  request.plan = query;
+  return call_member(endpoint, login_.tls, request, login_.request_timeout).map([](const auto& reply) { return reply.json; });
+}
+
+std::set<std::string> Cluster::revoked_anywhere() {
+  std::vector<std::future<Result<std::string>>> replies;
+  if (const auto list = client_.members())
+    for (const Member& member : list->members)
+      replies.push_back(std::async(std::launch::async, &Cluster::ask, this, member.client_address, setup_records::listed_query));
+  std::set<std::string> ids = revoked();
+  for (auto& reply : replies) {
+    const auto json = nlohmann::json::parse(reply.get().value_or(""), nullptr, false);
+    if (!json.contains(setup_records::listed_query)) continue;
+    for (const auto& serial : json.at(setup_records::listed_query))
+      if (serial.is_string()) ids.insert(serial.get<std::string>());
+  }
+  return ids;
+}
+
 AccessChanges Cluster::missing_revocations(const Inventory& inventory) const {
   const std::set<std::string> known = revoked();
   std::set<std::string> roles;
@@ -123,20 +150,14 @@ Result<void> Cluster::check_can_spare(const std::string& name) {
 
 Result<Report> Cluster::unconfirmed_members(const std::string& except) {
   auto list = program::current_members(client_, {});
-  const auto password = list ? read_password(login_.password_file) : fail(list.error());
-  if (!password) return fail(password.error());
+  if (!list) return fail(list.error());
   std::erase_if(list->members, [&](const Member& member) { return member.name == except; });
-  protocol::OperatorRequest request{protocol::OperatorRequest::Action::clients};
-  request.user = login_.user;
-  request.password = *password;
-  request.plan = setup_records::revoked_query;
   Report unconfirmed;
   for (const program::ProbedMember& member : program::probe_members(login_, list->members, login_.request_timeout)) {
-    const auto reply =
-        member.problem.empty() ? call_member(member.endpoint, login_.tls, request, login_.request_timeout) : fail(Errc::not_sent);
+    const auto reply = member.problem.empty() ? ask(member.endpoint, setup_records::revoked_query) : fail(Errc::not_sent);
     if (!reply)
       unconfirmed.push_back(member.name + " does not respond, and accepts them until it has caught up or has its new bundle");
-    else if (parse_whole_number<std::size_t>(reply->json).value_or(0) < revoked().size())
+    else if (parse_whole_number<std::size_t>(*reply).value_or(0) < revoked().size())
       unconfirmed.push_back(member.name + " runs an older version, and accepts them until it has its new bundle");
   }
   return unconfirmed;

@@ -20,6 +20,9 @@ class Cluster {
   /// Whether it has an inventory that does not count.
   [[nodiscard]] bool has_foreign_inventory() const { return inventory_.empty() && !head_.is_zero(); }
   [[nodiscard]] std::set<std::string> revoked() const;
+  /// Also those in the revocation files of the members, which may be all that is left of a revocation by version 0.4. Members that
+  /// do not respond, or run that version, add nothing.
+  [[nodiscard]] std::set<std::string> revoked_anywhere();
   [[nodiscard]] AccessChanges missing_revocations(const Inventory& inventory) const;
 
   /// Also reads the rules again.
@@ -35,6 +38,8 @@ class Cluster {
  private:
   Cluster(ClientOptions login, Client client) : login_(std::move(login)), client_(std::move(client)) {}
   [[nodiscard]] Result<void> read_inventory();
+  /// The response of one member to a query of setup_records.
+  [[nodiscard]] Result<std::string> ask(const std::string& endpoint, const char* query) const;
 
   ClientOptions login_;
   Client client_;

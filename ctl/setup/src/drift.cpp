@@ -11,9 +11,10 @@ namespace conclave::setup {
 namespace {
 
 /// Adds what the directory knows and the cluster does not.
-Result<Inventory> inventory_with(const std::string& path, const Cluster& cluster, Report& problems) {
+Result<Inventory> inventory_with(const std::string& path, Cluster& cluster, Report& problems) {
   auto directory = Directory::open(path);
-  const auto taken = directory ? directory->take_over(cluster.inventory_text(), cluster.revoked()) : fail(directory.error());
+  const auto taken =
+      directory ? directory->take_over(cluster.inventory_text(), cluster.revoked_anywhere()) : fail(directory.error());
   if (!taken) return fail(taken.error());
   const std::set<std::string> known = cluster.revoked();
   std::set<std::string> holders;
@@ -43,7 +44,7 @@ void find_missing_users(const Inventory& inventory, const AccessList& rules, con
 
 Drift find_drift(const ClientOptions& login, const std::string& directory, const std::set<std::string>& serials) {
   Drift drift;
-  const auto cluster = Cluster::open(login);
+  auto cluster = Cluster::open(login);
   // Without the directory the cluster need not be from `setup`, nor the caller a user.
   if (directory.empty() && (!cluster || cluster->inventory_text().empty())) return drift;
   Result<Inventory> inventory =

@@ -33,7 +33,7 @@ Report report_of(const Path& directory, const std::set<std::string>& changed, co
 
 }  // namespace
 
-Result<Site> Site::open(const Arguments& arguments) {
+Result<Site> Site::open(const Arguments& arguments, bool renews) {
   auto directory = Directory::open(arguments.directory);
   if (!directory) return fail(directory.error());
   auto cluster = connect_as_root(*directory, arguments);
@@ -48,8 +48,10 @@ Result<Site> Site::open(const Arguments& arguments) {
   if (site.cluster->has_foreign_inventory())
     site.warnings.emplace_back(
         "Warning: the cluster's inventory was not signed by this directory's CA, and is replaced. Its revocations stay.");
-  if (const auto taken = site.directory.take_over(site.cluster->inventory_text(), site.cluster->revoked()); !taken)
-    return fail(taken.error());
+  // Not for every command, because a silent member would hold up each one for the whole timeout.
+  const bool asks_members = renews || site.cluster->inventory_text().empty();
+  const std::set<std::string> revoked = asks_members ? site.cluster->revoked_anywhere() : site.cluster->revoked();
+  if (const auto taken = site.directory.take_over(site.cluster->inventory_text(), revoked); !taken) return fail(taken.error());
   return site;
 }
 

@@ -8,7 +8,7 @@ namespace conclave::setup {
 /// A setup directory together with its cluster, which knows what other copies of the directory have done.
 struct Site {
   /// Succeeds without the cluster too.
-  [[nodiscard]] static Result<Site> open(const Arguments& arguments);
+  [[nodiscard]] static Result<Site> open(const Arguments& arguments, bool renews = false);
 
   /// Saves the directory, and then gives the cluster the revocations, the `changes` and the inventory. The report says which
   /// folders the operator must copy, and has the `notes` if there are any such.

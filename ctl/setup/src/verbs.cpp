@@ -194,7 +194,7 @@ Result<Report> add_user(const Arguments& arguments) {
 }
 
 Result<Report> renew(const Arguments& arguments) {
-  auto site = Site::open(arguments);
+  auto site = Site::open(arguments, /*renews=*/true);
   if (!site) return fail(site.error());
   Inventory& inventory = site->inventory();
   if (arguments.days != 0) inventory.days = arguments.days;

@@ -45,7 +45,7 @@ nlohmann::json revocations_json(const Options& options) {
   for (const auto& [option, tls] :
        {std::pair("client-crl-file", &options.client_tls), std::pair("peer-crl-file", &options.peer_tls)}) {
     if (const auto summary = net::summarize_revocations(tls->rules))
-      files[option] = {{"count", summary->count}, {"checksum", summary->checksum}, {"issued", summary->issued}};
+      files[option] = {{"count", summary->serials.size()}, {"checksum", summary->checksum}, {"issued", summary->issued}};
   }
   return files;
 }
@@ -160,6 +160,10 @@ Result<std::string> Doctor::answer(const Task& task) {
   if (!view.status) return fail(Errc::no_leader, view.self.name + " is waiting to start: " + view.report.waits_for);
   if (action == OperatorAction::clients && task.call.request.plan == setup_records::revoked_query)
     return std::to_string(net::revoked_for_good_count());
+  if (action == OperatorAction::clients && task.call.request.plan == setup_records::listed_query)
+    return net::summarize_revocations(options_.client_tls.rules).map([](const net::RevocationSummary& file) {
+      return nlohmann::json{{setup_records::listed_query, file.serials}}.dump();
+    });
   if (action == OperatorAction::clients) return task.clients.as_json<nlohmann::ordered_json>();
   if (action == OperatorAction::scrub) return follow_scrub(task);
   if (action == OperatorAction::rehearse) {

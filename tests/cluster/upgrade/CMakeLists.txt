@@ -1,8 +1,9 @@
 # What releases have written is in testdata (record.py), so these tests need neither git nor old programs.
 conclave_script_test(upgrade_directory directory.py DISK ARGS "${bin}")
 conclave_script_test(upgrade_backup backup.py DISK ARGS "${bin}")
-conclave_script_test(upgrade_setup_directory setup_directory.py IMPORTS project/docs
-  SKIP_IF CONCLAVE_SANITIZE "it gives the programs an empty environment, without the sanitizer's settings" ARGS "${bin}")
+set(on_machines IMPORTS project/docs SKIP_IF CONCLAVE_SANITIZE "it gives the programs an empty environment, without the sanitizer's settings")
+conclave_script_test(upgrade_setup_directory setup_directory.py ${on_machines} ARGS "${bin}")
+conclave_script_test(upgrade_setup_directory_old_copy setup_directory.py ${on_machines} ARGS "${bin}" --newest-lost)
 
 # conclave_release_programs(NAME COMMIT PROGRAM...): the fixture NAME provides programs of a release. Sets `old_bin` to their folder.
 function(conclave_release_programs name commit)

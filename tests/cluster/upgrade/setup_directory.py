@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
-"""setup_directory.py BIN [--record]: a setup directory of 0.4.0, with its member's files and data, goes on with the programs in BIN.
+"""setup_directory.py BIN [--record | --newest-lost]: a setup directory of 0.4.0, with its member's files and data, goes on with the programs in BIN.
 
+With --newest-lost, the only copy of the directory is older than a revocation, which only the member's own list knows.
 With --record, BIN has the programs of 0.4.0, which write the archive. Its keys protect nothing, and its certificates last 3,000 days.
 """
 import pathlib
@@ -43,7 +44,11 @@ def upgrade(site):
     w1.run(submit.format("conclave-scheduler-agent"))
     assert "no record of the revoked keys of leaked" in own.as_root("! conclavectl doctor")
 
-    own.run("conclavectl setup renew cluster; cp -a safe-copy/users/leaked .; rm -r cluster; mv safe-copy cluster")
+    if "--newest-lost" not in sys.argv:
+        own.run("conclavectl setup renew cluster")
+    own.run("cp -a safe-copy/users/leaked .; rm -r cluster; mv safe-copy cluster")
+    if "--newest-lost" in sys.argv:
+        assert "no record of the revoked keys of leaked" in own.as_root("! conclavectl doctor")
     assert "leaked" not in own.run("conclavectl setup renew cluster")
     own.deliver([n1, w1])
     own.check_revoked("leaked", [n1])

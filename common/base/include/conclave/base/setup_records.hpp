@@ -13,5 +13,7 @@ inline constexpr std::string_view revoked_prefix = "/conclave/revoked/";
 inline constexpr std::string_view inventory_prefix = "/conclave/setup/";
 /// As the plan of an operator's request for the clients, it asks how many ids the member refuses.
 inline constexpr const char* revoked_query = "revoked";
+/// Likewise for the serial numbers in the member's revocation file. The response is an object with a field of this name.
+inline constexpr const char* listed_query = "listed_serials";
 
 }  // namespace conclave::setup_records
