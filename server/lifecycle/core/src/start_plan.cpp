@@ -212,7 +212,8 @@ Result<start::DirectStep> StartPlan::decide(std::span<const PeerAnswer> answers)
       return fail(Errc::wrong_cluster, options_.data_dir + " is empty, but " + answer.name +
                                            " has the data of a cluster that lists " + name +
                                            "; import the same file here with conclave-restore, or, if this member has lost " +
-                                           "its data, run `etcdctl member remove` and `member add`");
+                                           "its data, run `etcdctl member remove` and `member add`, or " +
+                                           "`conclavectl doctor` if the others have no quorum");
     if (vacant == nullptr && has_vacant_entry(answer)) vacant = &answer;
     if (lost == nullptr && !answer.known_incarnation.is_zero()) lost = &answer;
   }
@@ -224,7 +225,7 @@ Result<start::DirectStep> StartPlan::decide(std::span<const PeerAnswer> answers)
                     "), and the data directory " + options_.data_dir +
                     " is empty: its votes and acknowledgements are lost. Restore the original data directory. " +
                     "If it is lost, run `conclavectl member replace " + name + "` against the other members and start " + name +
-                    " with an empty directory");
+                    " with an empty directory. If they have no quorum, run `conclavectl doctor`");
   // etcd's list for a running cluster has today's members, so no cluster id follows from it.
   if (options_.mode == StartMode::etcd_existing) return start::Wait{std::move(reasons)};
   if (std::ranges::any_of(answers, shows_recovery)) return start::FollowRecovery{};
