@@ -45,5 +45,6 @@ verb_test_upgrade() {
   for commit; do
     tests/cluster/upgrade/build_release.sh . "$commit" "$PWD/build/releases/$commit" "${programs[@]}"
     /usr/bin/python3 tests/cluster/upgrade/whole_fleet.py "$commit" "build/releases/$commit/bin" build/bin
+    /usr/bin/python3 tests/cluster/upgrade/client_url.py "build/releases/$commit/bin" build/bin
   done
 }

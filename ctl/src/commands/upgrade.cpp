@@ -40,6 +40,10 @@ std::string upgrade_obstacle(const std::vector<program::ProbedMember>& all, std:
     return "the cluster is at machine version " + std::to_string(current) + ", but this binary supports only version " +
            std::to_string(supported) + " and cannot read the cluster's Raft log; use a newer binary";
   }
+  for (const program::ProbedMember& member : all)
+    if (member.endpoint.ends_with(":0"))
+      return member.name + " cannot be checked, because it has recorded no client port, as version 0.4 does with etcd's flags; " +
+             "use `etcdctl endpoint health` until it is upgraded";
   const std::vector<MemberHealth> members(all.begin(), all.end());
   DowntimeVerdict verdict = may_stop(members, {});
   for (const MemberHealth& member : members)

@@ -34,6 +34,8 @@ def main(old: pathlib.Path, new: pathlib.Path) -> None:
             group[name].stop()
             start(new, name)
             wait_for(f"the address of {name} is recorded", lambda: clients[name] in ctl(new, name, "member", "list").stdout)
+            if "127.0.0.1:0" in ctl(new, name, "member", "list").stdout:
+                assert "etcdctl endpoint health" in ctl(new, name, "upgrade", "check").stdout
             ran = ctl(old, name, "put", "k", name)
             assert ran.returncode == 0, ran.stderr
         for programs in (old, new):
