@@ -1,7 +1,6 @@
 #include "cluster.hpp"
 
 #include <algorithm>
-#include <future>
 #include <nlohmann/json.hpp>
 #include <sstream>
 
@@ -107,13 +106,12 @@ Result<std::string> Cluster::ask(const std::string& endpoint, const char* query)
 }
 
 std::set<std::string> Cluster::revoked_anywhere() {
-  std::vector<std::future<Result<std::string>>> replies;
-  if (const auto list = client_.members())
-    for (const Member& member : list->members)
-      replies.push_back(std::async(std::launch::async, &Cluster::ask, this, member.client_address, setup_records::listed_query));
   std::set<std::string> ids = revoked();
-  for (auto& reply : replies) {
-    const auto json = nlohmann::json::parse(reply.get().value_or(""), nullptr, false);
+  const auto list = client_.members();
+  if (!list) return ids;
+  for (const program::ProbedMember& member : program::probe_members(login_, list->members, login_.request_timeout)) {
+    if (!member.problem.empty()) continue;
+    const auto json = nlohmann::json::parse(ask(member.endpoint, setup_records::listed_query).value_or(""), nullptr, false);
     if (!json.contains(setup_records::listed_query)) continue;
     for (const auto& serial : json.at(setup_records::listed_query))
       if (serial.is_string()) ids.insert(serial.get<std::string>());
