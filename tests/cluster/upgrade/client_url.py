@@ -1,13 +1,13 @@
 #!/usr/bin/env python3
 """client_url.py OLD_BIN NEW_BIN: after a rolling upgrade with only etcd's flags, both builds of conclavectl work at the client URLs.
 
-Members of 0.4.0 with these flags record the client address 127.0.0.1:0.
+Members up to 0.4.0 with these flags record the client address 127.0.0.1:0.
 """
 import pathlib
 import subprocess
 import sys
 
-from harness import TIMEOUT, Certificates, Group, Process, free_ports, wait_for
+from harness import TIMEOUT, Certificates, Group, Process, free_ports, http_get, wait_for
 
 
 def main(old: pathlib.Path, new: pathlib.Path) -> None:
@@ -26,10 +26,13 @@ def main(old: pathlib.Path, new: pathlib.Path) -> None:
                                    "--cert", certificates.certificate("ann"), "--key", certificates.key("ann"), *words],
                                   capture_output=True, text=True, timeout=TIMEOUT, check=False)
 
+        def is_healthy(name: str) -> bool:
+            return http_get(f"https://{clients[name]}/health", certificates.client_context("ann"))[0] == 200
+
         for name in clients:
             start(old, name)
         for name in clients:
-            group[name].await_output("ready to serve client requests")
+            wait_for(f"{name} serves", lambda: is_healthy(name), ignore=OSError)
         for name in clients:
             group[name].stop()
             start(new, name)
