@@ -20,8 +20,8 @@ conclave_script_test(upgrade_released released.py TIMEOUT 600 DISK IMPORTS clust
 set_tests_properties(upgrade_rolling upgrade_released PROPERTIES FIXTURES_REQUIRED upgrade_programs)
 
 # The latest release. Those in between are only recorded, because each build takes minutes.
-set(latest_version 0.4.0)
-set(latest_commit b15f48fd)
+set(latest_version 0.5.0)
+set(latest_commit cc283688)
 conclave_release_programs(upgrade_latest_programs ${latest_commit} conclaved conclavectl)
 conclave_script_test(upgrade_latest_rolling rolling.py TIMEOUT 600 DISK ARGS "${old_bin}" "${bin}" --members)
 conclave_script_test(upgrade_latest_snapshots snapshots.py TIMEOUT 600 ARGS "${old_bin}" "${bin}" ${latest_version})
