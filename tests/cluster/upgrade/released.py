@@ -4,6 +4,7 @@
 The state and its checks are those of the disaster test, so tests/cluster/recovery/disaster must be on PYTHONPATH, too.
 """
 import copy
+import functools
 import json
 import pathlib
 import random
@@ -13,12 +14,31 @@ import sys
 import reactions
 import rule
 from deployment import Deployment, succeeded
-from harness import TestCase, main, wait_for
+from harness import Failure, TestCase, main, wait_for
 from model import ALL_KEYS, DEFAULT_SETTINGS
 from round import INITIAL_CLUSTER, MEMBERS, Round
 
 OLD, NEW = (str(pathlib.Path(folder).resolve()) for folder in sys.argv[1:3])
 OLD_MACHINE_VERSION, NEW_MACHINE_VERSION = 4, 6
+
+
+def repeat_after_old_hole(case):
+    """A leader of the release takes an entry that it has applied but not yet flushed for a compacted one, and leaves a hole in its backup.
+    Such a backup cannot show that the upgrade keeps it whole."""
+    @functools.wraps(case)
+    def repeated(self):
+        for _ in range(2):
+            try:
+                return case(self)
+            except (AssertionError, Failure):
+                runs = [run for member in self.site.all for run in member.log().split("starting version=")]
+                if {run.split()[0] for run in runs if "backup begins anew" in run} != {"0.1.0"}:
+                    raise
+                print(f"repeating {case.__name__}: the old release made a hole in its backup", flush=True)
+                self.site.kill(*self.site.all)
+        return case(self)
+
+    return repeated
 
 
 class ReleasedTest(TestCase):
@@ -74,6 +94,7 @@ class ReleasedTest(TestCase):
         for member in self.site.all:
             self.assertNotRegex(member.log(), "backup fails|backup begins anew")
 
+    @repeat_after_old_hole
     def test_old_and_new_members_take_turns_as_leader_and_keep_one_backup(self):
         r = self.old_cluster(tls=True, encrypted=True)
         n1, n2, n3 = r.all
@@ -111,6 +132,7 @@ class ReleasedTest(TestCase):
         r.expect_unharmed()
         return r
 
+    @repeat_after_old_hole
     def test_the_backup_keeps_its_span_when_all_members_are_upgraded_at_once(self):
         self.upgrade_after_power_failure()
         self.check_backup_continues()
