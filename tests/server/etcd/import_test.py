@@ -191,7 +191,11 @@ class Directories(TransferCase):
         shutil.copy(self.folder / "lagging", database)
         for source in (directory, directory / "member", database):
             self.assertRegex(self.restore(source, code=1), "has a write that the database may lack.*start etcd")
-        self.started(etcd).stop()
+        self.started(etcd)
+        # An etcd that is stopped just after its start may not have applied the write, or not committed it to its database.
+        old.call("kv/range", key=b"late")
+        old.call("maintenance/defragment")
+        etcd.stop()
         self.assertIn("2 keys, 1 lease", self.restore(directory))
 
         log, = (directory / "member/wal").glob("*.wal")
