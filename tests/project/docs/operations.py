@@ -140,6 +140,7 @@ def run_page(site):
     site.run("conclavectl health")
     assert site.run("conclavectl upgrade check").startswith("yes")
     assert '"machine_version"' in site.run("conclavectl -w json status")
+    assert site.run("conclavectl -w json status --cluster").count('"version"') >= 3
     site.shut_down("s1")
     assert site.run("conclavectl check", DIR=str(site.data("s1"))).endswith("whole\n")
     site.take("conclaved --check")
