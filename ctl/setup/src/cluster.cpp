@@ -105,18 +105,21 @@ Result<std::string> Cluster::ask(const std::string& endpoint, const char* query)
   return call_member(endpoint, login_.tls, request, login_.request_timeout).map([](const auto& reply) { return reply.json; });
 }
 
-std::set<std::string> Cluster::revoked_anywhere() {
-  std::set<std::string> ids = revoked();
+Cluster::Revocations Cluster::revoked_anywhere() {
   const auto list = client_.members();
-  if (!list) return ids;
+  if (!list) return {revoked(), {"any member"}};
+  Revocations found{revoked()};
   for (const program::ProbedMember& member : program::probe_members(login_, list->members, login_.request_timeout)) {
-    if (!member.problem.empty()) continue;
-    const auto json = nlohmann::json::parse(ask(member.endpoint, setup_records::listed_query).value_or(""), nullptr, false);
-    if (!json.contains(setup_records::listed_query)) continue;
+    const auto reply = member.problem.empty() ? ask(member.endpoint, setup_records::listed_query) : fail(Errc::not_sent);
+    const auto json = nlohmann::json::parse(reply.value_or(""), nullptr, false);
+    if (!json.contains(setup_records::listed_query)) {
+      found.unread.push_back(member.name);
+      continue;
+    }
     for (const auto& serial : json.at(setup_records::listed_query))
-      if (serial.is_string()) ids.insert(serial.get<std::string>());
+      if (serial.is_string()) found.ids.insert(serial.get<std::string>());
   }
-  return ids;
+  return found;
 }
 
 AccessChanges Cluster::missing_revocations(const Inventory& inventory) const {

@@ -20,9 +20,12 @@ class Cluster {
   /// Whether it has an inventory that does not count.
   [[nodiscard]] bool has_foreign_inventory() const { return inventory_.empty() && !head_.is_zero(); }
   [[nodiscard]] std::set<std::string> revoked() const;
-  /// Also those in the revocation files of the members, which may be all that is left of a revocation by version 0.4. Members that
-  /// do not respond, or run that version, add nothing.
-  [[nodiscard]] std::set<std::string> revoked_anywhere();
+  struct Revocations {
+    std::set<std::string> ids;
+    std::vector<std::string> unread{};  ///< members that do not respond, or run version 0.4
+  };
+  /// Also those in the revocation files of the members, which may be all that is left of a revocation by version 0.4.
+  [[nodiscard]] Revocations revoked_anywhere();
   [[nodiscard]] AccessChanges missing_revocations(const Inventory& inventory) const;
 
   /// Also reads the rules again.

@@ -14,7 +14,7 @@ namespace {
 Result<Inventory> inventory_with(const std::string& path, Cluster& cluster, Report& problems) {
   auto directory = Directory::open(path);
   const auto taken =
-      directory ? directory->take_over(cluster.inventory_text(), cluster.revoked_anywhere()) : fail(directory.error());
+      directory ? directory->take_over(cluster.inventory_text(), cluster.revoked_anywhere().ids) : fail(directory.error());
   if (!taken) return fail(taken.error());
   const std::set<std::string> known = cluster.revoked();
   std::set<std::string> holders;

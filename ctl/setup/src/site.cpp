@@ -1,5 +1,7 @@
 #include "site.hpp"
 
+#include <absl/strings/str_join.h>
+
 #include <algorithm>
 
 #include "conclave/connection_file.hpp"
@@ -50,7 +52,13 @@ Result<Site> Site::open(const Arguments& arguments, bool renews) {
         "Warning: the cluster's inventory was not signed by this directory's CA, and is replaced. Its revocations stay.");
   // Not for every command, because a silent member would hold up each one for the whole timeout.
   const bool asks_members = renews || site.cluster->inventory_text().empty();
-  const std::set<std::string> revoked = asks_members ? site.cluster->revoked_anywhere() : site.cluster->revoked();
+  const auto [revoked, unread] = asks_members ? site.cluster->revoked_anywhere() : Cluster::Revocations{site.cluster->revoked()};
+  if (!unread.empty())
+    site.warnings.push_back(
+        "Warning: no revocation list could be read from " + absl::StrJoin(unread, ", ") +
+        " (no response, or version 0.4). If this copy of the directory is not the newest, its bundles may admit "
+        "a revoked key again. In that case, run `setup renew` once all members are upgraded and respond, and "
+        "install no bundle before.");
   if (const auto taken = site.directory.take_over(site.cluster->inventory_text(), revoked); !taken) return fail(taken.error());
   return site;
 }

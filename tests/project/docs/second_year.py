@@ -80,6 +80,12 @@ class SecondYear:
     def renew_from_the_first_copy(self):
         printed = self.own.run("rm -r cluster; cp -a first-day cluster; conclavectl setup renew cluster")
         assert re.findall(r"Wrote cluster/\w+/(\w+)", printed) == ["n1", "n3", "n4", "shop", "site"], printed
+        assert "Warning" not in printed, printed
+        self.n4.run("systemctl stop conclaved")
+        assert "no revocation list could be read from n4 (" in self.own.run("conclavectl setup renew cluster")
+        self.n4.run("systemctl start conclaved")
+        # Unlike systemd, the stand-in would signal a member that is still starting.
+        eventually("n4 serves", lambda: self.own.as_root(f"conclavectl --endpoints {self.n4.address}:7400 get k"))
         self.own.deliver(self.members)
         self.check_logins()
 
