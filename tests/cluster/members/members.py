@@ -14,6 +14,7 @@ from fleet import Fleet
 from harness import Member, Writer, wait_for
 
 ELECTION_SECONDS = 3  # long enough that a busy machine is not taken for an election
+HELD_SECONDS = 7  # how long a member that lags keeps requests waiting, before it refuses them (docs/use/etcd-api.md)
 DELAY_SECONDS = 12  # after which a silent voter is replaced; the least calm after a change is ten
 
 
@@ -33,17 +34,26 @@ def announce(fleet: Fleet, node: Member) -> Member:
     return node
 
 
+def add_voter(fleet: Fleet, load: Writer, name: str, as_etcd: bool = False) -> None:
+    load.joining, began = name, time.monotonic()
+    node = fleet.add(name, "--join", fleet.endpoints())
+    (announce(fleet, node) if as_etcd else node).start()
+    node.await_caught_up()
+    took = time.monotonic() - began
+    whole(fleet, *fleet.nodes)
+    if took > HELD_SECONDS:
+        for refusal in [text for text in load.refused if text.startswith(f"{name}: 503") and "server stopped" in text]:
+            print(f"  allowed, because the member took {took:.0f} s to catch up: {refusal.strip()}", flush=True)
+            load.refused.remove(refusal)
+
+
 def grow(fleet: Fleet) -> None:
     """From one to five, each moves to another address, each of the first is replaced by a new machine, and down to three."""
     fleet.flags = ["--election-timeout", f"{ELECTION_SECONDS}s", "--heartbeat-interval", "100ms"]
     first(fleet)
     with Writer(fleet) as load:
         for name in ("n2", "n3", "n4", "n5"):
-            if name == "n3":
-                announce(fleet, fleet.add(name, "--join", fleet.endpoints())).start()
-            else:
-                fleet.join(name)
-            whole(fleet, *fleet.nodes)
+            add_voter(fleet, load, name, as_etcd=name == "n3")
         load.await_writes()
         for node in list(fleet.nodes.values()):
             old = node.peer
@@ -62,8 +72,7 @@ def grow(fleet: Fleet) -> None:
             gone = fleet.nodes.pop(name)
             wait_for(f"{name} says that it is none any more and ends", lambda: not gone.runs())
             assert "member add" in gone.output()
-            fleet.join("m" + name[1:])
-            whole(fleet, *fleet.nodes)
+            add_voter(fleet, load, "m" + name[1:])
             load.await_writes()
         print("  all replaced", flush=True)
         fleet.apply(voters=3)

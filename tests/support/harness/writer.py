@@ -42,6 +42,8 @@ class Writer:
         self.writes: list[Write] = []  # those that were acknowledged and changed something
         self.refused: list[str] = []  # the error responses
         self.uncertain: set[str] = set()  # the keys of writes that were sent but not acknowledged
+        # The first thread avoids this member. If all waited there for its snapshot, that would count as a pause of the cluster.
+        self.joining = ""
         self._loads = [Load(functools.partial(self._write, thread), pause_seconds) for thread in range(threads)]
 
     def __enter__(self) -> "Writer":
@@ -94,7 +96,7 @@ class Writer:
         return found
 
     def _write(self, thread: int, number: int) -> None:
-        members = self._group.running() or list(self._group.nodes.values())
+        members = [member for member in self._group.running() if thread or member.name != self.joining] or list(self._group.nodes.values())
         member = members[(thread + number) % len(members)]
         key, value = self._choose(thread, number)
         verb, fields = ("deleterange", {}) if value is None else ("put", {"value": encode(value)})
