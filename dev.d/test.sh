@@ -101,7 +101,7 @@ run_matching() {
 
 # summarize [LAST_LINE]: ends ./dev with the result of all groups.
 summarize() {
-  dev.d/summary.py "${steps[@]}" "${results[@]}" || test_status=$?
+  dev.d/summary.py --verb "${preset/release/test}" "${steps[@]}" "${results[@]}" || test_status=$?
   [ $# = 0 ] || say "$1"
   exit "$test_status"
 }
