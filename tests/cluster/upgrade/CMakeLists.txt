@@ -2,8 +2,9 @@
 conclave_script_test(upgrade_directory directory.py DISK ARGS "${bin}")
 conclave_script_test(upgrade_backup backup.py DISK ARGS "${bin}")
 set(on_machines IMPORTS project/docs SKIP_IF CONCLAVE_SANITIZE "it gives the programs an empty environment, without the sanitizer's settings")
-conclave_script_test(upgrade_setup_directory setup_directory.py ${on_machines} ARGS "${bin}")
-conclave_script_test(upgrade_setup_directory_old_copy setup_directory.py ${on_machines} ARGS "${bin}" --newest-lost)
+conclave_script_test(upgrade_setup_directory setup_directory.py ${on_machines} ARGS "${bin}" 0.4.0)
+conclave_script_test(upgrade_setup_directory_old_copy setup_directory.py ${on_machines} ARGS "${bin}" 0.4.0 --newest-lost)
+conclave_script_test(upgrade_setup_directory_inventory setup_directory.py ${on_machines} ARGS "${bin}" 0.5.0 --newest-lost)
 
 # conclave_release_programs(NAME COMMIT PROGRAM...): the fixture NAME provides programs of a release. Sets `old_bin` to their folder.
 function(conclave_release_programs name commit)
@@ -21,7 +22,7 @@ set_tests_properties(upgrade_rolling upgrade_released PROPERTIES FIXTURES_REQUIR
 
 # The latest release. Those in between are only recorded, because each build takes minutes.
 set(latest_version 0.5.0)
-set(latest_commit cc283688)
+set(latest_commit 8b276292)
 conclave_release_programs(upgrade_latest_programs ${latest_commit} conclaved conclavectl)
 conclave_script_test(upgrade_latest_rolling rolling.py TIMEOUT 600 DISK ARGS "${old_bin}" "${bin}" --members)
 conclave_script_test(upgrade_latest_snapshots snapshots.py TIMEOUT 600 ARGS "${old_bin}" "${bin}" ${latest_version})

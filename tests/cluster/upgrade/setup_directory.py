@@ -1,15 +1,16 @@
 #!/usr/bin/env python3
-"""setup_directory.py BIN [--record | --newest-lost]: a setup directory of 0.4.0, with its member's files and data, goes on with the programs in BIN.
+"""setup_directory.py BIN VERSION [--record | --newest-lost]: a release's setup directory, with its member's files and data, goes on with the programs in BIN.
 
-With --newest-lost, the only copy of the directory is older than a revocation, which only the member's own list knows.
-With --record, BIN has the programs of 0.4.0, which write the archive. Its keys protect nothing, and its certificates last 3,000 days.
+With --newest-lost, the only copy of the directory is older than a revocation. In a cluster of 0.4.0, only the member's own list knows of that.
+With --record, BIN has the programs of VERSION, which write the archive. Its keys protect nothing, and its certificates last 3,000 days.
 """
 import pathlib
 import sys
 
 from fleet import Machine, Operator, blocks, main, shell
 
-ARCHIVE = pathlib.Path(__file__).resolve().parent / "testdata/setup-0.4.0.tar.xz"
+VERSION = sys.argv[2]
+ARCHIVE = pathlib.Path(__file__).resolve().parent / f"testdata/setup-{VERSION}.tar.xz"
 
 
 def boot(site):
@@ -41,13 +42,16 @@ def upgrade(site):
     w1.run("systemctl enable --now conclave-scheduler conclave-scheduler-agent")
     submit = "conclave-scheduler --connection /etc/conclave/tls/{} submit --wait -- true"
     assert "paid" in own.run("conclavectl --connection cluster/users/shop get order")
-    w1.run(submit.format("conclave-scheduler-agent"))
-    assert "no record of the revoked keys of leaked" in own.as_root("! conclavectl doctor")
+    if VERSION == "0.4.0":
+        w1.run(submit.format("conclave-scheduler-agent"))
+        assert "no record of the revoked keys of leaked" in own.as_root("! conclavectl doctor")
+    else:
+        own.await_healthy()
 
     if "--newest-lost" not in sys.argv:
         own.run("conclavectl setup renew cluster")
     own.run("cp -a safe-copy/users/leaked .; rm -r cluster; mv safe-copy cluster")
-    if "--newest-lost" in sys.argv:
+    if "--newest-lost" in sys.argv and VERSION == "0.4.0":
         assert "no record of the revoked keys of leaked" in own.as_root("! conclavectl doctor")
     assert "leaked" not in own.run("conclavectl setup renew cluster")
     own.deliver([n1, w1])
