@@ -227,6 +227,7 @@ TEST_CASE("seeds that found bugs stay good", "[long]") {
   // a member that had only connected was promoted; a voter that was no longer declared lost its disk.
   // served: a release was repeated after a full disk had left no room for its receipt.
   // cancels: a lease ended in a log entry that made further revisions.
+  // rollout: a change of role prolonged a freeze; an accepted machine still counted towards unhealthy_max.
   for (const auto& found :
        {Found{"raft", 262}, Found{"engine", 3}, Found{"engine", 2033}, Found{"engine", 2190}, Found{"engine", 2202},
         Found{"engine", 31392}, Found{"engine", 31107}, Found{"engine", 32036}, Found{"queue", 2}, Found{"queue", 39},
@@ -236,7 +237,7 @@ TEST_CASE("seeds that found bugs stay good", "[long]") {
         Found{"zones", 15}, Found{"zones", 109}, Found{"members", 1011}, Found{"members", 700177},
         Found{"members", 3101142}, Found{"zones", 3100555}, Found{"zones", 3100734}, Found{"zones", 4101532},
         Found{"disasters", 36}, Found{"disasters", 927}, Found{"disasters", 910263}, Found{"disasters", 931843},
-        Found{"served", 1720670801}, Found{"cancels", 1647426664}}) {
+        Found{"served", 1720670801}, Found{"cancels", 1647426664}, Found{"rollout", 397744897}, Found{"rollout", 397744909}}) {
     for (const auto& scenario : scenarios()) {
       if (scenario.name != found.world) continue;
       const auto failure = check_seed(scenario.run, found.seed, RunOptions{});

@@ -2,6 +2,8 @@
 
 #include <set>
 
+#include "rollout/time_limits.hpp"
+
 namespace conclave::sim::rollout {
 
 Incidents::Incidents(EngineWorld& shared, std::deque<Machine>& machines, OperatorProcess& commands, Nemesis& nemesis)
@@ -132,6 +134,7 @@ void Incidents::swap_roles() {
     MachineState& state = machine.state();
     if (state.role.empty()) continue;
     state.role = state.role == "primary" ? "replica" : "primary";
+    state.changes_role_until = shared_.world.now() + detection_max;
     note(shared_.world, state.name, "becomes the " + state.role);
   }
 }
@@ -157,6 +160,9 @@ void Incidents::apply_remedy(Machine& machine) {
   }
   // No fix arrives by a reboot if the machine is dead, or if its services cannot be shown to spare it.
   if (remedy_ == Remedy::repair || is_dead || state.is_gate_closed) return machine.repair();
+  // `accept` does not lift unhealthy_max, so the operator does what the freeze advises.
+  const bool blocks_itself = state.status.detail.ends_with("repair " + state.name + ", or raise unhealthy_max");
+  if (has_ended_ && state.is_accepted && blocks_itself) return machine.repair();
   if (remedy_ != Remedy::reboot || !state.is_up || (state.is_drained() && state.drained_in_boot == state.boot)) return;
   note(shared_.world, "operator", "installs a fix on " + state.name + " and requests a reboot");
   state.pending = !has_ended_ && prng_.chance(1, 2) ? state.running : Update{};  // the fix may not help

@@ -79,6 +79,7 @@ struct MachineState {
   Instant drain_ended{};
   Instant claim_began{};
   Instant serving_since{};
+  Instant changes_role_until{};
   std::set<Defect> worked_before{};       ///< the defects that would break something that worked before the drain
   bool has_passed_under_traffic = false;  ///< all checks, as the running locksmithd has seen since the undrain
   std::uint64_t crashes = 0;              ///< of the whole machine; its daemon cannot tell a power cut from a bad kernel
