@@ -8,12 +8,6 @@ namespace conclave::locksmith::fleet {
 
 using namespace recipes::core;
 
-namespace {
-
-constexpr int forget_tries_max = 10;
-
-}  // namespace
-
 bool Agent::is_here(const Claim& claim) const { return claim.host == options_.machine.host || claim.host == options_.system_host; }
 
 bool Agent::is_noted(const SlotView& slot) const { return !slot.token.is_zero() && slot.token == life_.journal().token; }
@@ -55,19 +49,6 @@ Task<Result<bool>> Agent::look_behind(Self self, Call call) {
   co_return true;
 }
 
-/// Removes the machine's old identity from its old group, where it would count as unhealthy. Its presence there must expire first.
-/// The first try does not wait for that, because the machine may reboot again soon, and the next daemon knows nothing of this.
-Detached Agent::forget_behind(Self self, Group group, std::string machine) {
-  Store& store = group.store();
-  for (int tries = 0; tries <= forget_tries_max && !self->stop_->raised(); ++tries) {
-    auto forgetting = group.forget(machine, "locksmithd", Call{store.now() + seconds(10), self->stop_});
-    Result<bool> forgotten = co_await std::move(forgetting);
-    if (forgotten) co_return;
-    auto resting = pause(store, self->options_.presence_ttl, Call{Instant::max(), self->stop_});
-    (void)co_await std::move(resting);
-  }
-}
-
 Detached Agent::release(Self self, todo::Release what) {
   Result<bool> released = false;
   const bool is_behind = self->left_behind_ && self->left_behind_->slot.token == what.token;
@@ -87,11 +68,11 @@ Detached Agent::release(Self self, todo::Release what) {
     request.by = "locksmithd";
     request.detail = what.detail;
     request.token = what.token;
+    request.has_moved = is_behind;
     auto releasing = group.release(std::move(request), call);
     released = co_await std::move(releasing);
   }
   if (released && is_behind) {
-    forget_behind(self, group, self->left_behind_->slot.claim.machine);
     self->left_behind_.reset();
     self->looked_behind_ = false;
   }

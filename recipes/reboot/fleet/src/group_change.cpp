@@ -30,6 +30,12 @@ Result<void> may_release(const GroupView& view, const SlotView& slot, const Rele
   return {};
 }
 
+/// A machine's own presence can outlast its move to another group or id, until the lease expires.
+bool is_id_used_by_another(const GroupView& view, const Claim& claim, const std::string& boot) {
+  const MachineView* const machine = machine_of(view, claim.machine);
+  return machine != nullptr && machine->presence && machine->presence->host != claim.host && machine->presence->boot != boot;
+}
+
 }  // namespace
 
 Task<Result<bool>> Group::give_back(Group self, ReleaseRequest request, Call call) {
@@ -38,7 +44,7 @@ Task<Result<bool>> Group::give_back(Group self, ReleaseRequest request, Call cal
   if (!settled) co_return settled;
   // A daemon's own release depends on nothing but its slot and the policy.
   const bool is_own = request.deed == Deed::released || request.deed == Deed::returned;
-  auto looking = is_own ? self.look_own(request.machine, call) : self.look(call);
+  auto looking = is_own && !request.has_moved ? self.look_own(request.machine, call) : self.look(call);
   Result<GroupView> view = co_await std::move(looking);
   if (!view) co_return fail(std::move(view.error()));
   const SlotView* const found = slot_of(*view, request.machine);
@@ -63,6 +69,13 @@ Task<Result<bool>> Group::give_back(Group self, ReleaseRequest request, Call cal
     txn.then(put(self.rest_key(), request.machine, rest->id));
   }
   txn.then(self.entry_op({0, request.deed, request.machine, slot.claim.host, request.detail, request.by}));
+  // Only the slot leads a restarted daemon to its former group, which the machine's last report may keep frozen.
+  if (request.has_moved && !is_id_used_by_another(*view, slot.claim, request.boot)) {
+    Txn removal = self.removal(*view, request.machine, request.by);
+    removal.when({Keys::one(self.key("alive", request.machine)), Compare::Target::create, Compare::Relation::less,
+                  view->revision.next().value(), {}});
+    txn.then(std::move(removal));
+  }
   auto writing = execute(self.store(), write_of(std::move(txn)), call);
   Result<Reply> reply = co_await std::move(writing);
   if (!reply) co_return fail(std::move(reply.error()));
@@ -166,6 +179,20 @@ Task<Result<bool>> Group::remove_wish(Group self, std::string machine, Revision 
   co_return succeeded(*reply);
 }
 
+Txn Group::removal(const GroupView& view, const std::string& machine, std::string by) const {
+  Txn txn;
+  for (const char* const part : {"known", "alive", "probation", "lost", "wish", "visitor", "unhealthy", "ask", "accept"})
+    txn.then(erase(key(part, machine)));
+  if (!view.policy_revision.is_zero()) {
+    PutOp touch = put(budget_, {});  // what goes by a percentage is decided anew
+    touch.ignore_value = true;
+    txn.then(std::move(touch));
+  }
+  const MachineView* const known = machine_of(view, machine);
+  txn.then(entry_op({0, Deed::forgot, machine, known == nullptr ? "" : known->host, {}, std::move(by)}));
+  return txn;
+}
+
 Task<Result<bool>> Group::forget_machine(Group self, std::string machine, std::string by, Call call) {
   auto looking = self.look(call);
   Result<GroupView> view = co_await std::move(looking);
@@ -175,16 +202,8 @@ Task<Result<bool>> Group::forget_machine(Group self, std::string machine, std::s
   if (known != nullptr && known->presence)
     co_return fail(Errc::invalid_argument,
                    "the daemon of " + machine + " is running and would register it again; stop the daemon first");
-  Txn txn;
+  Txn txn = self.removal(*view, machine, std::move(by));
   txn.when(Compare::missing(self.key("machine", machine))).when(Compare::missing(self.key("alive", machine)));
-  for (const char* const part : {"known", "lost", "wish", "visitor", "unhealthy", "ask", "accept"})
-    txn.then(erase(self.key(part, machine)));
-  if (!view->policy_revision.is_zero()) {
-    PutOp touch = put(self.budget_, {});  // what goes by a percentage is decided anew
-    touch.ignore_value = true;
-    txn.then(std::move(touch));
-  }
-  txn.then(self.entry_op({0, Deed::forgot, machine, known == nullptr ? "" : known->host, {}, std::move(by)}));
   auto writing = execute(self.store(), write_of(std::move(txn)), call);
   Result<Reply> reply = co_await std::move(writing);
   if (!reply) co_return fail(std::move(reply.error()));

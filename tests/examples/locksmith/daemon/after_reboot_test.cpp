@@ -70,24 +70,42 @@ TEST_CASE("a slot goes back where it was taken, though its machine has another g
   CHECK(await(20s, forgotten));
 }
 
-TEST_CASE("a machine that changed its group leaves the former one at once, because it may soon reboot again") {
+TEST_CASE("a machine that changed its group leaves the former one together with its slot") {
+  Bench bench;
+  FakeMachine machine = bench.machine("m", {"--presence-ttl", "5m"});  // its old presence outlasts the reboot
+  machine.touch("reboot-required");
+  machine.start();
+  REQUIRE(await(20s, [&] { return machine.asked_to_reboot(); }));
+  machine.go_down();
+  machine.set_flags({"--group", "other"});
+  machine.come_back();
+  REQUIRE(await(20s, [&] { return !bench.has_slot("m"); }));
+  machine.kill();
+  CHECK(bench.group.status().value().machines.empty());
+  CHECK(bench.group.history(1).value().at(0).deed == Deed::forgot);
+}
+
+TEST_CASE("a machine that changed its id leaves the former id to another machine that uses it") {
   Bench bench;
   FakeMachine machine = bench.machine("m");
   machine.touch("reboot-required");
   machine.start();
   REQUIRE(await(20s, [&] { return machine.asked_to_reboot(); }));
   machine.go_down();
-  REQUIRE(await(20s, [&] {
+  FakeMachine clone(bench.cluster, bench.cluster.directory() / "elsewhere", "m", {"--host", "clone", "--presence-ttl", "5m"});
+  clone.set_boot(9);
+  clone.start();
+  const auto is_clone_present = [&] {
     const auto view = bench.group.status();
     const MachineView* const seen = view ? machine_of(*view, "m") : nullptr;
-    return seen != nullptr && !seen->presence;
-  }));
-  machine.set_flags({"--group", "other", "--presence-ttl", "5m"});  // the pause between its tries
+    return seen != nullptr && seen->presence && seen->presence->host == "clone";
+  };
+  REQUIRE(await(20s, is_clone_present));
+  clone.kill();  // or it would register again
+  std::ofstream(machine.directory() / "machine-id") << "m-renamed\n";
   machine.come_back();
-  CHECK(await(20s, [&] {
-    const auto view = bench.group.status();
-    return view && machine_of(*view, "m") == nullptr;
-  }));
+  REQUIRE(await(20s, [&] { return !bench.has_slot("m"); }));
+  CHECK(is_clone_present());
 }
 
 TEST_CASE("a machine that moved and has lost its journal leaves the slot alone, and says where it is") {

@@ -202,7 +202,6 @@ class Agent : public std::enable_shared_from_this<Agent> {
   static Task<Result<bool>> look_behind(Self self, Call call);
   static Detached look(Self self, bool goes_down, MachineChecks machine, MemberChecks cluster);
   static Detached release(Self self, todo::Release what);
-  static Detached forget_behind(Self self, Group group, std::string machine);
   static Detached fulfil(Self self, Revision wish);
   void seen(const GroupView& view);
   void use_policy(const GroupView& view);

@@ -45,6 +45,7 @@ struct ReleaseRequest {
   std::string by;
   std::string detail;
   std::optional<Revision> token;  ///< only this slot and no later one
+  bool has_moved = false;         ///< the machine has another group or id now, so the same write removes it from this group
 };
 
 /// A value: its calls outlive it. Slots are given by RebootSlots, in one write that holds only if the policy is
@@ -146,6 +147,8 @@ class Group {
   static Detached trim_history(Group self);
   static Task<Result<bool>> make_wish(Group self, std::string machine, Wish wish, Call call);
   static Task<Result<bool>> remove_wish(Group self, std::string machine, Revision made, Call call);
+  /// Removes the machine from the group, without conditions.
+  [[nodiscard]] Txn removal(const GroupView& view, const std::string& machine, std::string by) const;
   static Task<Result<bool>> forget_machine(Group self, std::string machine, std::string by, Call call);
   static Task<Result<bool>> accept_machine(Group self, std::string machine, std::string by, Call call);
   static Task<Result<bool>> meet_machine(Group self, std::string machine, Call call);
