@@ -22,6 +22,7 @@ struct PeerHealth {
     Duration steady{};
     Index stored{};      ///< the last entry that it has acknowledged to this member
     Duration stalled{};  ///< how long it has responded without storing any of the entries that it lacks
+    Index snapshot{};    ///< the last entry of the newest snapshot that this member has begun to send it
   };
 
   Incarnation incarnation;
@@ -49,6 +50,7 @@ class PeerTable {
   void on_connected(MemberId id, Incarnation incarnation);
   void on_closed(MemberId id, bool by_other_side);
   void on_report(MemberId id, const MemberNews& report, Instant now);
+  void on_snapshot_sent(MemberId id, Index last) { peers_[id].liveness.snapshot = std::max(peers_[id].liveness.snapshot, last); }
   void expire_disk_reports(Instant now);
   /// `passed` is the time since the last call.
   void update_liveness(Duration passed);

@@ -31,7 +31,8 @@ class RollCall {
     if (member == context_->config.self) return status.durable > asked_at_ || mutants::skip_roll_call;
     const auto peer = std::ranges::find(status.peers, member, &raft::PeerStatus::id);
     if (peer == status.peers.end()) return false;
-    return mutants::skip_roll_call ? peer->active : peer->match > asked_at_;
+    // An entry that came in a snapshot does not prove that the member can write its log.
+    return mutants::skip_roll_call ? peer->active : peer->match > std::max(asked_at_, context_->peers[member].liveness.snapshot);
   }
   [[nodiscard]] bool has_quorum_of(std::span<const raft::Member> voters) const {
     return std::ranges::count_if(voters, [&](const raft::Member& voter) { return has_answered(voter.id); }) >
