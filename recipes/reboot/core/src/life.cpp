@@ -52,11 +52,16 @@ std::vector<Effect> Life::step(const Event& event, const Now& now) {
 
 Obstacle Life::status(const Now& now) const {
   if (!now.restore.empty()) return {Cause::restore, now.restore, true};
-  if (keeps_failing() && !needs_operator_)
-    return {failure_.cause, std::to_string(failed_attempts_) + " attempts have failed; " + failure_.detail, true};
-  if (stage_ != Stage::queueing) return {cause_, detail_, needs_operator_};
-  const auto obstacle = may_go_down(now);
-  return obstacle && is_enforced_by_queue(obstacle->cause) ? *obstacle : Obstacle{Cause::queue, detail_};
+  Obstacle current{cause_, detail_, needs_operator_};
+  if (stage_ == Stage::queueing) {
+    const auto obstacle = may_go_down(now);
+    current = obstacle && is_enforced_by_queue(obstacle->cause) ? *obstacle : Obstacle{Cause::queue, detail_};
+  }
+  if (!keeps_failing() || needs_operator_) return current;
+  std::string detail = std::to_string(failed_attempts_) + " attempts have failed; " + failure_.detail;
+  if (current.cause != Cause::none && current.cause != Cause::queue && current.detail != failure_.detail)
+    detail += "; the next one waits: " + current.detail;
+  return {failure_.cause, std::move(detail), true};
 }
 
 /// An update can create the sentinel file just after a boot, so a renewed need gets one more reboot. A boot script may create it as

@@ -99,6 +99,14 @@ TEST_CASE("a machine whose drain keeps failing needs an operator, also while it 
   }
   CHECK(bench.life.status(bench.now).detail == "4 attempts have failed; pre-reboot hooks failed: no");
   CHECK(std::ranges::count(bench.notices, "failure") == 4);
+
+  bench.happens(happened::HooksDone{false, "no"});
+  bench.happens(happened::HooksDone{});
+  bench.happens(happened::Released{});
+  CHECK(bench.life.status(bench.now).detail == "5 attempts have failed; pre-reboot hooks failed: no");
+  bench.now.machine.service = "web needs it";
+  CHECK(bench.wakes().empty());
+  CHECK(bench.life.status(bench.now).detail.ends_with("hooks failed: no; the next one waits: web needs it"));
 }
 
 TEST_CASE("a machine that can never reboot needs an operator, and reports that once") {
