@@ -35,7 +35,21 @@ Result<std::string> retired_host(Session& session, const GroupView& view, const 
   return host;
 }
 
-ForgetOutcome forget_in_steps(const Session& session, const GroupView& view, const std::string& id, const std::string& host) {
+/// Another group in which a machine of this name reports or reboots. Empty if there is none.
+Result<std::string> new_group_of(Session& session, const std::string& host) {
+  const auto names = list_groups(session.client(), session.wait());
+  if (!names) return fail(names.error());
+  for (const std::string& name : *names) {
+    if (name == session.group_name()) continue;
+    const auto view = Group(session.client(), name).status(session.wait());
+    if (!view) return fail(view.error());
+    for (const MachineView& machine : view->machines)
+      if (machine.host == host && (machine.presence || slot_of(*view, machine.id) != nullptr)) return name;
+  }
+  return std::string();
+}
+
+ForgetOutcome forget_in_steps(Session& session, const GroupView& view, const std::string& id, const std::string& host) {
   ForgetOutcome outcome;
   const auto is_successor = [&](const MachineView& other) { return other.id != id && other.host == host; };
   if (host.empty() || std::ranges::any_of(view.machines, is_successor)) {
@@ -43,7 +57,14 @@ ForgetOutcome forget_in_steps(const Session& session, const GroupView& view, con
                            (host.empty() ? "none is recorded for " + id : "another machine is also named " + host);
     return outcome;
   }
-  const auto found = monitor_steps(session);
+  const auto new_group = new_group_of(session, host);
+  if (new_group && !new_group->empty()) {
+    outcome.why_no_steps = host + " is now in group " + *new_group + ", so discovery and the scheduler keep it";
+    return outcome;
+  }
+  const auto found = new_group ? monitor_steps(session)
+                               : fail(new_group.error().code,
+                                      "cannot tell whether " + host + " is now in another group: " + new_group.error().message());
   if (!found) outcome.left.push_back(found.error().context);
   const MonitorSteps steps = found.value_or(MonitorSteps{});
   outcome.why_no_steps = steps.why_none;

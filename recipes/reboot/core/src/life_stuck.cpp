@@ -46,7 +46,8 @@ void Life::readmit(const happened::Looked& looked, const Now& now, Effects& out)
     out.emplace_back(todo::Queue{need_.reason, need_.priority});
     return refuse_readmission({}, now);
   }
-  if (auto why = why_not(looked, now)) return refuse_readmission(std::move(why->detail), now);
+  if (auto why = why_not(looked, now))
+    return refuse_readmission(why->detail + (looked.moved ? "; reboot the machine by hand" : ""), now);
   if (!looked.missing_report.empty()) return refuse_readmission(looked.missing_report, now);
   failed_ = false;
   begin_drain(now, out);

@@ -190,6 +190,14 @@ TEST_CASE("forget tells the other programs through their steps, and says what is
   CHECK(forget("former", 0)["steps"].empty());
   CHECK(has(complaint("former"), "another machine is also named stays"));
 
+  // The machine has only moved to another group.
+  add_daemon(desk, "mover", "");
+  add_daemon(Desk("destination"), "mover", "idle");
+  const Json moved = forget("mover", 0);
+  CHECK(moved["forgotten"] == true);
+  CHECK(moved["steps"].empty());
+  CHECK(has(complaint("mover"), "mover is now in group destination"));
+
   // The steps would act on another cluster.
   configure("127.0.0.1:1");
   CHECK(forget("old", 0)["left"].size() == 2);

@@ -85,6 +85,24 @@ TEST_CASE("a machine that changed its group leaves the former one together with 
   CHECK(bench.group.history(1).value().at(0).deed == Deed::forgot);
 }
 
+TEST_CASE("a machine that moved and stays unhealthy says that its fix needs a reboot by hand") {
+  Bench bench;
+  FakeMachine machine = bench.machine("m");
+  machine.touch("reboot-required");
+  machine.start();
+  REQUIRE(await(20s, [&] { return machine.asked_to_reboot(); }));
+  machine.go_down();
+  std::ofstream(machine.directory() / "machine-id") << "m-renamed\n";
+  machine.touch("unwell");
+  machine.come_back();
+  REQUIRE(bench.group.need_reboot("m-renamed", "a fix", "test"));
+  REQUIRE(await(20s, [&] { return machine.read("state.json").find("reboot the machine by hand") != std::string::npos; }));
+  machine.go_down();
+  machine.remove("unwell");
+  machine.come_back();
+  CHECK(await(20s, [&] { return !bench.has_slot("m") && bench.group.status().value().wishes.empty(); }));
+}
+
 TEST_CASE("a machine that changed its id leaves the former id to another machine that uses it") {
   Bench bench;
   FakeMachine machine = bench.machine("m");
