@@ -8,20 +8,23 @@ void RecipeOracle::acquired(const std::string& thing, std::uint64_t capacity, En
                             std::uint64_t weight) {
   ++acquisitions_;
   auto& beliefs = beliefs_[thing];
-  std::uint64_t held = weight;
-  std::string who;
   std::erase_if(beliefs, [](const Belief& belief) { return belief.place.expired(); });
-  for (const Belief& belief : beliefs) {
-    const auto other = belief.place.lock();
-    if (!other || !other->is_kept()) continue;
-    held += belief.weight;
-    who += " " + std::to_string(belief.client) + " (token " + to_string(other->token()) + ")";
+  beliefs.push_back({client, place, weight, capacity});
+  std::multimap<Revision, const Belief*> holders;
+  for (const Belief& belief : beliefs)
+    if (const auto other = belief.place.lock(); other && (other == place || other->is_kept()))
+      holders.emplace(other->token(), &belief);
+  // The response may be so late that a semaphore has grown and admitted later holders. Each counts those ahead of it.
+  std::uint64_t held = 0;
+  std::string who;
+  for (const auto& [token, holder] : holders) {
+    held += holder->weight;
+    who += " " + std::to_string(holder->client) + " (token " + to_string(token) + ", " + std::to_string(holder->weight) + " of " +
+           std::to_string(holder->capacity) + ")";
+    require(held <= holder->capacity, [&] {
+      return "client " + std::to_string(client) + " acquires " + thing + ", and all these believe to have it:" + who;
+    });
   }
-  require(held <= capacity, [&] {
-    return "client " + std::to_string(client) + " has " + thing + " with token " + to_string(place->token()) +
-           " while these still believe to have it:" + who;
-  });
-  beliefs.push_back({client, place, weight});
 }
 
 std::shared_ptr<bool> RecipeOracle::held_after_delay(const std::string& thing, Duration delay, Endpoint client,

@@ -35,6 +35,7 @@ class RecipeOracle {
     Endpoint client = 0;
     std::weak_ptr<recipes::core::Place> place;
     std::uint64_t weight = 1;
+    std::uint64_t capacity = 1;
   };
   struct Delayed {
     Endpoint client = 0;

@@ -55,6 +55,9 @@ void Incidents::tick(bool with_faults) {
       commands_.submit_job(seconds(80), state.name);
     if (state.broken && about_every(seconds(has_ended_ ? 30 : 200))) apply_remedy(machine);
     if (state.is_blamed_for_crashes() && about_every(seconds(60))) commands_.accept(machine.state());
+    // A kernel that dies during the drain returns without its update, and the daemon then asks for the operator.
+    if (state.update_missed_in_drain && state.status.blocked_by == locksmith::Cause::need && about_every(seconds(60)))
+      commands_.request_reboot(state);
     if (state.may_retire) retire_when_due(machine);
   }
 }

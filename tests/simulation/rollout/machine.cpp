@@ -48,6 +48,7 @@ void Machine::break_when_due() {
   if (state_.broken == Defect::dead_scheduler_agent) scheduler_.kill();
   if (state_.broken != Defect::dead_machine) return;
   state_.died_at_rest = state_.is_at_rest();
+  state_.update_missed_in_drain = state_.pending && !state_.died_at_rest;
   kill_everything();
 }
 
@@ -106,6 +107,7 @@ void Machine::power_off() {
   kill_everything();
   if (!state_.pending) return;
   state_.running = *std::exchange(state_.pending, std::nullopt);
+  state_.update_missed_in_drain = false;
   end_defect();
 }
 

@@ -84,6 +84,7 @@ struct MachineState {
   bool has_passed_under_traffic = false;  ///< all checks, as the running locksmithd has seen since the undrain
   std::uint64_t crashes = 0;              ///< of the whole machine; its daemon cannot tell a power cut from a bad kernel
   bool died_at_rest = false;
+  bool update_missed_in_drain = false;
   bool is_accepted = false;  ///< `accept` has succeeded since the defect struck
   bool is_gate_closed = false;
   Instant settled_at{};  ///< see settle_time

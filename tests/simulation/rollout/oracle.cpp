@@ -22,14 +22,13 @@ Oracle::Oracle(EngineWorld& shared, const std::vector<MachineState>& machines, R
 }
 
 void Oracle::tick() {
+  for (const MachineState& machine : machines_)
+    if (machine.is_retired) observed_.at(machine.name) = Observed();
   for (const auto& batches = shared_.store.reference(); batches_seen_ < batches.size(); ++batches_seen_)
     for (const test::WatchedEvent& event : batches[batches_seen_].events) apply(event);
   for (const MachineState& machine : machines_) {
+    if (machine.is_retired) continue;
     Observed& observed = observed_.at(machine.name);
-    if (machine.is_retired) {
-      observed = Observed();
-      continue;
-    }
     watch_services(machine, observed);
     regressions_.watch(machine);
     watch_jobs(machine, observed);
