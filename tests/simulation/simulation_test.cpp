@@ -227,7 +227,10 @@ TEST_CASE("seeds that found bugs stay good", "[long]") {
   // a member that had only connected was promoted; a voter that was no longer declared lost its disk.
   // served: a release was repeated after a full disk had left no room for its receipt.
   // cancels: a lease ended in a log entry that made further revisions.
-  // rollout: a change of role prolonged a freeze; an accepted machine still counted towards unhealthy_max.
+  // rollout: a change of role prolonged a freeze; an accepted machine still counted towards unhealthy_max; failed drains hid what
+  // the machine waited for; a job was placed just as a machine retired; a kernel died during the drain.
+  // reboots: a machine that moved left its former group frozen. recipes: a semaphore grew while a response was on its way.
+  // removals: a snapshot answered a roll call. schedules: a note covered times that were missed for another reason.
   for (const auto& found :
        {Found{"raft", 262}, Found{"engine", 3}, Found{"engine", 2033}, Found{"engine", 2190}, Found{"engine", 2202},
         Found{"engine", 31392}, Found{"engine", 31107}, Found{"engine", 32036}, Found{"queue", 2}, Found{"queue", 39},
@@ -239,7 +242,7 @@ TEST_CASE("seeds that found bugs stay good", "[long]") {
         Found{"disasters", 36}, Found{"disasters", 927}, Found{"disasters", 910263}, Found{"disasters", 931843},
         Found{"served", 1720670801}, Found{"cancels", 1647426664}, Found{"rollout", 397744897}, Found{"rollout", 397744909},
         Found{"reboots", 61069461}, Found{"recipes", 1929875088}, Found{"removals", 1929875209}, Found{"rollout", 1929875196},
-        Found{"rollout", 1929875295}, Found{"rollout", 1929875299}}) {
+        Found{"rollout", 1929875295}, Found{"rollout", 1929875299}, Found{"schedules", 4278380990}}) {
     for (const auto& scenario : scenarios()) {
       if (scenario.name != found.world) continue;
       const auto failure = check_seed(scenario.run, found.seed, RunOptions{});

@@ -94,6 +94,18 @@ Note overlap_note(std::int64_t at_ms, const Obstacle& obstacle, const std::strin
   return {at_ms, "skipped: " + obstacle.run + " had not started: " + obstacle.no_agent, MissCause::no_agent, at_ms, 1};
 }
 
+/// Drops the queued times. They get several notes if times between them were missed for another reason.
+std::vector<Note> replace_waiting(ScheduleRecord& record) {
+  std::vector<Note> notes;
+  for (const std::int64_t at : std::exchange(record.waiting, {})) {
+    const auto is_between = [&](const Note& other) { return other.at_ms > notes.back().last_ms && other.at_ms < at; };
+    if (notes.empty() || std::ranges::any_of(record.notes, is_between))
+      notes.push_back({0, "skipped: a later run replaced it", MissCause::overlap, 0, 0});
+    extend_note(notes.back(), at);
+  }
+  return notes;
+}
+
 /// Applies the overlap policy to the times that may still get a run.
 void queue_times(ScheduleChange& change, const std::deque<std::int64_t>& times, const Obstacle& obstacle, std::int64_t now_ms) {
   ScheduleRecord& record = change.record;
@@ -109,12 +121,10 @@ void queue_times(ScheduleChange& change, const std::deque<std::int64_t>& times, 
       continue;
     }
     if (record.overlap == Overlap::kill && !record.waiting.empty()) {
-      const std::vector<std::int64_t> dropped = std::exchange(record.waiting, {});
       const std::int64_t before_ms = record.notes.empty() ? 0 : record.notes.back().last_ms;
       // Only among the times of this call is it certain that no run lies between the latest note and the dropped time.
-      continue_note(change,
-                    {dropped.front(), "skipped: a later run replaced it", MissCause::overlap, dropped.back(), dropped.size()},
-                    before_ms >= times.front() ? before_ms : -1);
+      for (Note& note : replace_waiting(record))
+        continue_note(change, std::move(note), before_ms >= times.front() ? before_ms : -1);
     }
     if (record.waiting.size() < schedule_waiting_max)
       record.waiting.push_back(at);

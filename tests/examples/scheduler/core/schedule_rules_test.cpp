@@ -131,6 +131,21 @@ TEST_CASE("with overlap kill, a due run cancels the last, and a time that is ove
   CHECK(site.phase("n-20260101T0300Z") == Phase::running);
 }
 
+TEST_CASE("the notes of queued times that are overtaken leave out a pause between them") {
+  Site site;
+  site.must(AddSchedule{Site::hourly(Overlap::queue)});
+  site.pass_minutes(160);
+  site.must(PauseSchedule());
+  site.pass_minutes(60);
+  site.must(ResumeSchedule());
+  site.pass_minutes(60);
+  site.must(AddSchedule{Site::hourly(Overlap::kill), true});
+  site.pass_minutes(60);
+  const std::string replaced = "skipped: a later run replaced it";
+  CHECK(site.record().notes.at(1) == ScheduleRecord::Note{hour_ms(2), replaced, MissCause::overlap, hour_ms(3), 2});
+  CHECK(site.record().notes.at(2) == ScheduleRecord::Note{hour_ms(5), replaced, MissCause::overlap, hour_ms(5), 1});
+}
+
 TEST_CASE("a run that is retried, or submitted by an older program, waits for the active one") {
   Site site;
   site.must(AddSchedule{Site::hourly()});
