@@ -242,7 +242,8 @@ TEST_CASE("seeds that found bugs stay good", "[long]") {
         Found{"disasters", 36}, Found{"disasters", 927}, Found{"disasters", 910263}, Found{"disasters", 931843},
         Found{"served", 1720670801}, Found{"cancels", 1647426664}, Found{"rollout", 397744897}, Found{"rollout", 397744909},
         Found{"reboots", 61069461}, Found{"recipes", 1929875088}, Found{"removals", 1929875209}, Found{"rollout", 1929875196},
-        Found{"rollout", 1929875295}, Found{"rollout", 1929875299}, Found{"schedules", 4278380990}}) {
+        Found{"rollout", 1929875295}, Found{"rollout", 1929875299}, Found{"schedules", 4278380990},
+        Found{"rollout", 289779798}}) {
     for (const auto& scenario : scenarios()) {
       if (scenario.name != found.world) continue;
       const auto failure = check_seed(scenario.run, found.seed, RunOptions{});
