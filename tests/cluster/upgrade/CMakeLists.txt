@@ -22,7 +22,7 @@ set_tests_properties(upgrade_rolling upgrade_released PROPERTIES FIXTURES_REQUIR
 
 # The latest release. Those in between are only recorded, because each build takes minutes.
 set(latest_version 0.5.0)
-set(latest_commit 8b276292)
+set(latest_commit c11ee97a)
 conclave_release_programs(upgrade_latest_programs ${latest_commit} conclaved conclavectl)
 conclave_script_test(upgrade_latest_rolling rolling.py TIMEOUT 600 DISK ARGS "${old_bin}" "${bin}" --members)
 conclave_script_test(upgrade_latest_snapshots snapshots.py TIMEOUT 600 ARGS "${old_bin}" "${bin}" ${latest_version})
