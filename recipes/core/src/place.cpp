@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "attempt_stamp.hpp"
+#include "conclave/base/rare_branch.hpp"
 #include "conclave/recipes_core/cached_view.hpp"
 #include "conclave/recipes_core/names.hpp"
 #include "conclave/recipes_core/record.hpp"
@@ -90,6 +91,7 @@ Result<Entered> earlier_attempt_in(const HubPtr& hub, Entered entered, std::uint
   entered.reads.erase(last, entered.reads.end());
   if (is_claim || own.empty()) return entered;
   entered.reads.clear();
+  CONCLAVE_RARE_BRANCH("recipes: a served attempt adopts the place of another");
   entered.is_repeat = true;
   return adopt_place(hub, own[0], weight).map([&](PlacePtr place) {
     entered.place = std::move(place);
@@ -191,6 +193,7 @@ Task<Result<Entered>> enter(HubPtr hub, std::shared_ptr<Keeper> keeper, PlaceReq
     }
     if (reply.error().certainty() == Certainty::unknown) {
       keeper->retire(lease);
+      CONCLAVE_RARE_BRANCH("recipes: a place with an unknown outcome is removed");
       for (std::size_t i = 0; i < keys.size() && !mutants::leave_place_behind; ++i)
         hub->remove({keys[i], lease, true, true, undo_of(request, i)});
       if (request.insists && lease->is_alive() && may_go_on(store, call) && !store.is_closed()) continue;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "conclave/base/rare_branch.hpp"
 #include "conclave/recipes_core/place.hpp"
 #include "conclave/recipes_core/wakener.hpp"
 #include "mutants.hpp"
@@ -245,6 +246,7 @@ Task<Result<bool>> Registration::end(Self self, Call call) {
     auto asking = execute(self->hub_->store(), Write{Write::LeaseRevoke{used.lease}, {}}, call);
     Result<Reply> reply = co_await std::move(asking);
     if (!reply && reply.error().code == Errc::lease_not_found) {  // the keys of an expired lease stay for a moment
+      CONCLAVE_RARE_BRANCH("recipes: an instance deregisters after its lease has expired");
       const Keys key = Keys::one(self->request_.key);
       Txn txn;
       txn.when({key, Compare::Target::lease, Compare::Relation::equal, used.lease.value(), {}}).then(DeleteOp{key, false});

@@ -4,6 +4,7 @@
 
 #include "apply_run.hpp"
 #include "conclave/base/assert.hpp"
+#include "conclave/base/rare_branch.hpp"
 #include "mutants.hpp"
 #include "rules.hpp"
 #include "validate.hpp"
@@ -54,7 +55,10 @@ Result<ResponseBody> ApplyRun::body(const LeaseRenew& renewal) {
     const bool mine = rights_ == nullptr || AccessCheck(*rights_, state_.leases).lease(id, Permission::write).has_value();
     const bool accepted = mine && lease != nullptr && (lease->alive_at(state_.meta.stamp) || mutants::renew_dead);
     renewed.rows.push_back({id, accepted ? lease->row().ttl : milliseconds{}});
-    if (accepted) renew(id, lease->row().ttl);
+    if (accepted)
+      renew(id, lease->row().ttl);
+    else if (mine && lease != nullptr)
+      CONCLAVE_RARE_BRANCH("mvcc: a renewal comes between the deadline and the expiry of its lease");
   }
   return renewed;
 }
@@ -109,7 +113,10 @@ Result<ResponseBody> ApplyRun::body(const ExpireLeases& expire) {
     const LeaseTable::Lease* lease = state_.leases.find(id);
     if (lease == nullptr) continue;
     // It may have been renewed since the leader proposed this.
-    if (lease->alive_at(state_.meta.stamp) && !mutants::expire_renewed) continue;
+    if (lease->alive_at(state_.meta.stamp) && !mutants::expire_renewed) {
+      CONCLAVE_RARE_BRANCH("mvcc: a lease was renewed after its expiry was proposed");
+      continue;
+    }
     (void)remove_lease(id, EventCause::lease_expired);
   }
   return Done{};

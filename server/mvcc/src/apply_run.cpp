@@ -6,6 +6,7 @@
 #include <memory>
 #include <utility>
 
+#include "conclave/base/rare_branch.hpp"
 #include "mutants.hpp"
 #include "op_run.hpp"
 #include "outcome.hpp"
@@ -84,9 +85,13 @@ ResponsePtr ApplyRun::answer_of_session(const Envelope& envelope) {
   const RequestSeq sequence = envelope.sequence;
   const RequestSeq first = std::max({lease->row().first_outstanding, envelope.first_outstanding, RequestSeq(1)});
   if (sequence < first && !mutants::execute_stale) {
+    CONCLAVE_RARE_BRANCH("mvcc: a write arrives after its session has forgotten it");
     return refusal(Errc::stale_sequence, "sequence " + to_string(sequence) + "; the first outstanding is " + to_string(first));
   }
-  if (ResponsePtr known = state_.sessions.outcome(id, sequence); known && !mutants::reexecute_repeat) return known;
+  if (ResponsePtr known = state_.sessions.outcome(id, sequence); known && !mutants::reexecute_repeat) {
+    CONCLAVE_RARE_BRANCH("mvcc: a repeated write gets its first outcome");
+    return known;
+  }
   if (sequence >= first && sequence.minus(first) >= state_.config.limits.session_window) {
     return refusal(Errc::sequence_window, "sequence " + to_string(sequence) + "; allowed are " + to_string(first) + " and the " +
                                               std::to_string(state_.config.limits.session_window - 1) + " above");

@@ -1,5 +1,6 @@
 #include "activities.hpp"
 #include "conclave/base/assert.hpp"
+#include "conclave/base/rare_branch.hpp"
 #include "conclave/raft/quorum.hpp"
 
 /// Who leads: timeouts, pre-votes (dissertation 9.6), votes (3.4) and fast failover when the leader's link closed.
@@ -21,10 +22,14 @@ constexpr std::uint32_t last_campaign_timeouts = 3;
 /// A voter may stand, and so may one that the newest membership removes as long as that is not committed: it may be the only one
 /// whose log can win, and then it leads those that remain until they have the entry (4.2.2).
 [[nodiscard]] bool may_stand(const Parts& p) {
-  if (names_other_directory(p, p.membership())) return false;
+  if (names_other_directory(p, p.membership())) {
+    CONCLAVE_RARE_BRANCH("raft: a member replays the membership of its lost directory");
+    return false;
+  }
   if (is_voter(p.membership(), p.self())) return true;
   const auto& history = p.memberships.history();
   if (history.size() < 2 || p.memberships.since() <= p.log.committed()) return false;
+  CONCLAVE_RARE_BRANCH("raft: a member without a vote may campaign by the previous membership");
   const Membership& before = history[history.size() - 2].second;
   return is_voter(before, p.self()) && !names_other_directory(p, before);
 }

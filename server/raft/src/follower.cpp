@@ -3,6 +3,7 @@
 
 #include "activities.hpp"
 #include "conclave/base/assert.hpp"
+#include "conclave/base/rare_branch.hpp"
 #include "mutants.hpp"
 
 /// How a follower takes entries (dissertation 3.5): all that was acknowledged is durable, and what conflicts with the leader goes.
@@ -15,6 +16,7 @@ void commit_as_follower(Parts& p, Index index) {
 }
 
 void truncate(Parts& p, Index from) {
+  CONCLAVE_RARE_BRANCH("raft: a follower truncates its log");
   p.log.truncate_from(from);
   p.memberships.truncate_from(from);
   p.gate.on_truncated(from);

@@ -2,6 +2,7 @@
 
 #include "activities.hpp"
 #include "conclave/base/assert.hpp"
+#include "conclave/base/rare_branch.hpp"
 
 /// A member that lacks entries which it had acknowledged: how it withdraws, and how its leader learns of that.
 namespace conclave::raft {
@@ -23,6 +24,7 @@ std::optional<LogLoss> log_loss(const Core& core) { return core.parts().loss; }
 
 void withdraw(Parts& p, MemberId leader) {
   CONCLAVE_ASSERT(!p.loss && !p.following.acknowledged.is_zero());
+  CONCLAVE_RARE_BRANCH("raft: a member lacks entries that it acknowledged");
   p.loss = LogLoss{.acknowledged = p.following.acknowledged, .last = p.log.last(), .replaceable = false};
   p.loss_tick = p.ticks;
   become_follower(p, p.hard.term, std::nullopt);

@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "activities.hpp"
+#include "conclave/base/rare_branch.hpp"
 #include "conclave/raft/membership_change.hpp"
 
 /// The sending side of a snapshot: each chunk is answered with how far the receiver is, so a transfer goes on where it stopped.
@@ -41,6 +42,7 @@ void start_again_later(Parts& p, SnapshotTransfer& transfer) {
     if (record != membership.members.end()) {
       was_unnamed_voter = was_unnamed_voter || (record->incarnation.is_zero() && is_voter(membership, id));
     } else if (std::exchange(was_unnamed_voter, false) && since <= p.log.committed()) {
+      CONCLAVE_RARE_BRANCH("raft: a snapshot must follow the removal of a replaced voter");
       lowest = std::max(lowest, since);
     }
   }
@@ -99,6 +101,7 @@ void tick_snapshots(Parts& p) {
     if (!peer.transfer) continue;
     if (p.ticks - peer.heard_tick > silent_timeouts_max * p.config.election_timeout_ticks) {
       p.out.snapshot_released.push_back(id);
+      CONCLAVE_RARE_BRANCH("raft: a snapshot transfer times out");
       peer.give_up_snapshot();
       continue;
     }
@@ -130,6 +133,7 @@ void handle(Parts& p, MemberId from, const SnapshotReply& m) {
     settle_membership(p);
     send_timeout_now_if_caught_up(p, from);
   } else if (m.rejected) {
+    CONCLAVE_RARE_BRANCH("raft: a receiver rejects a snapshot");
     start_again_later(p, transfer);  // bytes that never verify must not keep us busy
   } else if (transfer.stage != Stage::paused && m.next_offset <= transfer.meta->total_bytes) {
     const bool was_asked = std::exchange(transfer.asked, false);

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "conclave/base/rare_branch.hpp"
+
 namespace conclave::engine {
 namespace {
 constexpr std::uint32_t tries_max = 3;
@@ -256,6 +258,7 @@ void Proposals::on_entry_applied(Index index) {
 void Proposals::on_lost(const raft::EntryId& id) {
   const auto it = proposed_.find(id.index);
   if (it == proposed_.end() || it->second.term != id.term) return;
+  CONCLAVE_RARE_BRANCH("engine: another leader has replaced a proposal");
   const Proposed lost = std::move(it->second);
   proposed_.erase(it);
   for (const Origin& origin : lost.origins) {
@@ -269,6 +272,7 @@ void Proposals::on_lost(const raft::EntryId& id) {
 void Proposals::on_unknown(const raft::EntryId& id) {
   const auto it = proposed_.find(id.index);
   if (it == proposed_.end() || it->second.term != id.term) return;
+  CONCLAVE_RARE_BRANCH("engine: a snapshot hides the outcome of a proposal");
   const Proposed unknown = std::move(it->second);
   proposed_.erase(it);
   for (const Origin& origin : unknown.origins) {
@@ -421,8 +425,10 @@ void Proposals::finish(std::uint64_t number, const Outcome& outcome) {
   const Done done = std::move(it->second.done);
   const bool uncertain = it->second.uncertain;
   waiting_.erase(it);
-  if (!outcome && uncertain && outcome.error().certainty() == Certainty::definite)
+  if (!outcome && uncertain && outcome.error().certainty() == Certainty::definite) {
+    CONCLAVE_RARE_BRANCH("engine: a write is refused after an attempt with an unknown outcome");
     return done(fail(Errc::unknown_outcome, "an earlier attempt may have succeeded; the last one failed: " + outcome.error().message()));
+  }
   done(outcome);
 }
 

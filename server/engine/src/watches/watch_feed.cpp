@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "conclave/base/rare_branch.hpp"
 #include "mutants.hpp"
 
 namespace conclave::engine {
@@ -303,6 +304,7 @@ bool WatchFeed::catch_up_one(const Key& key, Connection& connection, Watch& watc
     return false;
   }
   if (watch.next < machine.compacted()) {
+    CONCLAVE_RARE_BRANCH("engine: a compaction overtakes a watch");
     if (mutants::lose_event_at_compaction) {
       watch.next = machine.compacted();
       watch.position = {};

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include "conclave/base/assert.hpp"
 #include "conclave/base/parse_number.hpp"
+#include "conclave/base/rare_branch.hpp"
 #include "conclave/lifecycle_core/diagnosis.hpp"
 
 namespace conclave::lifecycle {
@@ -60,6 +61,7 @@ RecoveryVerdict judge_recovery(const Survey& survey, const Diagnosis& diagnosis,
     if (will_do && (source == nullptr || copy.kind < source->kind)) source = &copy;
   }
   if (source == nullptr) {
+    CONCLAVE_RARE_BRANCH("lifecycle: a recovery finds a newer copy elsewhere");
     const auto own = std::ranges::find(diagnosis.copies, self, &StateCopy::holder);
     return {Kind::refuse, describe(newest) + " has a newer log" + (own == diagnosis.copies.end() ? "" : " than " + describe(*own)) +
                               "; recover from " + newest.holder + " instead"};

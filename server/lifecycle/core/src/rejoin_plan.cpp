@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <functional>
 
+#include "conclave/base/rare_branch.hpp"
 #include "conclave/lifecycle_core/newest_copy.hpp"
 #include "conclave/raft/membership_change.hpp"
 #include "mutants.hpp"
@@ -45,6 +46,7 @@ rejoin::Step judge_by_leader(const OwnDirectory& own, const PeerAnswer& leader) 
                        (report.asker_listed ? "the name belongs to another data directory" : "it is no longer a member");
   // Without a timeline nothing proves that the data is of the leader's history.
   if (own.copy.timeline.is_zero() && !own.term.is_zero()) return rejoin::SetAside{std::move(reason)};
+  CONCLAVE_RARE_BRANCH("lifecycle: a replaced member discards its data");
   return rejoin::Discard{std::move(reason)};
 }
 
@@ -96,6 +98,7 @@ std::optional<rejoin::Step> judge_succession(const OwnDirectory& own, std::span<
         !own.copy.successor_revision.is_zero() || (has_lost_quorum(own, answers) && !may_have_quorum(own, answers));
     if (!(loses_nothing && has_ended && (is_child || successor.recovered)) && !(is_child && mutants::yield_to_any_restore))
       continue;
+    CONCLAVE_RARE_BRANCH("lifecycle: a member yields to a successor");
     const std::string replaced = "this member's cluster " + to_string(own.copy.cluster) + " was replaced by cluster " +
                                  to_string(answer.cluster) + ", which " + answer.name + " leads";
     const std::string excluded = exclusion_of(own.name, *answer.report);

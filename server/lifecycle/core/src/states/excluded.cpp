@@ -1,4 +1,5 @@
 #include <algorithm>
+#include "conclave/base/rare_branch.hpp"
 #include "states.hpp"
 
 namespace conclave::lifecycle {
@@ -28,6 +29,7 @@ Step Excluded::on(Context& member, const Done<action::Probe>& event) {
   if (!member.rival || !member.rival->is_unconfirmed || leader == answers_.end()) return judge(member);
   member.log.warning("serving again, because the timeline still has a leader",
                      {{"leader", leader->name}, {"despite", member.rival->witness}});
+  CONCLAVE_RARE_BRANCH("lifecycle: a member serves again after an unconfirmed successor");
   member.rival.reset();
   resumes_ = true;
   return member.remember();
