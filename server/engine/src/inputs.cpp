@@ -25,6 +25,7 @@ void Engine::Parts::handle(Event& event) {
                        std::move(connected.identity), connected.own ? mvcc::credential_of_member : mvcc::credential_of_certificate,
                        ClusterTime::max()};
                    accounts.on_connected(connected);
+                   members.on_connected(connected.connection);
                    watches.on_connected(connected.connection);
                    reporter.on_clients_changed();
                    apply_queued();  // what waited because nobody looked
@@ -38,6 +39,7 @@ void Engine::Parts::handle(Event& event) {
                    reads.on_connection_closed(closed.connection);
                    leadership.on_connection_closed(closed.connection);
                    reporter.on_clients_changed();
+                   members.on_connection_closed(closed.connection);
                    member_changes.on_connection_closed(closed.connection);
                    client_snapshots.on_connection_closed(closed.connection);
                  },

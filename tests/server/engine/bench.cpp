@@ -100,6 +100,16 @@ RequestId Bench::ask(std::size_t node, ClientBody body) {
   return request;
 }
 
+void Bench::reconnect(std::size_t node) {
+  nodes_[node]->engine->deliver(ClientClosed{connection});
+  nodes_[node]->engine->deliver(ClientConnected{connection, {}});
+}
+
+RequestId Bench::remove(std::size_t node, const std::string& name) {
+  reconnect(node);
+  return ask(node, MemberRemoveRequest{name});
+}
+
 RequestId Bench::write(std::size_t node, const std::string& words, bool session) {
   WriteRequest write;
   write.request = Bytes(words);

@@ -53,6 +53,10 @@ class Bench {
 
   /// Asks from connection 1 of a member; returns the request's id.
   RequestId ask(std::size_t node, ClientBody body);
+  /// Closes connection 1 of a member, and opens it again.
+  void reconnect(std::size_t node);
+  /// Removes a member over a new connection, as conclavectl does.
+  RequestId remove(std::size_t node, const std::string& name);
   RequestId write(std::size_t node, const std::string& words, bool session = false);
   RequestId write_leased(std::size_t node, const std::string& key);
   RequestId renew(std::size_t node, LeaseId lease);

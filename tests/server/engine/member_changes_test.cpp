@@ -111,10 +111,63 @@ TEST_CASE_METHOD(ChangeBench, "no member is removed if the rest would lack a quo
 
 TEST_CASE_METHOD(ChangeBench, "a member that has died just before a removal does not count for the quorum") {
   (*bench)[third].cut_off = true;
-  const RequestId native = bench->ask(leader, MemberRemoveRequest{"n" + std::to_string(follower + 1)});
+  const RequestId native = bench->remove(leader, "n" + std::to_string(follower + 1));
   CHECK(bench->refusal(leader, change(leader, {ChangeVerb::remove, id_of(follower)}, seconds(5))) == Errc::membership_busy);
   CHECK(bench->refusal(leader, native) == Errc::invalid_argument);
   CHECK(result(leader, change(leader, {ChangeVerb::remove, id_of(third)})).voters.size() == 2);
+}
+
+TEST_CASE("a member that installs a snapshot but cannot write its log does not count for the quorum of a removal") {
+  const auto keep_no_entries = [](Config& config) { config.raft.memory_log_bytes_max = 1; };
+  Bench bench(3, keep_no_entries, 0, true);
+  const std::size_t leader = bench.elect();
+  bench.run(milliseconds(500));
+  Engine& engine = *bench[leader].engine;
+  const MemberId sound = bench[(leader + 1) % 3].config.self;
+  const MemberId broken = bench[(leader + 2) % 3].config.self;
+  const Term term = engine.core().term();
+  const Index stored = engine.core().status().last;
+  const auto deliver = [&](Event event) {
+    engine.deliver(std::move(event));
+    bench.run(milliseconds(10));
+  };
+  bench[(leader + 2) % 3].cut_off = true;  // the test speaks for it
+  const RequestId removal = bench.ask(leader, MemberChange{ChangeVerb::remove, sound});
+  bench.run(milliseconds(50));
+
+  deliver(PeerUnreachable{broken});
+  deliver(PeerSaid{broken, raft::Message(raft::HeartbeatReply{term, 1})});
+  deliver(LogEntries{broken, stored.next(), {}});
+  REQUIRE(bench[leader].snapshots.reads.size() == 1);
+  const raft::EntryId last{term, engine.core().status().committed};
+  REQUIRE(last.index > stored);
+  deliver(SnapshotChunkRead{broken, raft::SnapshotChunk{term, {last, engine.core().membership(), 1}, 0, Bytes(std::string("x"))}});
+  deliver(PeerSaid{broken, raft::Message(raft::SnapshotReply{term, last, 1, true})});
+  bench.run(seconds(5));
+  CHECK(bench.refusal(leader, removal) == Errc::membership_busy);
+  CHECK(engine.core().membership().voters.size() == 3);
+}
+
+TEST_CASE_METHOD(ChangeBench, "a removal that arrives late spares the member's successor, unless its client repeats it") {
+  Engine& engine = *(*bench)[leader].engine;
+  const ConnectionId slow(2);
+  const std::string name = (*bench)[third].config.name;
+  const auto members_after_slow_removal = [&](RequestId request) {
+    engine.deliver(ClientAsked{slow, request, MemberRemoveRequest{name}});
+    bench->run(milliseconds(500));
+    return engine.core().membership().members.size();
+  };
+  engine.deliver(ClientConnected{slow, {}});
+  (*bench)[third].cut_off = true;
+  bench->remove(leader, name);
+  bench->run(milliseconds(500));
+  REQUIRE(engine.core().membership().members.size() == 2);
+  bench->ask(leader, MemberAddRequest{name, "successor:7401"});
+  bench->run(milliseconds(500));
+
+  REQUIRE(members_after_slow_removal(RequestId(1)) == 3);
+  CHECK(std::get<mvcc::Refused>((*bench)[leader].clients.replies.at({slow, RequestId(1)}).at(0)).code == Errc::membership_busy);
+  CHECK(members_after_slow_removal(RequestId(2)) == 2);
 }
 
 }  // namespace conclave::engine::test

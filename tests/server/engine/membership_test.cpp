@@ -25,7 +25,7 @@ TEST_CASE("a member is removed by name when that is committed, and its silence s
   Bench bench(3);
   const std::size_t leader = bench.elect();
   const std::size_t other = (leader + 1) % 3;
-  const RequestId removed = bench.ask(leader, MemberRemoveRequest{name_of(other)});
+  const RequestId removed = bench.remove(leader, name_of(other));
   bench.run(milliseconds(100));
   CHECK(acknowledged(bench, leader, removed));
   CHECK(membership(bench, leader).voters.size() == 2);
@@ -64,7 +64,7 @@ TEST_CASE("changes that cannot be are refused with a reason") {
   CHECK(refused(MemberAddRequest{name_of(follower), "10.0.0.4:7401"}) == Errc::already_exists);
   CHECK(refused(MemberRemoveRequest{"n9"}) == Errc::invalid_argument);
   CHECK(refused(MemberRemoveRequest{name_of(leader)}) == Errc::invalid_argument);
-  const RequestId elsewhere = bench.ask(follower, MemberRemoveRequest{name_of(leader)});
+  const RequestId elsewhere = bench.remove(follower, name_of(leader));
   bench.settle();
   CHECK(bench.refusal(follower, elsewhere) == Errc::not_leader);
 }
@@ -75,10 +75,10 @@ TEST_CASE("a member is not removed when those that answer would be no majority w
   bench[(leader + 1) % 3].cut_off = true;
   bench.run(milliseconds(1500));
   REQUIRE(bench[leader].engine->core().is_leader());
-  const RequestId removed = bench.ask(leader, MemberRemoveRequest{name_of((leader + 2) % 3)});
+  const RequestId removed = bench.remove(leader, name_of((leader + 2) % 3));
   bench.run(milliseconds(1100));  // the silent member has an election timeout to answer
   CHECK(bench.refusal(leader, removed) == Errc::invalid_argument);
-  const RequestId silent = bench.ask(leader, MemberRemoveRequest{name_of((leader + 1) % 3)});
+  const RequestId silent = bench.remove(leader, name_of((leader + 1) % 3));
   bench.run(milliseconds(100));
   CHECK(acknowledged(bench, leader, silent));
 }
@@ -203,7 +203,7 @@ TEST_CASE("a removal does not rely on the reserve of a full disk") {
   const std::size_t leader = bench.elect();
   bench[(leader + 1) % 3].engine->deliver(DiskSpace{true, true, false});
   bench.run(seconds(1));
-  const RequestId removal = bench.ask(leader, MemberRemoveRequest{name_of((leader + 2) % 3)});
+  const RequestId removal = bench.remove(leader, name_of((leader + 2) % 3));
   bench.run(3 * bench[leader].config.election_timeout);
   CHECK(bench.refusal(leader, removal) == Errc::invalid_argument);
 }
@@ -215,7 +215,7 @@ TEST_CASE("a removal does not rely on a member that answers heartbeats but canno
   bench.run(seconds(1));
   SECTION("its disk hangs") { bench[broken].disk_stopped = true; }
   SECTION("its disk is full") { bench[broken].engine->deliver(DiskSpace{true, true, true}); }
-  const RequestId wrong = bench.ask(leader, MemberRemoveRequest{name_of((leader + 2) % 3)});
+  const RequestId wrong = bench.remove(leader, name_of((leader + 2) % 3));
   bench.run(3 * bench[leader].config.election_timeout);
   CHECK(bench.refusal(leader, wrong) == Errc::invalid_argument);
   REQUIRE(membership(bench, leader).voters.size() == 3);
@@ -223,7 +223,7 @@ TEST_CASE("a removal does not rely on a member that answers heartbeats but canno
   CHECK(bench[leader].engine->status().step.empty());
   bench.run(10 * bench[leader].config.election_timeout);
   CHECK(bench[leader].engine->status().step.starts_with(name_of(broken) + " responds, but its disk has been stalled or full"));
-  const RequestId right = bench.ask(leader, MemberRemoveRequest{name_of(broken)});
+  const RequestId right = bench.remove(leader, name_of(broken));
   bench.run(milliseconds(100));
   CHECK(acknowledged(bench, leader, right));
 }

@@ -82,6 +82,7 @@ TEST_CASE("the timeline outlasts new leaders, new settings, and members that com
                                     MemberRemoveRequest{"n4"}};
   for (ClientBody& change : changes) {
     const std::size_t asked = bench.leader();
+    bench.reconnect(asked);
     const RequestId request = bench.ask(asked, std::move(change));
     bench.run(milliseconds(300));
     REQUIRE(bench.reply(asked, request) != nullptr);

@@ -121,6 +121,7 @@ TEST_CASE("a learner that never starts holds the version back, and the refusal o
   CHECK(ask(MemberAddRequest{"late", "10.0.0.9:7401"}) == "done");
   arrives(*bench, mvcc::machine_version_max);
   CHECK(ask(ClusterApplyRequest{}).ends_with("have not reported their version: late"));
+  bench->reconnect(leader);
   CHECK(ask(MemberRemoveRequest{"late"}) == "done");
   CHECK(ask(ClusterApplyRequest{}) == "done");
 }

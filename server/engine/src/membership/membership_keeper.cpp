@@ -6,6 +6,7 @@
 
 #include "conclave/base/address.hpp"
 #include "conclave/base/member_list.hpp"
+#include "conclave/base/rare_branch.hpp"
 #include "conclave/base/settings_rules.hpp"
 #include "conclave/engine/declaration.hpp"
 #include "conclave/engine/member_id.hpp"
@@ -74,7 +75,18 @@ void MembershipKeeper::add(ConnectionId connection, RequestId request, const Mem
          reply_to(connection, request));
 }
 
+/// A removal may arrive late, on a connection that its client has given up. By then a repeat may have succeeded, and the name may belong
+/// to a successor. So a removal that may be older than the membership is refused once: a client that still waits sends it again.
 void MembershipKeeper::remove(ConnectionId connection, RequestId request, const MemberRemoveRequest& wanted) {
+  const raft::Member* const member = record_with(context_.core.membership(), &raft::Member::name, wanted.name);
+  if (context_.core.is_leader() && member != nullptr && member->id != context_.config.self) {
+    const Index current = context_.core.membership_index();
+    Client& client = clients_[connection];
+    if (client.connected_at != current && std::exchange(client.removal_refused_at[member->id], current) != current) {
+      CONCLAVE_RARE_BRANCH("engine: a removal may be older than the membership");
+      return context_.refuse(connection, request, Errc::membership_busy, "the membership has changed since this client connected; retry");
+    }
+  }
   submit({native_api, Verb::remove, {{}, {}, wanted.name, "", ""}}, reply_to(connection, request));
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -42,6 +43,8 @@ class MembershipKeeper {
   [[nodiscard]] RollCall call_roll() { return {context_, proposals_}; }
   /// On the leader: brings the records of learners in line with the declaration.
   void record_declared_roles();
+  void on_connected(ConnectionId connection) { clients_[connection] = {context_.core.membership_index()}; }
+  void on_connection_closed(ConnectionId connection) { clients_.erase(connection); }
   void on_leader_changed();
   void tick();
 
@@ -72,6 +75,11 @@ class MembershipKeeper {
     Instant deadline;
     Done done;
   };
+  /// The indexes of memberships that were in force before a client sent its next request.
+  struct Client {
+    Index connected_at;
+    std::map<MemberId, Index> removal_refused_at{};
+  };
 
   [[nodiscard]] Done reply_to(ConnectionId connection, RequestId request) const;
   void submit(Change change, Done done);
@@ -95,6 +103,7 @@ class MembershipKeeper {
   Context& context_;
   Proposals& proposals_;
   Leadership& leadership_;
+  std::map<ConnectionId, Client> clients_;
   std::vector<std::pair<Change, Done>> calling_;  ///< changes that wait for their roll call
   std::vector<Waiting> waiting_;
   Term promoting_in_;  ///< the term in which this member, leading, last named every learner for promotion
