@@ -81,6 +81,7 @@ class Bench {
     return end(begin(std::move(task)));
   }
   void pass(Duration span) { world_.run_until(world_.now() + span); }
+  void fill_disk(Duration span) { cluster_->fill_disk(1, span, false); }
   void pause_other(Duration span) { clients_.at(1)->pause(span); }
 
   /// What both processes did since the last call, once everything is quiet.

@@ -5,6 +5,7 @@
 #include "conclave/recipes_core/abandoned_waits.hpp"
 #include "conclave/recipes_core/names.hpp"
 #include "conclave/test/catch.hpp"
+#include "forwarding_store.hpp"
 #include "recipe_bench.hpp"
 
 /// The served recipes in a cluster without faults: what a take reads, and what becomes of a request whose caller has left.
@@ -14,35 +15,17 @@ namespace {
 using namespace recipes::core;
 
 /// Counts the rows in all responses.
-class RowCountingStore : public Store {
+class RowCountingStore : public ForwardingStore {
  public:
-  explicit RowCountingStore(Store& store) : store_(store) {}
+  using ForwardingStore::ForwardingStore;
 
   client::OperationId submit(Request request, Instant deadline, Callback done) override {
-    return store_.submit(std::move(request), deadline, [rows = rows_, done = std::move(done)](Result<Reply> reply) {
+    return ForwardingStore::submit(std::move(request), deadline, [rows = rows_, done = std::move(done)](Result<Reply> reply) {
       if (reply) *rows += rows_in(reply->body);
       done(std::move(reply));
     });
   }
   [[nodiscard]] std::size_t take_count() { return std::exchange(*rows_, 0); }
-
-  [[nodiscard]] Instant now() const override { return store_.now(); }
-  [[nodiscard]] std::int64_t wall_millis() const override { return store_.wall_millis(); }
-  [[nodiscard]] std::uint64_t random() override { return store_.random(); }
-  [[nodiscard]] bool is_closed() const override { return store_.is_closed(); }
-  void cancel(client::OperationId operation) override { store_.cancel(operation); }
-  client::LocalWatchId watch(WatchOptions options, Notice notice) override { return store_.watch(options, notice); }
-  client::LocalWatchId watch_turn(TurnOptions options, Notice notice) override { return store_.watch_turn(options, notice); }
-  client::QueuedUp queue_up(Write place, Instant deadline, Callback done, TurnOptions turn, Notice notice) override {
-    return store_.queue_up(place, deadline, done, turn, notice);
-  }
-  void unwatch(client::LocalWatchId watch) override { store_.unwatch(watch); }
-  void keep_alive(LeaseId lease, milliseconds ttl, Instant granted_at, std::shared_ptr<client::LeaseObserver> observer) override {
-    store_.keep_alive(lease, ttl, granted_at, observer);
-  }
-  void forget_lease(LeaseId lease) override { store_.forget_lease(lease); }
-  client::TimerId call_at(Instant when, std::function<void()> work) override { return store_.call_at(when, work); }
-  void cancel_timer(client::TimerId timer) override { store_.cancel_timer(timer); }
 
  private:
   template <class Body>
@@ -54,7 +37,6 @@ class RowCountingStore : public Store {
     return rows;
   }
 
-  Store& store_;
   std::shared_ptr<std::size_t> rows_ = std::make_shared<std::size_t>(0);
 };
 
@@ -334,6 +316,33 @@ TEST_CASE("a withdrawn take returns its item untouched", "[served]") {
   bench.run(served::settle(bench.attempt(""), bench.queue, {claim}, {served::Settlement::Kind::release}));
   CHECK(bench.error_of(bench.begin(bench.request("queue", bench.attempt("r")))) == request_ended);
   CHECK(bench.take_one(bench.one->store) == "first");
+}
+
+TEST_CASE("a request without a place is not reported as ended while there is no room for its receipt", "[served]") {
+  const std::string_view of_kind = GENERATE(kinds_that_wait());
+  INFO(of_kind);
+  ServedBench bench;
+  bench.occupy(of_kind);
+  const auto try_once = [&] { return bench.begin(bench.request(of_kind, bench.attempt("r", Duration::zero()))); };
+  bench.fill_disk(seconds(2));
+  bench.pass(seconds(1));
+  CHECK(bench.error_of(try_once()) == Errc::no_space);
+  bench.pass(seconds(2));
+  try_once();
+  bench.pass(seconds(1));
+  bench.push({PushRequest()});
+  CHECK(bench.error_of(bench.begin(bench.request(of_kind, bench.attempt("r")))) == request_ended);
+}
+
+TEST_CASE("a withdrawal frees a place or a hold even on a full disk", "[served]") {
+  ServedBench bench;
+  bench.occupy(kind::lock);
+  const std::string place = bench.hang_up(bench.first_member, "queue", bench.attempt("r", seconds(60)));
+  bench.fill_disk(seconds(60));
+  bench.pass(seconds(1));
+  CHECK(bench.run(served::take(bench.attempt("r", Duration::zero()), bench.queue, 1, {})).empty());
+  CHECK(bench.count(place) == 0);
+  CHECK(bench.run(served::cancel(bench.attempt("holder"), directory_of(kind::lock, "a"))));
 }
 
 }  // namespace conclave::sim

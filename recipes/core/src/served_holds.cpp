@@ -1,8 +1,8 @@
-#include "attempt_stamp.hpp"
 #include "conclave/recipes_core/names.hpp"
 #include "conclave/recipes_core/rw_lock.hpp"
 #include "conclave/recipes_core/semaphore.hpp"
 #include "conclave/recipes_core/served.hpp"
+#include "end_request.hpp"
 #include "mutants.hpp"
 
 namespace conclave::recipes::core::served {
@@ -14,14 +14,6 @@ Unexpected not_acquired(Errc why) {
     return fail(request_ended, "not acquired: this request_id was released or has timed out; use a new one");
   if (why == lease_lost) return fail(request_ended, "not acquired: the lease ended while waiting, or the request was cancelled");
   return fail(request_ended, "not acquired: its turn did not come before the timeout");
-}
-
-/// Deletes the keys of a place and writes its tombstone, if the conditions of `txn` hold.
-Task<Result<Reply>> remove_place(const Attempt& attempt, Txn txn, const std::string& key) {
-  txn.then(DeleteOp{Keys::range(key, key + ","), false});  // its further keys continue with '+'
-  txn.then(DeleteOp{Keys::one(repeat_key(key)), false});
-  return attempt.receipts->write(*attempt.store, Write{std::move(txn), {}}, PutOp{gone_key(key), {}}, Receipts::Need::optional,
-                                 attempt.without_deadline());
 }
 
 Queue queue_of(const HoldRequest& request) {
@@ -111,7 +103,7 @@ Task<Result<Guard>> withdraw(Attempt attempt, HubPtr hub, HoldRequest request, E
       if (!proof) co_return fail(proof.error());
       if (!*proof) co_return (*place)->guard();
     }
-    auto removing = remove_place(attempt, Txn().when(**proof), key);
+    auto removing = end_request(attempt, Txn().when(**proof), key);
     const Result<Reply> reply = co_await std::move(removing);
     if (!reply) co_return fail(reply.error());
     if (txn_succeeded(*reply).value_or(false)) co_return not_acquired(why);
@@ -122,13 +114,14 @@ Task<Result<Guard>> withdraw(Attempt attempt, HubPtr hub, HoldRequest request, E
 Task<Result<RebootHolding>> take_reboot_slot(Attempt attempt, RebootLock lock, std::string place, std::string reason) {
   Result<RebootHolding> held = co_await lock.acquire(reason, 0, attempt.call);
   if (!held && !ends_wait(held.error().code)) co_return held;
-  auto removing = remove_place(attempt, Txn(), place);
+  auto removing = end_request(attempt, Txn(), place);
   const Result<Reply> removed = co_await std::move(removing);
-  if (!removed) co_return fail(removed.error());
+  if (!removed && removed.error().code != Errc::no_space) co_return fail(removed.error());
   if (held) co_return held;
   auto asking = lock.mine(attempt.without_deadline());
   const Result<std::optional<RebootHolding>> mine = co_await std::move(asking);
   if (!mine) co_return fail(mine.error());
+  if (!*mine && !removed) co_return fail(removed.error());
   if (!*mine) co_return not_acquired(held.error().code);
   co_return **mine;
 }
@@ -162,7 +155,7 @@ Task<Result<Guard>> acquire(Attempt attempt, HoldRequest request) {
 Task<Result<bool>> release(Attempt attempt, std::string directory, Guard guard) {
   if (!guard.key.starts_with(directory) || guard.create_revision.is_zero())
     co_return fail(Errc::invalid_argument, "the guard is of '" + guard.key + "', which is not under '" + directory + "'");
-  auto removing = remove_place(attempt, Txn().when(Compare::create_revision_is(guard.key, guard.create_revision)), guard.key);
+  auto removing = end_request(attempt, Txn().when(Compare::create_revision_is(guard.key, guard.create_revision)), guard.key);
   const Result<Reply> reply = co_await std::move(removing);
   if (!reply) co_return fail(reply.error());
   if (txn_succeeded(*reply).value_or(false)) co_return true;
@@ -177,14 +170,11 @@ Task<Result<bool>> release(Attempt attempt, std::string directory, Guard guard) 
 Task<Result<bool>> cancel(Attempt attempt, std::string directory) {
   const Result<HubPtr> hub = attempt.hub_for(directory);
   if (!hub) co_return fail(hub.error());
-  auto removing = remove_place(attempt, Txn(), (*hub)->served()->place);
+  auto removing = end_request(attempt, Txn(), (*hub)->served()->place);
   Result<Reply> reply = co_await std::move(removing);
   if (!reply) co_return fail(reply.error());
   auto* const txn = std::get_if<TxnResult>(&reply->body);
-  if (txn == nullptr || result_at<DeleteResult>(txn->results, 0).value_or(DeleteResult()).deleted > 0) co_return true;
-  if (result_at<PutResult>(txn->results, txn->results.size() - 1)) co_return false;
-  co_return fail(Errc::no_space,
-                 "the request has no place now, but there is no room to record that it has ended; repeat the release");
+  co_return txn == nullptr || result_at<DeleteResult>(txn->results, 0).value_or(DeleteResult()).deleted > 0;
 }
 
 Task<Result<bool>> end_wait(Attempt attempt, Wait wait, KeyValue place, Compare condition) {
@@ -201,7 +191,7 @@ Task<Result<bool>> end_wait(Attempt attempt, Wait wait, KeyValue place, Compare 
     if (!*proof) co_return true;
     txn.when(**proof);
   }
-  auto removing = remove_place(attempt, std::move(txn), place.key);
+  auto removing = end_request(attempt, std::move(txn), place.key);
   const Result<Reply> reply = co_await std::move(removing);
   if (!reply) co_return fail(reply.error());
   co_return txn_succeeded(*reply).value_or(false);

@@ -1,11 +1,12 @@
 #include <deque>
 #include <sstream>
 
-#include "attempt_stamp.hpp"
 #include "conclave/base/limits.hpp"
 #include "conclave/base/name_hash.hpp"
+#include "conclave/base/rare_branch.hpp"
 #include "conclave/recipes_core/run_together.hpp"
 #include "conclave/recipes_core/served.hpp"
+#include "end_request.hpp"
 
 namespace conclave::recipes::core::served {
 
@@ -40,10 +41,8 @@ Task<Result<std::vector<Item>>> items_of_receipt(Attempt attempt, QueueKeys keys
 /// Ends a take that has found nothing, unless another attempt has.
 Task<Result<std::vector<Item>>> end_take(Attempt attempt, QueueKeys keys, std::string place, Errc why) {
   Txn txn;
-  txn.when(made_only_once(place)).then(DeleteOp{Keys::one(place), false}).otherwise(row_of(gone_key(place)));
-  txn.then(DeleteOp{Keys::one(repeat_key(place)), false});
-  auto writing = attempt.receipts->write(*attempt.store, Write{std::move(txn), {}}, PutOp{gone_key(place), {}},
-                                         Receipts::Need::optional, attempt.without_deadline());
+  txn.when(made_only_once(place)).otherwise(row_of(gone_key(place)));
+  auto writing = end_request(attempt, std::move(txn), place);
   Result<Reply> reply = co_await std::move(writing);
   if (!reply) co_return fail(reply.error());
   if (txn_succeeded(*reply).value_or(false)) {
@@ -52,6 +51,7 @@ Task<Result<std::vector<Item>>> end_take(Attempt attempt, QueueKeys keys, std::s
   }
   auto* const result = std::get_if<TxnResult>(&reply->body);
   if (result == nullptr) co_return fail(Errc::unknown_outcome, "the response was lost");
+  CONCLAVE_RARE_BRANCH("recipes: a served take finds the receipt of another attempt");
   const std::string receipt = std::get<RangeResult>(result->results.at(0).body).kvs.at(0).value;
   co_return co_await items_of_receipt(attempt, keys, receipt);
 }

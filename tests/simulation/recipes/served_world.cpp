@@ -83,8 +83,8 @@ class ServedProgram final : public MortalProgram {
       auto first = send;
       recipes::core::start(first(stop), [outcome](Result<T> result) { outcome->set(std::move(result)); });
       Result<T> result = co_await outcome->wait();
-      // A caller that gave up on a full disk would hold its item for as long as its lease lives.
-      if (std::is_same_v<T, bool> && !result && result.error().code == Errc::no_space) {
+      // This refusal is no final answer: the request keeps what it has, and an earlier attempt may still arrive.
+      if (!result && result.error().code == Errc::no_space) {
         (void)co_await rest(life, 40);
         continue;
       }
@@ -136,6 +136,45 @@ class ServedProgram final : public MortalProgram {
     co_return true;
   }
 
+  /// The directory in which a full disk has let the request's place end without a receipt.
+  [[nodiscard]] std::optional<std::string> directory_without_receipt(const Attempt& attempt) const {
+    const std::string name = (*attempt.hub_for(""))->served()->name;
+    for (const auto& batch : shared_.store.reference()) {
+      if (!had_no_room_for_receipt(batch.events)) continue;
+      for (const auto& event : batch.events)
+        if (event.deleted && event.key.ends_with(name) && !event.key.starts_with(keys_.claims()) &&
+            !event.key.starts_with(gone_key("")))
+          return event.key.substr(0, event.key.size() - name.size());
+    }
+    return std::nullopt;
+  }
+
+  /// The manual asks for this after any attempt without a response. Here it is done only after a full disk, so that it cannot hide
+  /// a late attempt that gets past a receipt.
+  Task<bool> withdraw_late_attempts(LifePtr life, Attempt attempt) {
+    if (!is_current(life)) co_return false;
+    const std::optional<std::string> directory = directory_without_receipt(attempt);
+    const std::function<Task<Result<bool>>(Attempt)> request = [keys = keys_, directory](Attempt each) {
+      return directory == keys.line() ? withdraw_take(std::move(each), keys) : served::cancel(std::move(each), *directory);
+    };
+    for (bool goes_on = directory.has_value(); goes_on;) {
+      const Result<bool> found = co_await repeat(life, attempt, request);
+      goes_on = found.value_or(false);
+    }
+    co_return true;
+  }
+
+  /// Fails with request_ended once nothing is left to do.
+  static Task<Result<bool>> withdraw_take(Attempt attempt, QueueKeys keys) {
+    attempt.call.no_wait = true;
+    const auto taken = co_await served::take(attempt, keys, 1, milliseconds(0));
+    if (!taken) co_return fail(taken.error());
+    std::vector<Guard> claims;
+    for (const served::Item& item : *taken) claims.push_back(item.guard);
+    auto returning = served::settle(attempt, keys, claims, {served::Settlement::Kind::release});
+    co_return co_await std::move(returning);
+  }
+
   Detached work(LifePtr life) {
     while (goes_on(life)) {
       const Result<bool> rested = co_await rest(life, 40);
@@ -153,6 +192,7 @@ class ServedProgram final : public MortalProgram {
       if (holds_ != nullptr && !is_rarer) (void)co_await hold(life, attempt, *lease);
       if (queue_ != nullptr && is_rarer) (void)co_await push(life, attempt);
       if (queue_ != nullptr && !is_rarer) (void)co_await consume(life, attempt);
+      (void)co_await withdraw_late_attempts(life, attempt);
     }
   }
 
