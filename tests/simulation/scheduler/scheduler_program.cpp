@@ -84,7 +84,8 @@ void SchedulerProgram::begin_again() {
 }
 
 void SchedulerProgram::prove_life() {
-  if (!life_) begin_life();
+  must_prove_ = true;
+  if (!life_) return begin_life();
   prove(life_);
 }
 
@@ -98,6 +99,7 @@ void SchedulerProgram::begin_life() {
   life->leader->start();
   misfortunes(life);
   use(life);
+  if (must_prove_) prove(life);
 }
 
 void SchedulerProgram::end_life() {
@@ -131,12 +133,11 @@ Detached SchedulerProgram::misfortunes(LifePtr life) {
         const auto away = milliseconds(2000 + prng_.below(8000));
         auto stepping = Agent::step_aside(life->agent, away, some_call(life));
         (void)co_await std::move(stepping);
-        if (!goes_on(life)) co_return;
       } else if (prng_.chance(1, 3)) {  // it is stopped, and ends its work
         auto leaving = Agent::leave(life->agent, Duration::zero(), some_call(life));
         (void)co_await std::move(leaving);
-        if (!goes_on(life)) co_return;
       }
+      // The process exits even if the faults have ended meanwhile, or it would keep the lease of an agent that has stopped.
       // From outside: a process does not kill itself in the middle of a step.
       shared_.world.after(Duration(1), "kill", [this, life] {
         if (life == life_) client_.crash();

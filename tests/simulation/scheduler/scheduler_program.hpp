@@ -63,6 +63,7 @@ class SchedulerProgram final : public Program {
   std::uint64_t deaths_ = 0;
   std::uint64_t specs_ = 0;
   bool stopped_ = false;
+  bool must_prove_ = false;
   bool alive_ = false;
   LifePtr life_;
   std::vector<LifePtr> lives_;  ///< what died stays in memory, because its callbacks may still be on their way
