@@ -13,7 +13,7 @@ add_library(conclave_test_support STATIC ${sources})
 target_include_directories(conclave_test_support PUBLIC include)
 target_link_libraries(conclave_test_support PUBLIC conclave_base)
 conclave_warnings(conclave_test_support)
-conclave_optimise(conclave_test_support -O2)  # its checkers search
+conclave_optimise(conclave_test_support -O2)  # its checkers replay long histories
 
 # Real members and other processes.
 add_library(conclave_test_cluster STATIC processes/cluster.cpp processes/process.cpp)

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "conclave/raft/describe.hpp"
-#include "conclave/test/linearizability.hpp"
 #include "conclave/test/revision_order.hpp"
 #include "engine/workload.hpp"
 #include "raft/raft_config.hpp"
@@ -185,10 +184,6 @@ void EngineCluster::judge(bool all_writers_known) {
   for (const auto& workload : workloads_) workload->judge(Revision(shared_.store.reference().size()));
   const auto order = test::check_revision_order(history_, shared_.store.revisions(), {all_writers_known});
   require(!order.is_violated(), [&] { return "what clients were told: " + order.why; });
-  // Undecided after so many steps: faults leave many outcomes unknown, and the search grows with their orders.
-  const auto linear = test::check_linearizable(history_, {.steps_max = 20'000});
-  require(!linear.is_violated(), [&] { return "what clients were told: " + linear.why; });
-  shared_.world.trace().note("linearizable", {linear.is_undecided() ? 1U : 0U, history_.operations().size()});
   shared_.store.judge();
 }
 

@@ -77,6 +77,7 @@ void StoreOracle::saw_delta(MemberId member, const mvcc::StateDelta& delta) {
 }
 
 void StoreOracle::saw_machine(MemberId member, const mvcc::Machine& machine) {
+  machine_check_.after_pass(machine);
   const auto [known, fresh] = states_.emplace(machine.applied(), machine.state_hash());
   require(fresh || known->second == machine.state_hash(), [&] {
     return "member " + to_string(member) + " holds another state at index " + to_string(machine.applied()) + " than another did";
@@ -148,6 +149,8 @@ void StoreOracle::take(const mvcc::EventBatch& batch, const mvcc::MetaRow& meta)
   for (const auto& event : batch.events) {
     watched.events.push_back(event_of(event));
     const bool put = event.kind == mvcc::EventKind::put;
+    world_.trace().note(put ? "key put" : "key deleted", event.kv->key());
+    if (put) world_.trace().note("key value", event.kv->value());
     applied.changes.emplace_back(watched.events.back().key,
                                  put ? std::optional<std::string>(watched.events.back().row.value) : std::nullopt);
     applied.by_the_store = applied.by_the_store || (!put && event.cause != mvcc::EventCause::request);

@@ -13,6 +13,7 @@
 #include "conclave/test/once_checker.hpp"
 #include "conclave/test/revision_order.hpp"
 #include "conclave/test/watch_checker.hpp"
+#include "core/machine_check.hpp"
 #include "core/world.hpp"
 
 namespace conclave::sim {
@@ -65,6 +66,7 @@ class StoreOracle {
   void begin_at_one();
 
   World& world_;
+  MachineCheck machine_check_;
   std::set<std::pair<LeaseId, Revision>> lease_ends_;
   std::map<Index, std::uint64_t> digests_;  // of what each entry changed
   std::map<Index, std::uint64_t> states_;   // state hashes

@@ -64,6 +64,7 @@ void FoundingOracle::saw_member(ClusterLife& life, const engine::Config& config,
   check_commit(life, engine.core().status().committed);
   check_timeline(life, config.name, engine.timeline().id);
   if (machine.applied().is_zero() || engine.is_applying_long()) return;
+  machine_check_.after_pass(machine);
   const auto known = life.state_hashes.emplace(machine.applied(), machine.state_hash()).first;
   require(known->second == machine.state_hash(), [&] { return where() + " holds another state than another member did"; });
   for (; progress.restored < life.restored.size(); ++progress.restored) {

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "conclave/restore/survivor.hpp"
+#include "core/machine_check.hpp"
 #include "engine/sim_storage.hpp"
 #include "raft/raft_oracle.hpp"
 
@@ -100,6 +101,7 @@ class FoundingOracle {
   std::map<engine::ConnectionId, const DataDirectory*> connections_;
   const ClusterLife* serving_ = nullptr;
   bool allows_overlaps_ = false;
+  MachineCheck machine_check_;
 };
 
 }  // namespace conclave::sim
