@@ -1,6 +1,9 @@
 #include "conclave/recipes_core/barrier.hpp"
 #include "conclave/recipes_core/names.hpp"
 #include "conclave/recipes_core/reboot_lock.hpp"
+#include "conclave/recipes_core/registration.hpp"
+#include "conclave/recipes_core/work_queue.hpp"
+#include "forwarding_store.hpp"
 #include "recipe_bench.hpp"
 
 namespace conclave::sim {
@@ -63,6 +66,57 @@ TEST_CASE("a wait at a barrier or a latch times out, also if the process stalls 
     REQUIRE_FALSE(wait->value().has_value());
     CHECK(wait->value().error().code == deadline_passed);
   }
+}
+
+TEST_CASE("a consumer no longer holds an item while its rejection is on the way") {
+  Bench bench;
+  const WorkQueue queue(bench.one->hub, bench.one->keeper, directory_of("queue", "a"));
+  bench.run(queue.push(PushRequest(), Call{}));
+  const TakenItemPtr item = bench.run(queue.take(true, Duration::max(), Call{}));
+  const auto rejected = bench.begin(WorkQueue::reject(item, milliseconds(0), "not now", Call{}));
+  CHECK_FALSE(item->is_held());
+  bench.end(rejected);
+}
+
+TEST_CASE("a late write under an earlier lease does not bring back an instance that was deregistered") {
+  /// Lets the client give up a lease that the cluster still has.
+  struct LeaseLosingStore final : ForwardingStore {
+    using ForwardingStore::ForwardingStore;
+    void keep_alive(LeaseId, milliseconds, Instant, std::shared_ptr<client::LeaseObserver> kept) override {
+      observer = std::move(kept);
+      observer->on_deadline(now() + seconds(60));
+    }
+    client::OperationId submit(Request request, Instant deadline, Callback done) override {
+      const auto* const write = std::get_if<Write>(&request);
+      if (!drops_revocations || write == nullptr || !std::holds_alternative<Write::LeaseRevoke>(write->body))
+        return ForwardingStore::submit(std::move(request), deadline, std::move(done));
+      dropped.push_back(std::move(done));
+      return {};
+    }
+    std::shared_ptr<client::LeaseObserver> observer;
+    bool drops_revocations = true;
+    std::vector<Callback> dropped;
+  };
+  Bench bench;
+  LeaseLosingStore leases(bench.one->store);
+  DelayingStore store(leases);
+  RegistrationRequest request;
+  request.key = directory_of("service", "a") + "1";
+  request.keeper = {seconds(60), "instance"};
+  store.delay_next_put(request.key);
+  const auto registration = std::make_shared<Registration>(std::make_shared<Hub>(store), request);
+  registration->start();
+  bench.pass(seconds(2));
+  std::exchange(leases.observer, nullptr)->on_health(client::LeaseHealth::lost);
+  bench.pass(seconds(2));
+  CHECK(leases.observer != nullptr);
+  leases.drops_revocations = false;
+  bench.run(Registration::end(registration, Call{}));
+  bench.begin(execute(bench.other->store, store.delayed.value(), Call{}));
+  bench.pass(seconds(1));
+  CHECK(bench.run(execute<RangeResult>(bench.other->store, newest(count_of(request.key)), Call{})).count == 0);
+  bench.one->store.close();
+  for (const auto& done : leases.dropped) done(fail(Errc::shutting_down));
 }
 
 }  // namespace conclave::sim

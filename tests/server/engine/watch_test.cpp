@@ -291,3 +291,18 @@ TEST_CASE("a watch from a revision to come gets that one and what follows") {
   }
   CHECK(bench[0].clients.pushed == std::vector<std::string>{"2@3 +a3", "2,1@4 +a4", "2,1@5 +a5"});
 }
+
+TEST_CASE("a follower that does not have a waiter's key yet does not report it as gone") {
+  Bench bench(3);
+  const std::size_t leader = bench.elect();
+  const std::size_t follower = (leader + 1) % 3;
+  bench.run(milliseconds(200));
+  bench[follower].cut_off = true;
+  bench.write(leader, "put q/1 x");
+  bench.run(milliseconds(20));
+  bench.ask(follower, TurnWatch{WatchId(5), {"q/", "q/1", 1}});
+  bench[follower].cut_off = false;
+  bench.run(seconds(1));
+  REQUIRE(bench[follower].clients.turns.size() == 1);
+  CHECK_FALSE(bench[follower].clients.turns[0].second.gone);
+}

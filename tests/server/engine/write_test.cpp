@@ -446,3 +446,18 @@ TEST_CASE("of equal compactions through etcd's API only the first in the log suc
   CHECK_FALSE(succeeded(follower, in_later_entry));
   CHECK(succeeded(follower, native));
 }
+
+TEST_CASE("a refusal is not definite if an earlier attempt of the write may have reached the leader") {
+  Bench bench(3);
+  const std::size_t leader = bench.elect();
+  const std::size_t follower = (leader + 1) % 3;
+  bench.run(milliseconds(200));
+  bench[follower].cut_off = true;
+  const RequestId sent = bench.write(follower, "@1/1/1 put a 1", true);
+  bench[follower].engine->deliver(PeerClosed{bench[leader].config.self});
+  bench.settle();
+  const RequestId unsent = bench.write(follower, "@1/2/1 put b 1", true);
+  bench.run(3 * bench[follower].config.forward_patience);
+  CHECK(bench.refusal(follower, sent) == Errc::unknown_outcome);
+  CHECK(bench.refusal(follower, unsent) == Errc::no_leader);
+}

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "conclave/lifecycle_core/lifecycle.hpp"
 #include "conclave/test/catch.hpp"
 
 namespace conclave::lifecycle {
@@ -299,6 +300,17 @@ TEST_CASE_METHOD(Outage, "a member that is starting postpones every advice and e
   is_empty("n2").report = PeerReport{.state = MemberState::closed, .starting = true};
   CHECK(diagnose(survey).step == DoctorStep::wait);
   CHECK(verdict().kind == VerdictKind::wait);
+}
+
+TEST_CASE_METHOD(Outage, "an accepted recovery goes on if a damaged member falls silent, but not if another member does") {
+  const bool is_damaged = GENERATE(true, false);
+  is_empty("n2").report->state = is_damaged ? MemberState::damaged : MemberState::empty;
+  has("n1", log_ending_at(5, 50), false);  // a member's own answer is the last of its survey
+  const Findings findings{survey, diagnose(survey)};
+  const auto order = order_for(findings, plan_of(survey, findings.diagnosis), "");
+  REQUIRE(order.has_value());
+  *std::ranges::find(survey.answers, "n2", &PeerAnswer::name) = {"n2", "timed out"};
+  CHECK(verdict(order->recovery).kind == (is_damaged ? VerdictKind::proceed : VerdictKind::refuse));
 }
 
 }  // namespace conclave::lifecycle

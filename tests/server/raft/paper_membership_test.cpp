@@ -395,3 +395,46 @@ TEST_CASE("6.4 while joint a read needs both majorities") {
   answer(4);
   CHECK(bench.reads.size() == 1);
 }
+
+TEST_CASE("4.2.2 a voter campaigns until its removal is committed, because no other log may be able to win") {
+  const bool is_committed = GENERATE(false, true);
+  Bench bench;
+  bench.step(2,
+             AppendRequest{Term(1), {}, {membership_entry(1, 1, bench_membership({2, 3}, {}))}, Index(is_committed ? 1 : 0), {}});
+  bench.settle();
+  bench.tick(100);
+  bench.settle();
+  CHECK(bench.sent<VoteRequest>().empty() == is_committed);
+}
+
+TEST_CASE("a member does not elect itself with the vote of the directory that it has replaced") {
+  Bench bench({.voters = {2}, .learners = {1}});
+  Membership past = bench_membership({1}, {2});
+  past.members[0].incarnation = Incarnation(7);
+  std::vector entries{membership_entry(1, 1, past)};
+  if (GENERATE(false, true)) entries.push_back(membership_entry(1, 2, bench_membership({2}, {})));
+  bench.step(2, AppendRequest{Term(1), {}, entries, Index(), {}});
+  bench.settle();
+  REQUIRE(bench.status().last == Index(entries.size()));
+  bench.tick(100);
+  bench.settle();
+  CHECK(bench.core().term() == Term(1));
+  CHECK(bench.sent<VoteRequest>().empty());
+}
+
+TEST_CASE("a member that replaces a voter of an unknown directory gets no snapshot in which that voter votes") {
+  Bench bench;
+  Membership restored = bench_membership({1, 2, 3}, {});
+  restored.members[2].incarnation = {};
+  const std::vector entries{membership_entry(1, 1, restored), bench_entry(1, 2),
+                            membership_entry(1, 3, bench_membership({1, 2}, {})),
+                            membership_entry(1, 4, bench_membership({1, 2}, {3}))};
+  bench.step(2, AppendRequest{Term(1), {}, entries, Index(4), {}});
+  bench.settle();
+  bench.member().compact(Index(1));
+  bench.become_leader();
+  bench.step(3, AppendReply{bench.core().term(), false, Index(4), {}});
+  bench.settle();
+  REQUIRE(bench.snapshot_reads.size() == 1);
+  CHECK(bench.snapshot_reads[0].at_least == Index(3));
+}
