@@ -1,16 +1,19 @@
 # The simulated worlds, the program that runs their seeds, and the test that runs some of them.
 file(GLOB simulation_sources CONFIGURE_DEPENDS scenarios.cpp core/*.cpp raft/*.cpp engine/*.cpp recipes/*.cpp scheduler/*.cpp locksmith/*.cpp members/*.cpp)
-file(GLOB later_sources CONFIGURE_DEPENDS site/*.cpp founding/*.cpp zones/*.cpp disasters/*.cpp leases/*.cpp rollout/*.cpp)
+file(GLOB later_sources CONFIGURE_DEPENDS site/*.cpp founding/*.cpp zones/*.cpp disasters/*.cpp leases/*.cpp rollout/*.cpp campaign/*.cpp)
 add_library(conclave_simulation STATIC ${simulation_sources} ${later_sources})
 target_include_directories(conclave_simulation PUBLIC "${CMAKE_CURRENT_SOURCE_DIR}")
 target_link_libraries(conclave_simulation PUBLIC conclave_base conclave_raft conclave_mvcc conclave_engine
   conclave_codec conclave_peering conclave_lifecycle_core conclave_restore conclave_session_core conclave_recipes_core conclave_locksmith_fleet conclave_scheduler_core conclave_scheduler
   conclave_discovery_fleet conclave_test_support)
+if(JEMALLOC AND NOT CONCLAVE_SANITIZE)
+  target_link_libraries(conclave_simulation PUBLIC ${JEMALLOC})
+endif()
 conclave_warnings(conclave_simulation)
 conclave_optimise(conclave_simulation -O2)
 # Several batches, because it is built last and by both processors. Those folders share one that change together.
 set_target_properties(conclave_simulation PROPERTIES UNITY_BUILD_MODE GROUP)
-foreach(folders "core|raft|engine|members" "recipes|scheduler|locksmith" "site|founding|disasters" "zones|leases" "rollout")
+foreach(folders "core|raft|engine|members" "recipes|scheduler|locksmith" "site|founding|disasters" "zones|leases" "rollout" "campaign")
   set(batch ${simulation_sources} ${later_sources})
   list(FILTER batch INCLUDE REGEX "/(${folders})/[^/]+$")
   string(REPLACE "|" "_" group ${folders})
@@ -25,7 +28,7 @@ conclave_warnings(conclave-sim)
 set(contract_sources ../server/storage/contract/scenario.cpp ../server/storage/contract/log_store_contract.cpp ../server/storage/contract/state_store_contract.cpp
   ../server/storage/contract/snapshot_store_contract.cpp)
 add_executable(simulation_test simulation_test.cpp recipe_costs_test.cpp recipe_races_test.cpp recipe_handover_test.cpp dead_waiters_test.cpp partition_plan_test.cpp
-  served_test.cpp storage_contract_test.cpp ${contract_sources})
+  served_test.cpp agent_races_test.cpp campaign_test.cpp storage_contract_test.cpp ${contract_sources})
 target_include_directories(simulation_test PRIVATE "${CMAKE_SOURCE_DIR}/tests/server/storage" "${CMAKE_SOURCE_DIR}/tests/server/storage/contract")
 target_link_libraries(simulation_test PRIVATE conclave_simulation conclave_test_main conclave_test_support)
 conclave_warnings(simulation_test)

@@ -1,3 +1,4 @@
+#include <sys/wait.h>
 #include <unistd.h>
 #include <algorithm>
 #include <chrono>
@@ -10,6 +11,8 @@
 #include <string_view>
 #include <vector>
 
+#include "campaign/campaign.hpp"
+#include "campaign/rare_branches.hpp"
 #include "core/runner.hpp"
 #include "core/swarm.hpp"
 #include "scenarios.hpp"
@@ -29,14 +32,19 @@ struct Options {
   bool hashes = false;
   std::uint64_t tail = 0;
   std::optional<seconds> campaign;
+  std::size_t jobs = usable_processors();
   RunOptions run;
 };
 
+/// A source of nondeterminism shows in many seeds of its world, so a campaign runs only one seed in so many twice.
+constexpr std::uint64_t determinism_sample = 32;
+
 constexpr std::string_view usage =
-    "usage: conclave-sim [--seeds N | --for SECONDS] [--first S] [--duration SECONDS] [--members M] [--world NAME|all] [--verbose] [--tail NOTES] "
+    "usage: conclave-sim [--seeds N | --for SECONDS [--jobs N]] [--first S] [--duration SECONDS] [--members M] [--world NAME|all] [--verbose] [--tail NOTES] "
     "[--until-failure] [--once] [--hashes]\n"
     "Runs N seeds from S on, each twice, in every simulated world; prints what fails and exits with 1.\n"
-    "--for runs one seed after another for that long, from a new first seed unless --first names one.\n"
+    "--for runs seeds for that long, from a new first seed unless --first names one. It uses all processors unless --jobs says otherwise,\n"
+    "gives each world equal time, runs only a sample of the seeds twice, and reports the rare branches that it never reached.\n"
     "--until-failure ends with the first seed that fails. --once saves the second run, which checks determinism.\n"
     "--hashes runs each seed once and prints the hash of its trace, which stays the same if a change keeps the behaviour.\n"
     "--tail prints that many notes of the trace before a failure; --verbose says what each world is like.\n";
@@ -62,6 +70,8 @@ std::optional<Options> parse(int argc, char** argv) {
       options.first = number;
     else if (word == "--for" && number > 0)
       options.campaign = seconds(number);
+    else if (word == "--jobs" && number >= 1 && number <= 1024)
+      options.jobs = number;
     else if (word == "--duration")
       options.run.duration = seconds(number);
     else if (word == "--members" && number >= 1 && number <= 5)
@@ -104,12 +114,15 @@ bool run(const Options& options, const NamedScenario& scenario, std::uint64_t se
     std::printf("%s %llu: %s\n", scenario.name.data(), static_cast<unsigned long long>(seed),
                 draw_swarm(draws, options.run.members).describe().c_str());
   }
-  if (options.once) {
+  std::optional<std::string> violation;
+  if (options.once || (options.campaign && seed % determinism_sample != 0)) {
     const Outcome outcome = run_once(scenario.run, seed, options.run);
     if (options.hashes) std::puts((std::string(scenario.name) + " " + std::to_string(seed) + " " + std::to_string(outcome.hash)).c_str());
     if (!outcome.violation) return true;
+    violation = outcome.violation;
   }
-  const auto failure = check_seed(scenario.run, seed, options.run);
+  auto failure = check_seed(scenario.run, seed, options.run);
+  if (!failure && violation) failure = "seed " + std::to_string(seed) + " fails in one run and passes in the next: " + *violation;
   if (!failure) return true;
   std::printf("%s: %s\n  repeat: %s", scenario.name.data(), failure->c_str(), abort_text.c_str());
   if (options.tail > 0) {
@@ -118,6 +131,57 @@ bool run(const Options& options, const NamedScenario& scenario, std::uint64_t se
     for (const auto& note : run_once(scenario.run, seed, options.run, window).texts) std::printf("    %s\n", note.c_str());
   }
   return false;
+}
+
+void print_rare_branches() {
+  std::puts("\n   reached  rare branch");
+  const auto counts = rare_branch_counts();
+  for (const auto& [name, count] : counts)
+    if (count > 0) std::printf("%10llu  %s\n", static_cast<unsigned long long>(count), name.data());
+  for (const auto& [name, count] : counts)
+    if (count == 0) std::printf("%10s  %s\n", "NEVER", name.data());
+}
+
+WorldTotals run_for_time(const Options& options, const std::vector<NamedScenario>& worlds, std::uint64_t first) {
+  Campaign campaign;
+  campaign.worlds = worlds.size();
+  campaign.first_seed = first;
+  campaign.length = *options.campaign;
+  campaign.jobs = options.jobs;
+  campaign.seed_time_max = std::max(campaign.seed_time_max, 30 * std::chrono::ceil<seconds>(options.run.duration));
+  campaign.until_failure = options.until_failure;
+  campaign.run_seed = [&](std::size_t world, std::uint64_t seed) { return run(options, worlds[world], seed); };
+  campaign.on_crash = [&](std::size_t world, std::uint64_t seed, int status) {
+    const char* const why = WIFEXITED(status)             ? "a check has stopped its process"
+                            : WTERMSIG(status) == SIGPROF ? "it does not end"
+                                                          : strsignal(WTERMSIG(status));
+    std::printf("%s: seed %llu fails: %s\n  repeat: %s\n", worlds[world].name.data(), static_cast<unsigned long long>(seed), why,
+                repro(options, worlds[world].name, seed).c_str());
+  };
+  const std::vector<WorldTotals> totals = run_campaign(campaign);
+  WorldTotals sum;
+  std::puts("world            seeds  failures  processor seconds");
+  for (std::size_t world = 0; world < worlds.size(); ++world) {
+    const WorldTotals& one = totals[world];
+    std::printf("%-12s %9llu %9llu %18.1f\n", worlds[world].name.data(), static_cast<unsigned long long>(one.seeds),
+                static_cast<unsigned long long>(one.failures), std::chrono::duration<double>(one.processor_time).count());
+    sum.seeds += one.seeds;
+    sum.failures += one.failures;
+  }
+  print_rare_branches();
+  return sum;
+}
+
+WorldTotals run_seeds(const Options& options, const std::vector<NamedScenario>& worlds, std::uint64_t first) {
+  WorldTotals sum;
+  while (sum.seeds < options.seeds) {
+    const std::uint64_t seed = first + sum.seeds++;
+    for (const NamedScenario& world : worlds) {
+      if (!run(options, world, seed)) ++sum.failures;
+      if (sum.failures > 0 && options.until_failure) return sum;
+    }
+  }
+  return sum;
 }
 
 }  // namespace
@@ -133,18 +197,11 @@ int main(int argc, char** argv) {
   }
   std::setvbuf(stdout, nullptr, _IOLBF, 0);
   std::signal(SIGABRT, on_abort);
-  std::uint64_t failed = 0;
   const std::uint64_t first = options->first.value_or(options->campaign ? std::random_device()() : 1);
-  const auto began = std::chrono::steady_clock::now();
-  std::uint64_t seed = first;
-  for (; options->campaign ? std::chrono::steady_clock::now() - began < *options->campaign : seed < first + options->seeds; ++seed) {
-    for (const auto& scenario : scenarios()) {
-      if (options->world != "all" && options->world != scenario.name) continue;
-      if (!run(*options, scenario, seed)) ++failed;
-      if (failed > 0 && options->until_failure) return 1;
-    }
-  }
-  std::printf("%llu seeds from %llu: %llu failures\n", static_cast<unsigned long long>(seed - first),
-              static_cast<unsigned long long>(first), static_cast<unsigned long long>(failed));
-  return failed == 0 ? 0 : 1;
+  std::vector<NamedScenario> worlds = scenarios();
+  std::erase_if(worlds, [&](const NamedScenario& world) { return options->world != "all" && options->world != world.name; });
+  const WorldTotals sum = options->campaign ? run_for_time(*options, worlds, first) : run_seeds(*options, worlds, first);
+  std::printf("%llu seeds from %llu: %llu failures\n", static_cast<unsigned long long>(sum.seeds),
+              static_cast<unsigned long long>(first), static_cast<unsigned long long>(sum.failures));
+  return sum.failures == 0 ? 0 : 1;
 }
