@@ -30,7 +30,7 @@ class EndlessExecutor final : public scheduler::Executor {
 /// Two machines whose agents have the same name.
 struct AgentBench : Bench {
   struct Machine {
-    explicit Machine(Store& inner) : store(inner) {}
+    explicit Machine(client::Store& inner) : store(inner) {}
     DelayingStore store;
     recipes::core::HubPtr hub = std::make_shared<recipes::core::Hub>(store);
     EndlessExecutor executor;
