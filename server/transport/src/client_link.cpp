@@ -18,6 +18,16 @@ constexpr std::size_t rows_frame_bytes = 128 << 10;
 constexpr std::size_t large_reply_ahead_bytes = 512 << 10;
 /// Each holds a pointer for every row, and keeps replaced values alive. Further reads are refused, and the client repeats them.
 constexpr std::size_t large_replies_max = 8;
+/// A link that is backed up reads this far to find renewals. That is room for all the reads that a client may have in flight.
+constexpr std::size_t read_ahead_bytes_max = 512 << 10;
+constexpr std::size_t request_overhead_bytes = 256;
+/// A client that leaves so many responses to renewals and pings unread gains nothing from further ones.
+constexpr std::size_t urgent_frames_max = 16;
+
+bool answers_renewal(const engine::ReplyBody& body) {
+  const auto* response = std::get_if<mvcc::ResponsePtr>(&body);
+  return response != nullptr ? std::holds_alternative<mvcc::LeaseRenewed>((*response)->body) : std::holds_alternative<engine::LeaseAges>(body);
+}
 
 /// A range by ascending keys stays in pages, which take bounded memory in the client too.
 void allow_large_reply(engine::ClientBody& body) {
@@ -40,6 +50,10 @@ ClientLink::ClientLink(Hub& hub, ClientTable& table, engine::ConnectionId id, St
             .handshake_deadline = hub.config.limits.client_handshake_deadline}),
       table_(table),
       id_(id) {}
+
+bool ClientLink::wants_input() const {
+  return !is_backed_up() || (read_ahead_bytes_ < read_ahead_bytes_max && queued_urgent_frames() < urgent_frames_max);
+}
 
 void ClientLink::on_frame(protocol::Frame frame) {
   if (!is_established()) {
@@ -136,6 +150,8 @@ void ClientLink::repeat_hello() {
 
 void ClientLink::request(const protocol::Frame& frame) {
   const engine::RequestId id(frame.id);
+  const std::size_t cost = is_backed_up() ? frame.payload.size() + request_overhead_bytes : 0;
+  read_ahead_bytes_ += cost;
   const bool always_answered = frame.kind != FrameKind::ask;
   if (always_answered && in_flight_.size() >= hub_.config.limits.requests_in_flight_max) {
     ++hub_.counters.requests_overloaded;
@@ -154,8 +170,16 @@ void ClientLink::request(const protocol::Frame& frame) {
     return refuse(Refusal::malformed, twice.context, twice);
   }
   if ((features_ & protocol::feature_reply_rows) != 0) allow_large_reply(*body);
-  if (auto* write = std::get_if<engine::WriteRequest>(&*body)) write->accepts_ages = (features_ & protocol::feature_lease_ages) != 0;
+  auto* const write = std::get_if<engine::WriteRequest>(&*body);
+  if (write != nullptr) write->accepts_ages = (features_ & protocol::feature_lease_ages) != 0;
+  if (is_backed_up() && (write == nullptr || !write->is_renewal)) return held_requests_.push_back({id_, id, std::move(*body)});
+  read_ahead_bytes_ -= cost;
   hub_.emit(engine::ClientAsked{id_, id, std::move(*body)});
+}
+
+void ClientLink::release_held_requests() {
+  read_ahead_bytes_ = 0;
+  for (engine::ClientAsked& asked : std::exchange(held_requests_, {})) hub_.emit(std::move(asked));
 }
 
 void ClientLink::answer_refused(engine::RequestId request, const Error& why) {
@@ -177,7 +201,9 @@ void ClientLink::reply(engine::RequestId request, const engine::ReplyHeader& hea
   Bytes frame = hub_.client_encoder.reply(request, header, body);
   if (const auto* response = std::get_if<mvcc::ResponsePtr>(&body); response != nullptr && frame.size() > rows_frame_bytes)
     unsent_bytes_ += unsent_.emplace_back(*response, frame.size()).second;
-  push({std::move(frame), {}}, false);
+  // Behind large responses on a slow link, the response to a renewal would come after the client has given up its lease.
+  if (is_open() && !send({std::move(frame), {}}, {.urgent = answers_renewal(body)}))
+    refuse(Refusal::slow, "the client is not reading its responses");
 }
 
 void ClientLink::continue_large_replies() {
@@ -194,6 +220,7 @@ void ClientLink::continue_large_replies() {
 
 /// Not at once: a client that reads as fast as this writes would keep the pass from ending.
 void ClientLink::on_written() {
+  if (!is_backed_up()) release_held_requests();
   for (; !unsent_.empty() && unsent_bytes_ - unsent_.front().second >= queued_bytes(); unsent_.pop_front())
     unsent_bytes_ -= unsent_.front().second;
   if (large_replies_.empty() || std::exchange(will_continue_, true)) return;
@@ -228,6 +255,7 @@ void ClientLink::on_credit(std::size_t bytes) { hub_.emit(engine::ClientWritten{
 void ClientLink::on_closed(bool, const std::string& why) {
   hub_.log.debug("client gone", {{"remote", remote()}, {"why", why}});
   if (is_established() && !is_operators_) hub_.emit(engine::ClientClosed{id_});
+  held_requests_.clear();
   large_replies_.clear();
   unsent_.clear();
   table_.forget(id_);

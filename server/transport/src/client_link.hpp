@@ -3,6 +3,7 @@
 #include <absl/container/flat_hash_map.h>
 
 #include <list>
+#include <vector>
 
 #include "conclave/codec/large_reply.hpp"
 #include "conclave/protocol/handshake.hpp"
@@ -30,7 +31,9 @@ class ClientLink final : public Link {
   void on_closed(bool by_other_side, const std::string& why) override;
   void on_credit(std::size_t bytes) override;
   void on_written() override;
-  [[nodiscard]] bool wants_input() const override { return queued_bytes() < hub_.config.limits.queued_bytes_pause; }
+  [[nodiscard]] bool wants_input() const override;
+  /// So much waits for the client that only its renewals and pings are served.
+  [[nodiscard]] bool is_backed_up() const { return queued_bytes() >= hub_.config.limits.queued_bytes_pause; }
 
   void greet(const protocol::Frame& frame);
   void serve_operator(const protocol::Frame& frame);
@@ -41,6 +44,7 @@ class ClientLink final : public Link {
   void request(const protocol::Frame& frame);
   void answer_refused(engine::RequestId request, const Error& why);
   void continue_large_replies();
+  void release_held_requests();
 
   ClientTable& table_;
   engine::ConnectionId id_;
@@ -52,6 +56,8 @@ class ClientLink final : public Link {
   /// With their sizes. The engine counts the memory of a response for as long as it lives.
   std::list<std::pair<mvcc::ResponsePtr, std::size_t>> unsent_;
   std::size_t unsent_bytes_ = 0;
+  std::vector<engine::ClientAsked> held_requests_;  // in their order; empty unless the link is backed up
+  std::size_t read_ahead_bytes_ = 0;                // the cost of the requests that were held or refused since it is backed up
   bool will_continue_ = false;                        // a call of continue_large_replies() is posted
   std::future<Result<protocol::OperatorReply>> operator_reply_;
   bool is_operators_ = false;  // the engine does not know this connection

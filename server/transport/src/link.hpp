@@ -44,6 +44,7 @@ class Link : public std::enable_shared_from_this<Link> {
   [[nodiscard]] bool is_established() const { return established_; }
   [[nodiscard]] const std::string& remote() const { return stream_.remote(); }
   [[nodiscard]] std::size_t queued_bytes() const { return outbox_.bytes(); }
+  [[nodiscard]] std::size_t queued_urgent_frames() const { return outbox_.urgent_frames(); }
 
  protected:
   /// TLS is done (at once without TLS).

@@ -31,6 +31,7 @@ class Outbox {
 
   [[nodiscard]] bool empty() const { return bytes_ == 0; }
   [[nodiscard]] std::size_t bytes() const { return bytes_; }  ///< queued and not written
+  [[nodiscard]] std::size_t urgent_frames() const { return urgent_.size(); }
   [[nodiscard]] std::size_t take_credit();
 
  private:

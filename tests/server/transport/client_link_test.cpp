@@ -187,7 +187,7 @@ TEST_CASE("a client that does not read is closed when its queue is full, and mem
   CHECK(node.log().has({"link refused", "reason=slow", "port=client"}));
 }
 
-TEST_CASE("while much waits for a slow client its requests are not read, and go on when it reads") {
+TEST_CASE("while much waits for a slow client its requests wait until it reads, but a renewal and its response pass") {
   auto config = config_of(1);
   config.limits.queued_bytes_pause = 1 << 20;
   Node node(config);
@@ -202,7 +202,15 @@ TEST_CASE("while much waits for a slow client its requests are not read, and go 
     }
   });
   for (std::uint64_t request = 1; request <= 20; ++request) client.send(status_ask(request));
-  for (int i = 0; i < frames; ++i) REQUIRE(client.receive().has_value());
+  client.send(renewal_request(99));
+  const auto renewal = node.next<engine::ClientAsked>();
+  REQUIRE((renewal && renewal->request == engine::RequestId(99)));
+  const mvcc::ResponsePtr renewed = std::make_shared<mvcc::Response>(mvcc::Response{Revision(3), mvcc::LeaseRenewed{}});
+  node.on_loop([&] { node.transport().clients().reply(id, renewal->request, {}, renewed); });
+  int before_response = 0;
+  while (client.receive().value().kind != FrameKind::reply) ++before_response;
+  CHECK(before_response < frames / 2);
+  for (int i = before_response; i < frames; ++i) REQUIRE(client.receive().has_value());
   for (std::uint64_t request = 1; request <= 20; ++request)
     CHECK(node.next<engine::ClientAsked>()->request == engine::RequestId(request));
 }

@@ -135,6 +135,14 @@ Bytes status_ask(std::uint64_t id) {
                               ByteView(reinterpret_cast<const char*>(builder.GetBufferPointer()), builder.GetSize()));
 }
 
+Bytes renewal_request(std::uint64_t id) {
+  flatbuffers::FlatBufferBuilder builder;
+  const auto renewal = wire::CreateLeaseRenew(builder, builder.CreateVector(std::vector<std::uint64_t>{7}));
+  builder.Finish(wire::CreateWriteRequest(builder, 0, 0, 0, 0, wire::CommandBody::LeaseRenew, renewal.Union()));
+  return protocol::make_frame(protocol::FrameKind::write, id,
+                              ByteView(reinterpret_cast<const char*>(builder.GetBufferPointer()), builder.GetSize()));
+}
+
 Bytes put_request(std::uint64_t id, const std::string& key, const std::string& value) {
   flatbuffers::FlatBufferBuilder builder;
   const auto key_bytes = builder.CreateVector(reinterpret_cast<const std::uint8_t*>(key.data()), key.size());

@@ -57,6 +57,7 @@ class RawClient {
 
 /// A frame that asks for the status.
 [[nodiscard]] Bytes status_ask(std::uint64_t id);
+[[nodiscard]] Bytes renewal_request(std::uint64_t id);
 /// A frame that puts a key.
 [[nodiscard]] Bytes put_request(std::uint64_t id, const std::string& key, const std::string& value);
 

@@ -33,7 +33,7 @@ struct Limits {
   std::size_t connections_max = 10'000;                                   ///< of clients; one more is told so and closed
   std::size_t peer_connections_max = 256;                                 ///< accepted from members and strangers together
   std::size_t requests_in_flight_max = protocol::requests_in_flight_max;  ///< of one connection; beyond: refused as overloaded
-  std::size_t queued_bytes_pause = 4 << 20;      ///< waiting for a slow client: its requests are not read meanwhile
+  std::size_t queued_bytes_pause = 4 << 20;      ///< waiting for a slow client: only its renewals are served meanwhile
   std::size_t queued_bytes_max = 64 << 20;       ///< waiting for a slow client: it is closed
   std::size_t peer_queue_bytes_max = 64 << 20;   ///< waiting for a peer: frames are dropped
   std::size_t bulk_queue_bytes_max = 8 << 20;    ///< the same for snapshot chunks
