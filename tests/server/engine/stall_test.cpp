@@ -186,6 +186,16 @@ TEST_CASE_METHOD(HeldLease, "a follower does not count its own pause as time wit
   CHECK(bench[follower].clients.leader_news == std::vector<bool>{false});
 }
 
+TEST_CASE_METHOD(HeldLease, "a member that is cut off says that it has no leader, but one that was removed does not") {
+  const bool is_removed = GENERATE(false, true);
+  bench.run(milliseconds(100));
+  bench[follower].cut_off = true;
+  bench[follower].clients.leader_news.clear();
+  if (is_removed) bench[follower].engine->deliver(MemberRemoved{});
+  bench.run(seconds(5));
+  CHECK(bench[follower].clients.leader_news.empty() == is_removed);
+}
+
 TEST_CASE_METHOD(HeldLease, "a leader that alone is slow hands over, but not again and again") {
   const auto throttle = [&](std::size_t node) {
     const Term before = bench[node].engine->core().term();

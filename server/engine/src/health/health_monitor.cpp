@@ -45,6 +45,8 @@ void HealthMonitor::on_snapshot_chunk(Index last) {
 }
 
 bool HealthMonitor::count_time_without_leader() {
+  // "No leader" ends the watches and renewals of etcd's clients for good, whereas they resume those of a member that stops.
+  if (known_.shutting_down) return false;
   without_leader_ = context_.core.leader() ? Duration{} : without_leader_ + context_.config.tick;
   const bool leaderless = without_leader_ >= context_.config.election_timeout;
   return std::exchange(known_.leaderless, leaderless) != leaderless;

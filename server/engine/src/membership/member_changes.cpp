@@ -64,6 +64,7 @@ void MemberChanges::on_done(const MemberChangeDone& done) {
 }
 
 void MemberChanges::on_removed() {
+  context_.health.on_shutdown();
   const MemberId self = context_.config.self;
   raft::Membership rest = public_membership();
   std::erase(rest.voters, self);
