@@ -130,8 +130,9 @@ std::optional<Instant> Links::silent_from() const {
   return std::min(latest, std::max(*main_->unanswered_since + silent_after, patient_until_));
 }
 
-/// When to look for a member to replace the serving one, because that is silent or lets requests wait for a leader.
+/// When to look for a member to replace the serving one, because that is silent, refuses, or lets requests wait for a leader.
 std::optional<Instant> Links::stalled_from() const {
+  if (main_ && main_->refused_since) return main_->refused_since;
   if (main_ && !main_->has_leader && main_->waiting_since) return *main_->waiting_since + second_try_after;
   // A client that only watches waits for no response, and would stay for ever at a member that a recovery has left behind.
   if (main_ && !main_->has_leader && useless_since_)
@@ -495,6 +496,7 @@ void Links::on_hello(LinkId id, const protocol::Frame& frame) {
   shared_.timelines.learn(lineage);
   if (hello->request_bytes_max != 0) shared_.request_bytes_max = hello->request_bytes_max;
   if (attempt == nullptr) return;  // a hello is repeated only to name the timeline or a new limit
+  if (main_ && main_->member == hello->member) main_->refused_since.reset();  // its next refusal starts another search
   if (!is_better(*attempt, *hello)) return cut(id, {Errc::no_leader, endpoint + " is no better than the member that serves"});
   if (!main_ || is_due(stalled_from()) || !is_in_zone(attempt->target)) return take_over(Attempt(*attempt), *hello);
   attempt->hello = *hello;
@@ -565,7 +567,11 @@ void Links::let_go() {
 void Links::abandon(const Error& why) {
   shared_.last_link_error = why.context.empty() ? why.message() : why.context;
   if (why.code == Errc::no_leader) note_use(false);
-  if (!main_ || targets() + addresses_.size() < 2) return;
+  if (!main_) return;
+  if (targets() + addresses_.size() < 2) {
+    if (main_->has_leader && !main_->refused_since) main_->refused_since = shared_.now;
+    return;
+  }
   if (is_in_zone(main_->member)) avoid(main_->member, why.code == Errc::no_leader ? leaderless_avoided_for : failed_avoided_for);
   const bool lasted = shared_.now - main_->since >= shared_.options.backoff_max;
   retire(LinkNews::Kind::abandoned, abandoned_max);

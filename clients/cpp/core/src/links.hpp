@@ -41,6 +41,7 @@ class Links {
   void on_control_frame(LinkId link, const protocol::Frame& frame);
   void on_closed(LinkId link, const Error& why);
   /// The serving member cannot do what it is asked at the moment (no leader, shutting down): go elsewhere if there is another.
+  /// A single address may be a load balancer. The link then stays, with its login and renewals, until another member answers there.
   void abandon(const Error& why);
   /// What came over the link makes no sense.
   void reject(LinkId link, const Error& why);
@@ -115,6 +116,7 @@ class Links {
     std::optional<Instant> unanswered_since{};  ///< a response was due then, and nothing has been received since
     Instant until{};                            ///< retired: for how long at most
     bool costly = false;                        ///< a replacement would cost a member a TLS handshake
+    std::optional<Instant> refused_since{};     ///< it has a leader but cannot serve, and its address is the only one
   };
 
   void start(const std::string& endpoint, MemberId target);

@@ -51,6 +51,32 @@ TEST_CASE("a write that waits at a silent member is sent to another one before a
   CHECK(bench.outcome(put)->has_value());
 }
 
+TEST_CASE("a member that cannot serve is left as soon as another one answers at the only address") {
+  SessionOptions options = behind_one_name(false);
+  options.follow_leader = false;
+  Bench bench(std::move(options));
+  bench.answers_pings = true;
+  bench.hello(2, 1);
+  const LinkId first = bench.link;
+  bench.put("a");
+  bench.answer_refused(bench.last("put a").id, Errc::no_leader);
+  bench.run(milliseconds(600));
+  REQUIRE(bench.connects.size() == 2);
+  CHECK_FALSE(bench.is_closed(first));
+  SECTION("a balancer leads to another member") {
+    bench.hello(3, 1);
+    CHECK(bench.core.stats().member == MemberId(3));
+  }
+  SECTION("it is the member's own address, so the link stays and the search ends") {
+    bench.hello(2, 1);
+    bench.over(first, [&] { bench.answer_put(bench.last("put a").id); });
+    bench.run(seconds(2));
+    CHECK_FALSE(bench.is_closed(first));
+    CHECK(bench.is_closed(bench.link));
+    CHECK(bench.connects.size() == 2);
+  }
+}
+
 TEST_CASE("a member that is slow but answers pings keeps its requests") {
   AtSilentLeader bench;
   bench.put("a");
