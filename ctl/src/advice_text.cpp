@@ -22,7 +22,7 @@ struct ManualStep {
 const advice::Report::Member* silent_member(const advice::Report& diagnosis) {
   if (diagnosis.step != advice::Step::start || diagnosis.leader.empty()) return nullptr;
   const auto* const member = diagnosis.member(diagnosis.targets.front());
-  return member->is_member && member->state == ReportedState::unreachable ? member : nullptr;
+  return member->state == ReportedState::unreachable ? member : nullptr;
 }
 
 /// The options with which an empty member finds the running ones.
@@ -39,11 +39,12 @@ std::string joining_flags(const advice::Report& diagnosis, const std::string& na
 /// How one new machine takes the place of one that is gone for good.
 std::vector<ManualStep> steps_if_lost(const Session& session, const advice::Report& diagnosis) {
   const auto* const silent = silent_member(diagnosis);
-  if (diagnosis.leader.empty() || (silent == nullptr && diagnosis.missing_voters == 0)) return {};
+  const bool is_member = silent != nullptr && silent->is_member;  // a recovery has already removed the others
+  if (diagnosis.leader.empty() || (!is_member && diagnosis.missing_voters == 0)) return {};
   std::vector<ManualStep> steps;
-  if (silent != nullptr) steps.push_back({"", command_like(session, "member remove " + command_line::shell_word(silent->name))});
+  if (is_member) steps.push_back({"", command_like(session, "member remove " + command_line::shell_word(silent->name))});
   if (const std::string directory = setup_directory_of(session); !directory.empty()) {
-    if (silent != nullptr)
+    if (is_member)
       steps.push_back(
           {"", "conclavectl setup revoke " + command_line::shell_word(directory) + " " + command_line::shell_word(silent->name)});
     steps.push_back({"", "conclavectl setup add " + command_line::shell_word(directory) + " NEW_NAME=NEW_HOST --run member"});
@@ -58,11 +59,17 @@ std::vector<ManualStep> steps_if_lost(const Session& session, const advice::Repo
   return steps;
 }
 
+std::string admission_command(const Session& session, const advice::Report::Member& member) {
+  return command_like(session, member.is_member
+                                   ? "member replace " + command_line::shell_word(member.name)
+                                   : "member add " + command_line::shell_word(member.name + "=" + member.peer_address));
+}
+
 /// Such a member exits at its start, so the doctor cannot tell it from one that is stopped.
 std::vector<ManualStep> steps_if_emptied(const Session& session, const advice::Report& diagnosis) {
   const auto* const silent = silent_member(diagnosis);
   if (silent == nullptr || !diagnosis.needs_replace) return {};
-  return {{"", command_like(session, "member replace " + command_line::shell_word(silent->name))},
+  return {{"", admission_command(session, *silent)},
           {silent->name, joining_flags(diagnosis, silent->name, silent->peer_address), true}};
 }
 
@@ -101,12 +108,7 @@ std::string next_command(const Session& session, const advice::Report& diagnosis
   if (diagnosis.step == advice::Step::start) return "systemctl start conclaved";
   if (diagnosis.step != advice::Step::admit) return {};
   std::vector<std::string> commands;
-  for (const std::string& name : diagnosis.targets) {
-    const auto& member = *diagnosis.member(name);
-    commands.push_back(command_like(session, member.is_member
-                                                 ? "member replace " + command_line::shell_word(name)
-                                                 : "member add " + command_line::shell_word(name + "=" + member.peer_address)));
-  }
+  for (const std::string& name : diagnosis.targets) commands.push_back(admission_command(session, *diagnosis.member(name)));
   return absl::StrJoin(commands, " && ");
 }
 
@@ -150,8 +152,9 @@ std::vector<std::string> alternatives_text(const Session& session, const advice:
                       " has expired. Run `conclavectl setup renew`, and install the bundles.");
   }
   const auto* const silent = silent_member(diagnosis);
-  const std::string subject = silent != nullptr ? silent->name : "a machine";
-  add("If " + subject + " has lost its data directory, do this instead:", steps_if_emptied(session, diagnosis));
+  const std::string subject = silent != nullptr && silent->is_member ? silent->name : "a machine";
+  if (silent != nullptr)
+    add("If " + silent->name + " has lost its data directory, do this instead:", steps_if_emptied(session, diagnosis));
   add("If " + subject + " is gone for good, fill in NEW_NAME and NEW_HOST of a new machine, do this, and run the doctor again:",
       steps_if_lost(session, diagnosis));
   return lines;

@@ -195,6 +195,20 @@ class Advice(ThreeMembers):
         self.follow(self.doctor(code=1)["if_emptied"])
         self.assertTrue(self.doctor()["healthy"])
 
+    def test_emptied_members_of_an_initial_cluster_are_added_as_advised_after_a_recovery(self):
+        for member in self.members:
+            member.flags[0] = "--initial-cluster"
+        self.found()
+        self.group.kill(self.n2, self.n3)
+        with self.n1.short_elections():
+            self.group.recover()
+        self.n1.start()
+        for member in self.n2, self.n3:
+            shutil.rmtree(member.directory)
+            self.follow(self.doctor(code=1)["if_emptied"])
+            wait_for(f"{member.name} votes", lambda: self.group.roles()[member.name] == "voter")
+        self.assertTrue(self.doctor()["healthy"])
+
     def test_the_doctor_keeps_its_timeout_beside_members_that_hang(self):
         self.found()
         for member in self.n1, self.n2:
