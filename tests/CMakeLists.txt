@@ -20,6 +20,6 @@ set(bin "${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
 set(conclaved "${bin}/conclaved")
 include(../cmake/tests.cmake)
 
-foreach(folder support common server clients ctl recipes examples smoke cluster kubernetes simulation fuzz bench project)
+foreach(folder support common server clients ctl recipes examples smoke cluster chaos kubernetes simulation fuzz bench project)
   add_subdirectory(${folder})
 endforeach()

@@ -29,8 +29,8 @@ conclave_script_test(recovery_doctor recovery/doctor_test.py TIMEOUT 900 SHARDS 
 foreach(part partial_failures start_modes succession)
   conclave_script_test(recovery_${part} recovery/${part}_test.py TIMEOUT 600 ARGS "${bin}")
 endforeach()
-conclave_script_test(recovery_drill recovery/drill/drill_test.py TIMEOUT 900 PYTHON_PACKAGE SHARDS 2 AFTER go_unit
-  IMPORTS clients/scenarios examples/locksmith/fleet ARGS "${bin}")
+conclave_script_test(recovery_drill recovery/drill/drill_test.py TIMEOUT 900 PYTHON_PACKAGE AFTER go_unit
+  IMPORTS . chaos clients/scenarios examples/locksmith/fleet ARGS "${bin}")
 # Two rounds of each disaster; by hand with more (docs/internals/testing.md).
 conclave_script_test(recovery_disaster recovery/disaster/disaster.py TIMEOUT 900 DISK ARGS "${bin}" --seed 0 --rounds 14)
 

@@ -17,9 +17,9 @@ def own_group(controller: str) -> str:
     raise OSError(f"cannot find the cgroup for {controller or 'version 2'}")
 
 
-def make_group(limit: int) -> pathlib.Path:
+def make_group(limit: int, name: str = "") -> pathlib.Path:
     """A group below our own, whose limit counts as well; in version 2 that one must not have processes, so there it is one of the root's."""
-    name = f"conclave-memory-{os.getpid()}"
+    name = name or f"conclave-memory-{os.getpid()}"
     if (ROOT / "memory").is_dir():
         group = ROOT / "memory" / own_group("memory") / name
         limit_file = "memory.limit_in_bytes"

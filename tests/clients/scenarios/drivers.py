@@ -20,18 +20,21 @@ either the results or `error` (the client's kind of error, `cancelled` or `other
     acknowledge     hold [key value]
     push            name body [hold]
     get             key                                                                 value revision
-    put             key value [hold]
+    put             key value [hold]                                                    revision, except from Go and JavaScript
     delete          key [hold]
     swap            key revision value [hold]                                           swapped
     register        name instance address port
     drain           hold
     discover        name                                                                instances, each with id, port and state
     watch, observe  name                                                                a line with `update` for each state
-    follow          key                                                                 a line with `update` for each key put under that prefix
+    follow          key [revision own_connection]                                       a line with `update` for each put under that prefix:
+                                                                                        its key, revision and the first word of its value
 """
 import json
+import math
 import subprocess
 import threading
+import time
 
 from harness import TIMEOUT, Failure, Process, processes, wait_for
 
@@ -46,6 +49,7 @@ class Call:
     def __init__(self, driver, request):
         self.driver, self.request = driver, request
         self.response, self.updates = {}, []
+        self.invoked, self.completed = time.monotonic(), math.inf
         self.done = threading.Event()
 
     def __repr__(self):
@@ -107,6 +111,9 @@ class Driver(Process):
             self.process.stdin.flush()
         return call
 
+    def calls(self):
+        return list(self._calls)
+
     def pending(self):
         return [call for call in self._calls if not call.done.is_set()]
 
@@ -125,8 +132,8 @@ class Driver(Process):
             if "update" in response:
                 call.updates.append(response["update"])
             else:
-                call.response = response
+                call.response, call.completed = response, time.monotonic()
                 call.done.set()
         for call in self.pending():
-            call.response = {"error": "the driver exited"}
+            call.response, call.completed = {"error": "the driver exited"}, time.monotonic()
             call.done.set()

@@ -64,5 +64,5 @@ class Participant:
             self.watch.await_update("after")
             assert updates == ["before", "after"], (self.watch, updates)
         else:
-            wait_for(f"{self.driver.name} sees each write once", lambda: sorted(updates) == stored, details=lambda: (self.watch, updates, stored))
-            assert self._certain(updates) == self.acknowledged, f"{self.driver.name} saw another order: {updates}"
+            wait_for(f"{self.driver.name} sees each write once", lambda: sorted(key for key, *_ in updates) == stored, details=lambda: (self.watch, updates, stored))
+            assert self._certain(key for key, *_ in updates) == self.acknowledged, f"{self.driver.name} saw another order: {updates}"

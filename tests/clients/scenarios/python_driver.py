@@ -1,4 +1,4 @@
-"""The part of the protocol of drivers.py that the workload and the drills use, on the Python package and so on the native C++ client."""
+"""The part of the protocol of drivers.py that the workload, the drills and the chaos test use, on the Python package and so on the native C++ client."""
 import asyncio
 import functools
 import json
@@ -9,7 +9,7 @@ import conclave
 import conclave.aio
 
 ERROR_KINDS = (((conclave.LostError, conclave.FencedError, conclave.LeaseNotFoundError), "lost"),
-               (conclave.UnknownOutcomeError, "unknown-outcome"),
+               ((conclave.UnknownOutcomeError, conclave.OutcomeForgottenError), "unknown-outcome"),
                ((conclave.UnavailableError, conclave.NotSentError), "unavailable"),
                (conclave.WrongClusterError, "replaced"),
                (Exception, "other"))
@@ -20,9 +20,10 @@ class NativeDriver:
         self.tasks, self.holds = {}, {}
 
     def connect(self, request):
-        self.client = conclave.aio.Client(request["endpoints"], timeout=request["timeout_ms"] / 1000, ca_file=request.get("ca"),
+        connection = {"connection_file": request["connection"]} if "connection" in request else {}  # old releases lack the argument
+        self.client = conclave.aio.Client(request.get("endpoints"), timeout=request["timeout_ms"] / 1000, ca_file=request.get("ca"),
                                           user=request.get("user"), password=request.get("password"), session_ttl=request["ttl_ms"] / 1000,
-                                          cert_file=request.get("cert"), key_file=request.get("key"),
+                                          cert_file=request.get("cert"), key_file=request.get("key"), **connection,
                                           follow_leader=request.get("follow_leader", True), follow_restore=request.get("follow_restore", False))
         self.options = {"ttl": request["ttl_ms"] / 1000, "owner": request["owner"]}
         self.queue = functools.cache(lambda name: self.client.queue(name, **self.options))
@@ -56,8 +57,12 @@ class NativeDriver:
                 return {"body": item.text, "attempt": item.attempt}
             case "held":
                 return {"held": hold.is_held}
+            case "register":
+                hold = self.client.register(name, request["address"], request["port"], id=request["instance"], **self.options)
+                await hold.ready()
+                self.holds[request["id"]] = hold
             case "release":
-                await hold.release()
+                await (hold.deregister() if hasattr(hold, "deregister") else hold.release())
             case "reject":
                 await hold.reject()
             case "acknowledge":
@@ -68,19 +73,20 @@ class NativeDriver:
                 found = await self.client.get(key)
                 return {"value": found.text, "revision": str(found.mod_revision)} if found else {"value": None, "revision": "0"}
             case "put":
-                await self.client.put(key, value, guard=hold)
+                return {"revision": str((await self.client.put(key, value, guard=hold)).revision)}
             case "swap":
                 unchanged = conclave.Compare.mod_revision(key, "==", int(request["revision"]))
                 return {"swapped": (await self.client.txn([unchanged], [conclave.Put(key, value)], guard=hold)).succeeded}
             case "follow":
-                async for event in await self.client.watch(conclave.prefix(key), start_revision=1):
-                    print(json.dumps({"id": request["id"], "update": event.key.decode()}), flush=True)
+                async for event in await self.client.watch(conclave.prefix(key), start_revision=int(request.get("revision", 1))):
+                    update = [event.key.decode(), event.revision, event.value.partition(b" ")[0].decode()]
+                    print(json.dumps({"id": request["id"], "update": update}), flush=True)
             case unknown:
                 raise ValueError(f"unknown op {unknown}")
         return {}
 
     async def serve(self):
-        lines = asyncio.StreamReader()
+        lines = asyncio.StreamReader(limit=1 << 22)
         await asyncio.get_running_loop().connect_read_pipe(lambda: asyncio.StreamReaderProtocol(lines), sys.stdin)
         async for line in lines:
             request = json.loads(line)

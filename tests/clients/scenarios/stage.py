@@ -46,19 +46,13 @@ def driver_command(language, build, finds_races=True):
 
 
 class SlowCluster(Cluster):
-    """With `network`, the members reach each other through it."""
-
-    def __init__(self, programs, flags=(), network=None):
+    def __init__(self, programs, flags=()):
         super().__init__(programs, ("first-member", "second-member", "third-member"), flags, slow_disks=True)
-        self._relays = network and ",".join(f"{member.name}={network.relay(member.name, member.peer)}" for member in self.members)
 
     def add(self, name, *flags):
         member = super().add(name, *flags)
         member.disk.delay(FLUSH_SECONDS)
         return member
-
-    def member_list(self, members=None):
-        return self._relays or super().member_list(members)
 
     def read(self, prefix, member=0):
         """The keys with this prefix and their values, from a linearizable read that uses none of the clients under test."""
@@ -79,8 +73,8 @@ class Scenario(TestCase):
         self.commands = {language: driver_command(language, self.programs.parent) for language in self.languages}
         self.group = self.own(Group())
 
-    def start_cluster(self, flags=(), network=None, tls=None):
-        self.cluster = self.own(SlowCluster(self.programs, flags, network))
+    def start_cluster(self, flags=(), tls=None):
+        self.cluster = self.own(SlowCluster(self.programs, flags))
         self.cluster.tls = tls
         self.cluster.start()
         self.cluster.await_ready()

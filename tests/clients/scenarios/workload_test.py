@@ -45,32 +45,20 @@ class SharedRecipes(Scenario):
             self.assertGreater(int(successor["token"]), int(leader["token"]))
             observe.await_update("successor")
 
-    def fail_each_member(self, fail, repair):
+    def test_killed_members(self):
         """The leader and each client stay at a member until it fails, so a turn through all members hits each of them."""
+        self.start_cluster()
         drivers = self.drivers(*THIN, "python")
         with self.streams_and_waits(drivers), Workload(self.cluster, drivers, cancel=0.1) as workload:
             workload.advance(1)
             for _ in range(SCALE):
                 for member in random.sample(self.cluster.members, 3):
-                    fail(member)
+                    self.cluster.kill(member)
                     try:
                         workload.advance()
                     finally:
-                        repair(member)
+                        self.cluster.start(member)
                     self.cluster.read("count", member)
-
-    def test_killed_members(self):
-        self.start_cluster()
-        self.fail_each_member(self.cluster.kill, self.cluster.start)
-
-    def test_frozen_members(self):
-        self.start_cluster()
-        self.fail_each_member(lambda member: member.pause(), lambda member: member.resume())
-
-    def test_members_that_are_cut_off_from_their_peers(self):
-        network = self.network()
-        self.start_cluster(network=network)
-        self.fail_each_member(lambda member: network.cut_off(member.name), lambda _: self.assertTrue(network.heal()))
 
     def test_cancellations_at_any_moment(self):
         def each_wait_was_cancelled():

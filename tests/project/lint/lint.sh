@@ -65,5 +65,6 @@ added 'clients/python/*.py' | MYPYPATH=clients/python/src:clients/python/tools c
 added 'tests/bench/*.py' 'tests/project/lint/*.py' 'tests/support/*.py' 'tests/kubernetes/*.py' ':!tests/bench/self_test' ':!tests/kubernetes/*_test.py' |
   MYPYPATH=clients/python/src check "${MYPY[@]}"
 added 'tests/machines/*.py' ':!tests/machines/*_test.py' | MYPYPATH=tests/support:tests/machines check "${MYPY[@]}"
+added 'tests/chaos/*.py' ':!tests/chaos/*_test.py' | MYPYPATH=tests/support:tests/chaos:tests/clients/scenarios:tests check "${MYPY[@]}"
 added '*.sh' 'examples/*/deploy/*[0-9]0-*' | check shellcheck --severity=warning --shell=bash
 exit "$failed"

@@ -1,16 +1,19 @@
 """The three programs during the drill. Each process starts once, and knows only the first members' addresses."""
 import pathlib
+import shutil
 import socket
 import struct
 
 import standin
-from deployments import Deployment
 from harness import Group, Process, free_ports, wait_for
+from hosts import OWN_ADDRESS
+from start_modes import FromSetup
 
 
 class Daemons:
-    def __init__(self, cluster: Deployment, group: Group[Process], programs: pathlib.Path) -> None:
+    def __init__(self, cluster: FromSetup, group: Group[Process], programs: pathlib.Path) -> None:
         self.cluster = cluster
+        cluster.ctl("setup", "add", "cluster", f"worker={OWN_ADDRESS}", "--run", "locksmith,discovery,balancer,scheduler")
         # standin.Machine reads these four.
         self.others, self.folder, self.programs, self.endpoints = group, group.directory, programs, cluster.endpoints(cluster.running())
         self.services, self.rendered = self.folder / "services", self.folder / "targets.json"
@@ -18,7 +21,7 @@ class Daemons:
         self.dns_port, = free_ports(1)
         self.rounds = 0
         self._describe_service("web", "10.0.1.200")
-        self.worker = standin.Machine(self, "worker", f"--connection={cluster.connection_file('locksmithd')}", group="default").start_daemon()
+        self.worker = standin.Machine(self, "worker", f"--connection={self._connection_file('locksmithd')}", group="default").start_daemon()
         self._start("conclave-discovery-agent", "conclave-discovery", "agent", "--host", "worker", "--services", self.services)
         self._start("conclave-discovery-dns", "conclave-discovery", "dns", "--listen", f"127.0.0.1:{self.dns_port}")
         self._start("conclave-discovery-render", "conclave-discovery", "render", "--template", "prometheus", "--output", self.rendered)
@@ -47,8 +50,14 @@ class Daemons:
         self._run("locksmithctl", "resume", "--all")
         self.worker.await_reboot_request()
 
+    def _connection_file(self, unit: str) -> pathlib.Path:
+        folder = shutil.copytree(self.cluster.directory / "cluster/machines/worker/etc/conclave/tls" / unit, self.cluster.directory / unit)
+        for file in list(folder.iterdir()):  # systemd's LoadCredential= gives the files these names
+            (folder / f"tls_{file.name}").symlink_to(file)
+        return folder / "connection.toml"
+
     def _start(self, unit: str, program: str, *words: object) -> None:
-        self.others.spawn(unit, [self.programs / program, "--connection", self.cluster.connection_file(unit), *words])
+        self.others.spawn(unit, [self.programs / program, "--connection", self._connection_file(unit), *words])
 
     def _run(self, program: str, *words: object) -> str:
         return self.cluster.run(program, "--timeout", "1m", *words).stdout

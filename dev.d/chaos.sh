@@ -1,0 +1,18 @@
+# ./dev chaos: the random test of the whole product, on real processes.
+
+verb_chaos() {
+  local commit
+  commit=$(sed -nE 's/^set\(latest_commit ([0-9a-f]+)\)$/\1/p' tests/cluster/upgrade/CMakeLists.txt)
+  local release=$PWD/build/releases/$commit
+  # The copy of WiredTiger that the slow tests load saves a second at each start of a member.
+  local chaos=(env "PYTHONPATH=$PWD/clients/python/src:$PWD/tests/support:$PWD/tests/clients/scenarios:$PWD/tests" PYTHONDONTWRITEBYTECODE=1
+    "CONCLAVE_LIBRARY=$PWD/build/lib/libconclave.so" "LD_LIBRARY_PATH=$PWD/build/quick-wiredtiger"
+    /usr/bin/python3 tests/chaos/main.py --build build --release "$release/bin" "$@")
+  install_packages python3
+  [[ ! " $* " =~ \ (-h|--help|--print)\  ]] || exec "${chaos[@]}"
+  "${chaos[@]}" --check-options  # before a build that can take long
+  prepare_tests "the chaos test" -R '^chaos_' -FA '.*'
+  [ -x "$release/bin/conclaved" ] || say "providing the last release; the first time, that takes as long as ./dev up" >&2
+  tests/cluster/upgrade/build_release.sh . "$commit" "$release" conclaved
+  exec "${chaos[@]}"
+}

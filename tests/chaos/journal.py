@@ -1,0 +1,101 @@
+"""What happened during a run, and when. Times are those of time.monotonic."""
+import contextlib
+import dataclasses
+import math
+import time
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from script import Site
+
+# The other periods have the name of the fault that began them.
+DISTURBED = "disturbed"  # from a fault until the doctor finds the cluster healthy
+UNSERVED = "unserved"  # a client has no sound quorum within its reach
+REPLACING = "replacing"  # a recovery or restore is under way
+
+FORGOT = "forgot"  # between two probes at a machine, of which the second did not find the first
+NOTES_MAX = 3  # for the findings of one rule and host; result.json has all
+
+
+@dataclasses.dataclass
+class Period:
+    name: str
+    host: str  # empty: the whole site
+    begin: float
+    end: float = math.inf
+
+
+class Loss(NamedTuple):
+    """The operator was told that writes between these times may be lost."""
+
+    since: float
+    until: float
+    cause: str  # recovery, restore or rollback
+
+
+class Finding(NamedTuple):
+    """Something that a user does not expect. `facts` are its circumstances, by which excuses and expected faults recognise it."""
+
+    rule: str
+    who: str
+    text: str
+    at: float
+    facts: frozenset[str]
+
+
+class Journal:
+    def __init__(self, site: Site) -> None:
+        self.site, self.began = site, time.monotonic()
+        self.periods: list[Period] = []
+        self.steps: list[tuple[float, str]] = []
+        self.losses: list[Loss] = []
+        self.healthy: list[float] = []  # when each examination began that ended with "Healthy"
+        self.findings: list[Finding] = []
+        self._reported: set[tuple[str, str, str, float | None]] = set()
+
+    def note(self, text: str) -> None:
+        print(f"{time.strftime('%H:%M:%S', time.gmtime())} {time.monotonic() - self.began:6.1f}  {text}", flush=True)
+
+    def begin(self, name: str, host: str = "") -> None:
+        if name not in self.current(host):
+            self.periods.append(Period(name, host, time.monotonic()))
+
+    def end(self, *names: str, host: str | None = None) -> None:
+        for period in self.periods:
+            if period.name in names and host in (None, period.host) and period.end == math.inf:
+                period.end = time.monotonic()
+
+    @contextlib.contextmanager
+    def period(self, name: str, host: str = "") -> Iterator[None]:
+        self.begin(name, host)
+        try:
+            yield
+        finally:
+            self.end(name, host=host)
+
+    def current(self, host: str = "") -> set[str]:
+        return {period.name for period in self.periods if period.host == host and period.end == math.inf}
+
+    def facts(self, who: str, since: float, until: float) -> frozenset[str]:
+        """The site's features, the periods in that time (own:NAME too, for those of `who`), and after:NAME for all that have begun."""
+        begun = [period for period in self.periods if period.begin <= until]
+        during = [period for period in begun if period.end >= since]
+        return frozenset([*self.site.features(), *(f"after:{period.name}" for period in begun), *(period.name for period in during),
+                          *(f"own:{period.name}" for period in during if period.host == who)])
+
+    def unserved_since(self, who: str, at: float) -> float:
+        """The beginning of the client's outage at that time, or that time if it had none."""
+        return min([at, *(one.begin for one in self.periods if one.name in (UNSERVED, "stalled") and one.host == who and one.end >= at)])
+
+    def finding(self, rule: str, who: str, text: str, at: float | None = None, lookback: float = 0) -> Finding:
+        at = at or time.monotonic()
+        return Finding(rule, who, text, at, self.facts(who, at - lookback, at))
+
+    def report(self, rule: str, who: str, text: str, at: float | None = None, lookback: float = 0) -> None:
+        """The history is checked repeatedly, so a finding counts only once."""
+        if (rule, who, text, at) in self._reported:
+            return
+        self._reported.add((rule, who, text, at))
+        self.findings.append(self.finding(rule, who, text, at, lookback))
+        if sum((old.rule, old.who) == (rule, who) for old in self.findings) <= NOTES_MAX:
+            self.note(f"found {rule}: {who}: {text}")

@@ -1,0 +1,103 @@
+"""The oracles that watch a run as it goes: clients make progress, no process dies, and two sides do not both go on serving."""
+import time
+from collections.abc import Callable
+
+import verdicts
+from clients import SHARED_ACTIVITIES, Client
+from journal import DISTURBED, UNSERVED
+from world import World
+
+SPLIT_SECONDS = 10
+POLL_SECONDS = 0.1
+
+
+class CannotGoOn(Exception):
+    """After the last finding, nobody can say what is right. The run ends."""
+
+
+class Liveness:
+    """Only the main thread may use it."""
+
+    def __init__(self, world: World) -> None:
+        self.world, self.journal = world, world.journal
+        # A call may time out at the broken member, and a dead holder's lease must end. The rest is for an election and a busy machine.
+        self.limit = world.timeout + 3 * world.ttl
+        self._stalled: dict[Client, float] = {}  # since when; these are reported, and not waited for again
+        self._split_since: float | None = None
+
+    def look(self) -> None:
+        for machine in self.world.cluster.nodes.values():
+            if machine.should_run and not machine.runs():
+                last_lines = " | ".join(machine.output().splitlines()[-2:])
+                self.journal.report("died", machine.name, f"exit code {machine.process.returncode}: {last_lines}", time.monotonic(), self.world.ttl)
+                self.journal.begin(DISTURBED)
+                self.world.kill(machine)
+        for client in self.world.clients.values():
+            if not client.driver.runs():
+                self.journal.report("died", client.name, f"exit code {client.driver.process.returncode}: {client.driver.log()[-500:]}")
+                raise CannotGoOn
+        self.world.note_unserved()
+        sides = self.world.observer.split()
+        self._split_since = (self._split_since or time.monotonic()) if sides else None
+        if self._split_since and time.monotonic() > self._split_since + SPLIT_SECONDS:
+            self.journal.report("two-sides", "cluster", f"{sides[0][0].name} and {sides[0][1].name} reach each other, but have served different data for {SPLIT_SECONDS} s")
+            raise CannotGoOn
+
+    def wait(self, seconds: float, until: Callable[[], object] = bool) -> bool:
+        """Returns whether the condition came true in that time."""
+        deadline = time.monotonic() + seconds
+        while True:
+            self.look()
+            if until():
+                return True
+            if time.monotonic() > deadline:
+                return False
+            time.sleep(POLL_SECONDS)
+
+    def expect_recovery(self) -> None:
+        """A client that stalled during a fault must work again in a healthy cluster."""
+        for client, since in list(self._stalled.items()):
+            facts = self.journal.facts(client.name, since, since)
+            if DISTURBED in facts and "healthy" not in facts:
+                del self._stalled[client]
+                self.journal.end("stalled", host=client.name)
+
+    def await_one_side(self) -> None:
+        self.wait(2 * SPLIT_SECONDS, lambda: not self._split_since)
+
+    def working(self) -> list[Client]:
+        return [client for client in self.world.clients.values() if self.world.is_served(client) and not self.world.has(client, UNSERVED, "stalled")]
+
+    def await_progress(self) -> None:
+        """Each client that has a sound quorum within reach must begin and finish a round of each activity."""
+        began, clients = self.world.shared.ask_for_rounds(), list(self.world.clients.values())
+
+        def own_behind(client: Client) -> list[str]:
+            return [name for name in client.behind(began) if name not in SHARED_ACTIVITIES]
+
+        def is_due(client: Client) -> bool:
+            excused = verdicts.excuse_for(self.journal.finding("stalled", client.name, ""))
+            return self.world.is_served(client) and client not in self._stalled and not excused
+
+        def late() -> dict[Client, list[str]]:
+            due = list(filter(is_due, clients))
+            own = {client: names for client in due if (names := own_behind(client))}
+            # A client that cannot work may keep what it holds.
+            if own or any(own_behind(client) for client in clients if SHARED_ACTIVITIES[0] in client.successes):
+                return own
+            return {client: names for client in due if (names := client.behind(began))}
+
+        self.wait(self.limit, lambda: not late())
+        for client, names in late().items():
+            errors = [call.response.get("message") for call in client.driver.calls() if call.error not in (None, "cancelled") and call.completed > began]
+            self.journal.report("stalled", client.name, f"no progress for {self.limit} s with: {', '.join(names)}; last error: {errors[-1] if errors else 'none'}",
+                                time.monotonic())
+            self.journal.begin("stalled", client.name)
+            self._stalled[client] = time.monotonic()
+        for client in clients:
+            if client in self._stalled and not client.behind(self._stalled[client]):
+                del self._stalled[client]
+                self.journal.end("stalled", host=client.name)
+            if self.world.is_served(client) and not own_behind(client):
+                self.journal.end(UNSERVED, host=client.name)
+        self.await_one_side()

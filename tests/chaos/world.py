@@ -1,0 +1,164 @@
+"""All that runs in one test: the cluster, the balancer, the clients and the observer."""
+import contextlib
+import itertools
+import pathlib
+from typing import Any, NamedTuple
+
+from clients import TTL_SECONDS, Client, Shared
+from drivers import Call, Driver
+from harness import Group, Process, wait_for
+from hosts import BALANCER_ADDRESS, Host
+from journal import REPLACING, UNSERVED, Journal
+from machines import MACHINES_MAX, METRICS_PORT, Machine, address_of
+from observer import Connection, Observer, Row
+from script import LANGUAGES, Site
+from start_modes import START_MODES
+
+# A machine with one of these periods is no part of a sound quorum. The last three last until the doctor finds the cluster healthy.
+UNSOUND = {"down", "pause", "hang", "fill", "wipe", "rollback", "joining"}
+
+
+class Programs(NamedTuple):
+    new: pathlib.Path  # the folder with the programs under test
+    old: pathlib.Path  # the folder with conclaved of the last release
+    tools: pathlib.Path  # the folder with check_history and conclave-slow-disk
+    drivers: dict[str, list[str]]  # a command for each language
+
+
+class NotPossible(Exception):
+    """The site is in no state for this step, which is left out with a note."""
+
+
+class World:
+    def __init__(self, site: Site, programs: Programs, folder: pathlib.Path, is_busy: bool) -> None:
+        self.ttl, self.timeout = (seconds * (2 if is_busy else 1) for seconds in (TTL_SECONDS, int(site.timeout)))
+        self.site, self.programs, self.journal, self.shared = site, programs, Journal(site), Shared()
+        self.cluster = START_MODES[site.start](site, programs.new, programs.tools, folder)
+        self.others = Group[Process](folder)
+        self.observer = Observer(self.cluster, self.journal, self.shared.stopping)
+        self.clients: dict[str, Client] = {}
+
+    def start(self) -> None:
+        self.cluster.members = [self.cluster.new_machine() for _ in range(int(self.site.members))]
+        if self.site.release == "mixed":
+            for machine in self.cluster.members[::2]:
+                machine.programs = self.programs.old
+        self.cluster.found()
+        for machine in self.cluster.members:
+            self.observer.observe(machine)
+        if self.site.knows == "balancer":
+            self._start_balancer()
+        for connecting in [self._connect(language, command) for language, command in self.programs.drivers.items()]:
+            connecting.wait()
+        for client in self.clients.values():
+            client.start()
+
+    def new_machine(self) -> Machine:
+        machine = self.cluster.new_machine()
+        self.observer.observe(machine)
+        self.journal.begin("joining", machine.name)
+        return machine
+
+    def boot(self, machine: Machine) -> None:
+        machine.boot()
+        self.journal.end("down", host=machine.name)
+
+    def kill(self, machine: Machine) -> None:
+        self.journal.begin("down", machine.name)
+        self.journal.end("pause", host=machine.name)
+        machine.kill()
+
+    def has(self, host: Machine | Client, *periods: str) -> bool:
+        return not self.journal.current(host.name).isdisjoint(periods)
+
+    def select(self, names: str) -> list[Machine]:
+        """The members that an argument of a step names, except those that are lost. m2 is the second of the present members."""
+        members, chosen = self.cluster.members, []
+        for name in names.split(","):
+            if name not in LANGUAGES:
+                chosen += members if name == "all" else [self._leader()] if name == "leader" else [members[(int(name[1:]) - 1) % len(members)]]
+        return [machine for machine in members if machine in chosen and not self.has(machine, "lose")]
+
+    def select_hosts(self, names: str) -> list[Machine | Client]:
+        return [*self.select(names), *(client for client in self.clients.values() if client.name in names.split(","))]
+
+    def sound_quorums(self) -> list[set[Machine]]:
+        """For each majority of sound members that all reach each other: the sound members that reach all of it."""
+        sound = [machine for machine in self.cluster.members if machine.runs() and not self.has(machine, *UNSOUND)]
+        majorities = itertools.combinations(sound, len(self.cluster.members) // 2 + 1)
+        around = {majority: {one for one in sound if all(one.host.reaches(other.host) for other in majority)} for majority in majorities}
+        return [members for majority, members in around.items() if members.issuperset(majority)]
+
+    def is_served(self, client: Client) -> bool:
+        """Whether a sound quorum is within the client's reach, whichever of them has the leader."""
+        reached = {machine for machine in client.endpoints or self.cluster.members if client.host.reaches(machine.host)}
+        quorums = self.sound_quorums()
+        return bool(quorums) and all(reached & quorum for quorum in quorums) and not self.has(client, "pause") and REPLACING not in self.journal.current()
+
+    def note_unserved(self) -> None:
+        """Such a period lasts until the client has made progress again."""
+        serving = {machine for quorum in self.sound_quorums() for machine in quorum}
+        if serving and serving.isdisjoint(list(self.cluster.nodes.values())[:int(self.site.members)]):
+            self.journal.begin("only-new-members")
+        else:
+            self.journal.end("only-new-members")
+        for client in self.clients.values():
+            if not self.is_served(client):
+                self.journal.begin(UNSERVED, client.name)
+
+    def calls(self) -> list[Call]:
+        return [call for client in self.clients.values() for call in client.driver.calls()]
+
+    def read(self, prefix: str) -> dict[str, Row]:
+        connection = Connection(self.cluster, self.cluster.members[0], 30)
+        return wait_for(f"a read of {prefix}", lambda: [connection.read(prefix)], ignore=OSError)[0]
+
+    def _leader(self) -> Machine:
+        """Without a leader, the first member."""
+        for machine in self.cluster.members:
+            with contextlib.suppress(OSError):
+                status = Connection(self.cluster, machine, 1).call("maintenance/status")
+                if status.get("leader") == status["header"]["member_id"]:
+                    return machine
+        return self.cluster.members[0]
+
+    def _start_balancer(self) -> None:
+        """It has the address of every possible machine, and uses those that are ready."""
+        port, settings = self.cluster.etcd_port, self.others.directory / "haproxy.cfg"
+        servers = "\n".join(f"server n{number} {address_of(number)}:{port}" for number in range(1, MACHINES_MAX + 1))
+        settings.write_text(f"""
+            global
+                maxconn 4000
+                nbthread 1
+            listen members
+                mode tcp
+                bind {BALANCER_ADDRESS}:{port}
+                timeout connect 2s
+                timeout client 1h
+                timeout server 1h
+                option redispatch 1
+                option httpchk GET /readyz
+                default-server check port {METRICS_PORT} inter 1s fall 2 rise 1
+                {servers}\n""")
+        self.balancer = Host("balancer", BALANCER_ADDRESS)
+        haproxy = self.others.spawn("haproxy", self.balancer.wrap("haproxy", "-db", "-f", settings))
+        absent = MACHINES_MAX - len(self.cluster.members)
+        wait_for("HAProxy has checked all addresses", lambda: haproxy.check_runs() and haproxy.log().count("is DOWN") >= absent)
+
+    def _connect(self, language: str, command: list[str]) -> Call:
+        number, members = LANGUAGES.index(language), self.cluster.members
+        host = Host(language, f"10.0.0.{201 + number}")
+        driver = Driver(self.others, language, host.wrap(*command), language)
+        driver.start()
+        client = self.clients[language] = Client(driver, host, self.shared)
+        if self.site.knows == "one":
+            client.endpoints = [members[number % len(members)]]
+        elif self.site.knows == "all" and language == "etcd":  # it reads no connection file
+            client.endpoints = list(members)
+        options: dict[str, Any] = {**self.cluster.login} if language == "etcd" else {"connection": f"{self.cluster.application}/connection.toml"}
+        if client.endpoints:
+            options["endpoints"] = self.cluster.endpoints(client.endpoints, driver.is_native)
+        elif self.site.knows == "balancer":
+            options["endpoints"] = f"{BALANCER_ADDRESS}:{self.cluster.etcd_port}"
+        return driver.send("connect", owner=language, ttl_ms=1000 * self.ttl, timeout_ms=1000 * self.timeout, keepalive_ms=10000,
+                           follow_restore=True, follow_leader=self.site.knows == "all", **options)
