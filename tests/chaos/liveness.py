@@ -88,9 +88,11 @@ class Liveness:
             return {client: names for client in due if (names := client.behind(began))}
 
         self.wait(self.limit, lambda: not late())
+        # etcd's client goes on sending calls to a sick member, so one round can meet several timeouts.
+        self.wait(self.limit, lambda: [client.name for client in late()] != ["etcd"])
         for client, names in late().items():
             errors = [call.response.get("message") for call in client.driver.calls() if call.error not in (None, "cancelled") and call.completed > began]
-            self.journal.report("stalled", client.name, f"no progress for {self.limit} s with: {', '.join(names)}; last error: {errors[-1] if errors else 'none'}",
+            self.journal.report("stalled", client.name, f"no progress for {time.monotonic() - began:.0f} s with: {', '.join(names)}; last error: {errors[-1] if errors else 'none'}",
                                 time.monotonic())
             self.journal.begin("stalled", client.name)
             self._stalled[client] = time.monotonic()
