@@ -57,7 +57,10 @@ class Doctor:
             except CommandFailed as error:  # the cluster may have changed since the advice
                 self.journal.note(str(error))
             self._liveness.wait(LOOK_AGAIN_SECONDS)
-        self.journal.end(REPLACING, "wipe", "rollback", "joining", "return")
+        self.journal.end(REPLACING, "wipe", "rollback", "joining")
+        for machine in self.cluster.nodes.values():
+            if machine in self.cluster.members or not machine.runs():
+                self.journal.end("return", host=machine.name)
         self._liveness.expect_recovery()
         self._hold_to_its_word(began)
         self.journal.end(DISTURBED)
