@@ -13,7 +13,7 @@ DISTURBED = "disturbed"  # from a fault until the doctor finds the cluster healt
 UNSERVED = "unserved"  # a client has no sound quorum within its reach
 REPLACING = "replacing"  # a recovery or restore is under way
 
-FORGOT = "forgot"  # between two probes at a machine, of which the second did not find the first
+FORGOT = "forgot"  # between two probes at a machine, of which the second did not find the first, without a recovery or restore
 NOTES_MAX = 3  # for the findings of one rule and host; result.json has all
 
 

@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 
 from deployment import Deployment
 from harness import decode, encode
-from journal import FORGOT, Journal, Period
+from journal import FORGOT, REPLACING, Journal, Period
 from machines import Machine
 
 PROBES = "probe/"
@@ -98,7 +98,8 @@ class Observer:
                 continue  # a machine need not serve
             seen = {decode(row["key"]): int(decode(row["value"])) for row in response["responses"][0]["response_range"].get("kvs", [])}
             missed = {other for other, probe in before.items() if seen.get(PROBES + other.name, 0) < probe.number}
-            if machine in self._latest and seen.get(PROBES + machine.name, 0) < self._latest[machine].number:
-                self._journal.periods.append(Period(FORGOT, machine.name, self._latest[machine].at, time.monotonic()))
-            self._latest[machine] = Probe(number, time.monotonic(), missed)
-            self.served[machine].append(time.monotonic())
+            last, now = self._latest.get(machine), time.monotonic()
+            if last and seen.get(PROBES + machine.name, 0) < last.number and REPLACING not in self._journal.facts("", last.at, now):
+                self._journal.periods.append(Period(FORGOT, machine.name, last.at, now))
+            self._latest[machine] = Probe(number, now, missed)
+            self.served[machine].append(now)
