@@ -27,7 +27,34 @@ class EndlessExecutor final : public scheduler::Executor {
   std::vector<scheduler::RunId> runs_;
 };
 
-/// Two machines whose agents have the same name.
+/// Loses the response to the next transaction that begins by reading this key, and then fails one read of the key.
+class LossyStore final : public ForwardingStore {
+ public:
+  LossyStore(Store& store, std::string key) : ForwardingStore(store), key_(std::move(key)) {}
+
+  client::OperationId submit(Request request, Instant deadline, Callback done) override {
+    if (losses == 2 || !reads_key(request)) return ForwardingStore::submit(std::move(request), deadline, std::move(done));
+    ++losses;
+    return ForwardingStore::submit(std::move(request), deadline, [done](const Result<Reply>&) { done(fail(Errc::timeout)); });
+  }
+
+  int losses = 0;
+
+ private:
+  [[nodiscard]] bool reads_key(const Request& request) const {
+    const RangeOp* range = nullptr;
+    if (const auto* read = std::get_if<Read>(&request); read != nullptr && losses == 1) range = std::get_if<RangeOp>(&read->query);
+    if (const auto* write = std::get_if<Write>(&request); write != nullptr && losses == 0) {
+      const auto* const txn = std::get_if<Txn>(&write->body);
+      if (txn != nullptr && !txn->success.empty()) range = std::get_if<RangeOp>(&txn->success.front().body);
+    }
+    return range != nullptr && range->keys.begin == key_;
+  }
+
+  std::string key_;
+};
+
+/// Machines whose agents have the same name.
 struct AgentBench : Bench {
   struct Machine {
     explicit Machine(client::Store& inner) : store(inner) {}
@@ -62,6 +89,8 @@ struct AgentBench : Bench {
   scheduler::Keys keys{"test"};
   Machine first{one->store};
   Machine second{other->store};
+  LossyStore lossy{other->store, keys.spec("job")};
+  Machine unlucky{lossy};
 };
 
 }  // namespace
@@ -77,6 +106,15 @@ TEST_CASE_METHOD(AgentBench, "an agent whose acceptance is lost does not take th
   pass(seconds(5));
   REQUIRE(second.store.delayed.has_value());
   CHECK(second.executor.runs().empty());
+}
+
+TEST_CASE_METHOD(AgentBench, "a lost response to an acceptance and a failed read of the spec cost no attempt", "[agent]") {
+  const auto agent = start_agent(unlucky);
+  schedule_job();
+  pass(seconds(5));
+  REQUIRE(lossy.losses == 2);
+  REQUIRE(unlucky.executor.runs().size() == 1);
+  CHECK(unlucky.executor.runs().front().epoch == 1);
 }
 
 TEST_CASE_METHOD(AgentBench, "a late report of progress does not start a running job's record again", "[agent]") {

@@ -226,7 +226,8 @@ Task<Result<Agent::Acceptance>> Agent::accept_it(Self self, SessionPtr session, 
       if (!spec) {
         auto reading = execute(self->store(), newest(row_of(self->keys_.spec(spec_of(held->seat.job)))), call);
         Result<Reply> read = co_await std::move(reading);
-        const auto* range = read ? std::get_if<RangeResult>(&read->body) : nullptr;
+        if (!read) continue;  // a failed read does not show that the spec is missing
+        const auto* range = std::get_if<RangeResult>(&read->body);
         if (range != nullptr) spec = spec_in(*range);
       }
       if (spec) acceptance.spec = std::move(*spec);
