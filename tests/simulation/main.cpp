@@ -1,6 +1,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 #include <algorithm>
+#include <charconv>
 #include <chrono>
 #include <csignal>
 #include <cstdio>
@@ -49,8 +50,16 @@ constexpr std::string_view usage =
     "--hashes runs each seed once and prints the hash of its trace, which stays the same if a change keeps the behaviour.\n"
     "--tail prints that many notes of the trace before a failure; --verbose says what each world is like.\n";
 
+std::nullopt_t refuse(const std::string& why) {
+  std::fprintf(stderr, "conclave-sim: %s\n", why.c_str());
+  return std::nullopt;
+}
+
 std::optional<Options> parse(int argc, char** argv) {
   Options options;
+  const auto has = [&](std::string_view option) { return std::find(argv + 1, argv + argc, option) != argv + argc; };
+  if (has("--help")) return std::nullopt;
+  if (has("--for") ? has("--seeds") : has("--jobs")) return refuse("--for excludes --seeds, and --jobs needs --for");
   for (int i = 1; i < argc; ++i) {
     const std::string_view word = argv[i];
     if (word == "--verbose" || word == "--until-failure" || word == "--once") {
@@ -61,9 +70,12 @@ std::optional<Options> parse(int argc, char** argv) {
       options.hashes = options.once = true;
       continue;
     }
-    if (i + 1 >= argc) return std::nullopt;
-    const char* const value = argv[++i];
-    const std::uint64_t number = std::strtoull(value, nullptr, 10);
+    if (i + 1 >= argc) return refuse(std::string(word) + " is unknown or lacks its value");
+    const std::string_view value = argv[++i];
+    const std::string given = std::string(word) + " " + std::string(value);
+    std::uint64_t number = 0;
+    const auto [end, error] = std::from_chars(value.begin(), value.end(), number);
+    if (word != "--world" && (error != std::errc() || end != value.end())) return refuse(given + ": expected a whole number");
     if (word == "--seeds")
       options.seeds = number;
     else if (word == "--first")
@@ -81,9 +93,10 @@ std::optional<Options> parse(int argc, char** argv) {
     else if (word == "--world")
       options.world = value;
     else
-      return std::nullopt;
+      return refuse(given + ": the option is unknown, or the number is out of range");
   }
-  if (options.world != "all" && std::ranges::count(scenarios(), options.world, &NamedScenario::name) == 0) return std::nullopt;
+  if (options.world != "all" && std::ranges::count(scenarios(), options.world, &NamedScenario::name) == 0)
+    return refuse("there is no world " + options.world);
   return options;
 }
 
