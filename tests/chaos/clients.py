@@ -59,7 +59,7 @@ class Client:
 
     def start(self) -> None:
         activities: dict[str, Callable[[], bool]] = {
-            "keys": self._use_keys, "own lock": lambda: self._hold("lock", f"own/{self.name}"), "lease": self._keep_witness,
+            "keys": self._use_keys, "own lock": lambda: self._hold("lock", f"own/{self.name}"), "claims lock": self._keep_witness,
             "watch": self._keep_watching, "election": lambda: self._hold("campaign", self._election())}
         if self.name != "etcd":  # its recipes have other keys, and it has no queue
             activities |= {"shared lock": lambda: self._hold("lock", SHARED), "queue": self._work}
@@ -97,7 +97,7 @@ class Client:
             began = time.monotonic()
             if activity():
                 self.successes[name].append((began, time.monotonic()))
-                self.shared.rest({"keys": 0.6, "lease": 1, "queue": 0}.get(name, 4), began)
+                self.shared.rest({"keys": 0.6, "claims lock": 1, "queue": 0}.get(name, 4), began)
             else:
                 self.shared.rest(0.6, began)
 

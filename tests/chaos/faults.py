@@ -33,9 +33,12 @@ class Faults:
 
     def cut(self, hosts: str, others: str) -> None:
         """A client that knows only the balancer loses its link to that, and so to all members."""
-        self.journal.begin(DISTURBED)
         far = self.world.select_hosts(others)
-        for one, other in [(one, other) for one in self.world.select_hosts(hosts) for other in far if one is not other]:
+        links = [(one, other) for one in self.world.select_hosts(hosts) for other in far if one is not other]
+        if not links:
+            raise NotPossible("there is no link between these hosts")
+        self.journal.begin(DISTURBED)
+        for one, other in links:
             self.journal.begin("cut", one.name)
             one.host.cut_off(other.host)
             for client in one, other:

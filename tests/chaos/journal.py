@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from script import Site
+from verdicts import Finding, judge
 
 # The other periods have the name of the fault that began them.
 DISTURBED = "disturbed"  # from a fault until the doctor finds the cluster healthy
@@ -31,16 +32,6 @@ class Loss(NamedTuple):
     since: float
     until: float
     cause: str  # recovery, restore or rollback
-
-
-class Finding(NamedTuple):
-    """Something that a user does not expect. `facts` are its circumstances, by which excuses and expected faults recognise it."""
-
-    rule: str
-    who: str
-    text: str
-    at: float
-    facts: frozenset[str]
 
 
 class Journal:
@@ -98,4 +89,4 @@ class Journal:
         self._reported.add((rule, who, text, at))
         self.findings.append(self.finding(rule, who, text, at, lookback))
         if sum((old.rule, old.who) == (rule, who) for old in self.findings) <= NOTES_MAX:
-            self.note(f"found {rule}: {who}: {text}")
+            self.note(f"{': '.join(judge(self.findings[-1]))} at {self.findings[-1].at - self.began:.1f} s: {who}: {text}")

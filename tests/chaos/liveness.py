@@ -87,7 +87,9 @@ class Liveness:
                 return own
             return {client: names for client in due if (names := client.behind(began))}
 
-        self.wait(self.limit, lambda: not late())
+        if not self.wait(self.world.ttl, lambda: not late()):
+            self.journal.note(f"waiting for progress of {', '.join(client.name for client in late())}")
+            self.wait(self.limit - self.world.ttl, lambda: not late())
         # etcd's client goes on sending calls to a sick member, so one round can meet several timeouts.
         self.wait(self.limit, lambda: [client.name for client in late()] != ["etcd"])
         for client, names in late().items():

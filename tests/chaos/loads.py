@@ -30,7 +30,7 @@ class Loads:
 
     def watch(self, name: str, count: str, own_connection: bool = False) -> None:
         client = self._working(name)
-        self.journal.begin("crowd" if own_connection else "many-watches", name)
+        self.journal.begin("crowd" if own_connection else "added-watches", name)
         for _ in range(int(count)):
             client.watch(op="follow", key=QUIET, own_connection=own_connection)
 

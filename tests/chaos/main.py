@@ -7,6 +7,7 @@ import math
 import os
 import pathlib
 import random
+import shlex
 import shutil
 import sys
 import time
@@ -74,6 +75,7 @@ class Campaign:
             while True:
                 for name, script in itertools.islice(scripts, self._options.jobs - len(jobs)):
                     jobs.append(Job(script, self._new_folder(name), self._settings))
+                    print(f"{jobs[-1].folder.name}: started; follow it in {os.path.relpath(jobs[-1].folder)}/steps.log", flush=True)
                 if not jobs:
                     return
                 job = wait_for("the end of a run", lambda: [job for job in jobs if job.is_over()], math.inf)[0]
@@ -110,7 +112,9 @@ class Campaign:
         if outcome == "passed" and not self._options.keep:
             shutil.rmtree(job.folder)
         else:
-            print(f"  picture and logs: {os.path.relpath(job.folder)}; repeat with: ./dev chaos {os.path.relpath(job.folder)}/script.chaos")
+            folder, options = os.path.relpath(job.folder), self._options
+            flags = ["--busy"] * options.busy + (["--programs", str(options.programs)] if options.programs else [])
+            print(f"  picture and logs: {folder}; repeat with: ./dev chaos {shlex.join([*flags, f'{folder}/script.chaos'])}")
         sys.stdout.flush()
 
 

@@ -8,7 +8,7 @@ from draw import Draw
 from drivers import UNKNOWN
 from harness import TestCase, main
 from history import History, Operation, Watch
-from journal import Finding, Loss
+from journal import Loss
 from observer import Row
 from safety import Hold, check_holds, check_items
 from script import VERBS, Script, ScriptError
@@ -94,7 +94,7 @@ class Scripts(TestCase):
     def test_a_mistake_is_named_with_its_line(self):
         for text, message in (("", "empty"), ("kill m1", "line 1: .* begins with its site"), ("site members=6", "choose from 1, 2"),
                               ("site start=setup tls=off", "always has tls=on"), ("site\n\nkil m1", "line 3: there is no step"),
-                              ("site\nkill n1", "'n1' is not valid"), ("site\nslow m1", "expected: slow HOSTS MBIT"), ("site\nrenew", "does not allow")):
+                              ("site\nkill n1", "'n1' is not valid"), ("site\nslow m1", "expected: slow HOSTS MBIT"), ("site\nrenew", "renew needs tls=on")):
             with self.assertRaisesRegex(ScriptError, message):
                 Script.parse(text)
 
@@ -109,7 +109,7 @@ class Excuses(TestCase):
             self.assertTrue(excuse.sentence and excuse.sentence in " ".join((DOCS / excuse.page).read_text().split()), excuse.name)
 
     def test_an_excuse_needs_its_circumstances(self):
-        finding = Finding("ended-watch", "cpp", "compacted", 0, frozenset({"replacing"}))
+        finding = verdicts.Finding("ended-watch", "cpp", "compacted", 0, frozenset({"replacing"}))
         self.assertEqual(verdicts.judge(finding)[0], "excused")
         self.assertEqual(verdicts.judge(finding._replace(facts={"after:replacing"}))[0], "failed")
         self.assertEqual(verdicts.judge(finding._replace(text="another error"))[0], "failed")

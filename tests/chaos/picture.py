@@ -7,7 +7,7 @@ from world import World
 
 LEFT, TOP, WIDTH, ROW = 150, 170, 1300, 13
 COLOURS = {"failed": "#c00", "expected": "#d80", "excused": "#888"}
-HARMLESS = {"healthy", "restart", "replace", "burst", "publish", "joining", "many-watches", "crowd", "move-backup", "use-safe-copy"}
+HARMLESS = {"healthy", "restart", "replace", "burst", "publish", "joining", "added-watches", "crowd", "move-backup", "use-safe-copy"}
 
 
 class Picture:

@@ -31,6 +31,7 @@ class Run:
         self.notes: list[str] = []  # what the run has not done
 
     def play(self, steps: list[Step]) -> None:
+        self.journal.note(f"testing {self.world.programs.new}, with a TTL of {self.world.ttl} s and a timeout of {self.world.timeout} s")
         self.world.start()
         self.doctor.doctor()
         for step in steps if steps and steps[-1].verb == "doctor" else [*steps, Step.of("doctor")]:
@@ -54,6 +55,7 @@ class Run:
             self.journal.note(self.notes[-1])
         if step.verb != "doctor":
             self.liveness.await_progress()
+        check_interruptions(self.world)
 
     def save(self, folder: pathlib.Path) -> None:
         began = self.journal.began

@@ -20,6 +20,8 @@ OPERATIONS = {"restart": "MEMBERS", "upgrade": "MEMBERS", "hand-over": "MEMBERS"
               "move-backup": "", "use-safe-copy": "", "restore": "at-start|by-tool", "examine": "", "doctor": ""}
 LOADS = {"burst": "CLIENT put|get COUNT KILOBYTES", "watch": "cpp|python|etcd COUNT", "crowd": "COUNT", "publish": "KILOBYTES", "wait": "SECONDS"}
 VERBS = FAULTS | OPERATIONS | LOADS
+NEEDS = {"upgrade": "release=mixed", "renew": "tls=on", "move-backup": "backup=on", **dict.fromkeys(("hand-over", "lose", "return"), "members=[2-5]"),
+         **dict.fromkeys(("revoke", "use-safe-copy", "reinstall"), "start=setup")}
 
 
 class ScriptError(ValueError):
@@ -55,12 +57,10 @@ class Site:
         return Site(**chosen | implied)
 
     def features(self) -> list[str]:
-        return [f"{name}={value}" for name, value in dataclasses.asdict(self).items()]
+        return [f"{name}={value}" for name, value in vars(self).items()]
 
     def allows(self, verb: str) -> bool:
-        return {"upgrade": self.release == "mixed", "hand-over": self.members != "1", "renew": self.tls == "on", "revoke": self.start == "setup",
-                "use-safe-copy": self.start == "setup", "reinstall": self.start == "setup", "move-backup": self.backup == "on",
-                "lose": self.members != "1", "return": self.members != "1"}.get(verb, True)
+        return verb not in NEEDS or any(re.fullmatch(NEEDS[verb], feature) for feature in self.features())
 
 
 class Step(NamedTuple):
@@ -102,7 +102,7 @@ class Script(NamedTuple):
                     continue
                 steps.append(Step.of(" ".join(words)))
                 if not site.allows(words[0]):
-                    raise ScriptError(f"this site does not allow the step {words[0]}; see docs/internals/chaos.md")
+                    raise ScriptError(f"{words[0]} needs {NEEDS[words[0]]}")
             except ScriptError as error:
                 raise ScriptError(f"line {number}: {error}") from None
         if site is None:

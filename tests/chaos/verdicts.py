@@ -4,7 +4,15 @@ import re
 import tomllib
 from typing import Any, NamedTuple
 
-from journal import Finding
+
+class Finding(NamedTuple):
+    """Something that a user does not expect. `facts` are its circumstances, by which excuses and expected faults recognise it."""
+
+    rule: str
+    who: str
+    text: str
+    at: float
+    facts: frozenset[str]
 
 
 class Entry(NamedTuple):
