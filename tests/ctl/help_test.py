@@ -43,7 +43,8 @@ class Help(Bench):
                     for example in script.splitlines():
                         self.run_until_output(example)
                 else:
-                    ran = self.shell("set -eo pipefail\n" + script)
+                    # A member hashes passwords at low priority, which takes seconds on a busy machine.
+                    ran = self.shell("set -eo pipefail; export CONCLAVECTL_TIMEOUT=20s\n" + script)
                     self.assertEqual(ran.returncode, 0, ran.stderr)
 
     def test_no_line_is_wider_than_100_columns(self):

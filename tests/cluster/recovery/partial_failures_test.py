@@ -205,8 +205,9 @@ class Advice(ThreeMembers):
         self.n1.start()
         for member in self.n2, self.n3:
             shutil.rmtree(member.directory)
+        for voters in 2, 3:
             self.follow(self.doctor(code=1)["if_emptied"])
-            wait_for(f"{member.name} votes", lambda: self.group.roles()[member.name] == "voter")
+            wait_for("all vote", lambda: list(self.group.roles().values()) == ["voter"] * voters)
         self.assertTrue(self.doctor()["healthy"])
 
     def test_the_doctor_keeps_its_timeout_beside_members_that_hang(self):
