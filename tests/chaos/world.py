@@ -37,9 +37,11 @@ class World:
         self.others = Group[Process](folder)
         self.observer = Observer(self.cluster, self.journal, self.shared.stopping)
         self.clients: dict[str, Client] = {}
+        self.first_members: set[Machine] = set()  # whose addresses the clients were started with
 
     def start(self) -> None:
         self.cluster.members = [self.cluster.new_machine() for _ in range(int(self.site.members))]
+        self.first_members = set(self.cluster.members)
         if self.site.release == "mixed":
             for machine in self.cluster.members[::2]:
                 machine.programs = self.programs.old
@@ -98,7 +100,7 @@ class World:
     def note_unserved(self) -> None:
         """Such a period lasts until the client has made progress again."""
         serving = {machine for quorum in self.sound_quorums() for machine in quorum}
-        if serving and serving.isdisjoint(list(self.cluster.nodes.values())[:int(self.site.members)]):
+        if serving and serving.isdisjoint(self.first_members):
             self.journal.begin("only-new-members")
         else:
             self.journal.end("only-new-members")
