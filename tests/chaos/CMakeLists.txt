@@ -5,9 +5,10 @@ conclave_script_test(chaos_oracles oracles_test.py ${imports} ARGS $<TARGET_FILE
 
 get_directory_property(latest_bin DIRECTORY ../cluster/upgrade DEFINITION old_bin)
 file(GLOB scripts CONFIGURE_DEPENDS scripts/*.chaos)
+# A script keeps some twenty processes busy. Beside them, other tests would miss their timeouts.
 foreach(script IN LISTS scripts)
   cmake_path(GET script STEM name)
-  conclave_script_test(chaos_script_${name} main.py TIMEOUT 900 PYTHON_PACKAGE AFTER go_unit ${imports}
+  conclave_script_test(chaos_script_${name} main.py TIMEOUT 900 ALONE PYTHON_PACKAGE AFTER go_unit ${imports}
     ARGS --build "${conclave_BINARY_DIR}" --release "${latest_bin}" --busy "${script}")
   set_tests_properties(chaos_script_${name} PROPERTIES FIXTURES_REQUIRED upgrade_latest_programs)
 endforeach()
