@@ -129,7 +129,9 @@ Json alternatives_json(const Session& session, const advice::Report& diagnosis) 
 std::vector<std::string> alternatives_text(const Session& session, const advice::Report& diagnosis) {
   std::vector<std::string> lines;
   for (const advice::Choice& choice : diagnosis.choices) {
-    lines.push_back("Or, to keep the history of " + choice.member + ": " + keep_command(session, choice));
+    const bool is_first = lines.empty() && diagnosis.step == advice::Step::choose;
+    lines.push_back((is_first ? "To keep the history of " : "Or, to keep the history of ") + choice.member + ": " +
+                    keep_command(session, choice));
     lines.push_back("That loses " + (choice.loses.empty() ? "nothing" : choice.loses) + ".");
   }
   const auto add = [&](const std::string& heading, const std::vector<ManualStep>& steps) {

@@ -26,7 +26,7 @@ endforeach()
 # Lost quorums and lost data.
 conclave_script_test(recovery recovery/recovery_test.py TIMEOUT 600 ARGS "${bin}")
 conclave_script_test(recovery_doctor recovery/doctor_test.py TIMEOUT 900 SHARDS 4 ARGS "${bin}")
-foreach(part partial_failures start_modes succession)
+foreach(part partial_failures start_modes succession who_serves)
   conclave_script_test(recovery_${part} recovery/${part}_test.py TIMEOUT 600 ARGS "${bin}")
 endforeach()
 conclave_script_test(recovery_drill recovery/drill/drill_test.py TIMEOUT 900 PYTHON_PACKAGE AFTER go_unit

@@ -19,7 +19,8 @@ Relation relate_positions(const HistoryPoint& one, const HistoryPoint& other) {
   return one.count > other.count ? Relation::ahead : Relation::behind;
 }
 
-/// Whether the parent of `one` has the origin of `other`. Restores of version 0.5 drew all bits, so the parent of `other` counts too.
+/// Whether the parent of `one` has the origin of `other`. Restores of version 0.5 drew all bits, so the parent of `other` counts
+/// too.
 bool comes_from_origin_of(const Lineage& one, const Lineage& other) {
   const auto matches = [parent = one.ancestry.parent](TimelineId id) {
     return !parent.is_zero() && !id.is_zero() && ((parent.value() ^ id.value()) & timeline_origin_mask) == 0;
@@ -45,9 +46,11 @@ Relation relate(const HistoryPoint& one, const HistoryPoint& other) {
   if (names_timeline(one.lineage.cluster, one.lineage.timeline, other.lineage)) return relate_positions(one, other);
   if (descends_from(one, other)) return Relation::descendant;
   if (descends_from(other, one)) return Relation::ancestor;
-  const bool are_related = one.lineage.cluster == other.lineage.cluster || comes_from_origin_of(one.lineage, other.lineage) ||
-                           comes_from_origin_of(other.lineage, one.lineage);
-  return are_related ? Relation::rival : Relation::unrelated;
+  const auto is_tied = [](const Lineage& from, const Lineage& to) {
+    const bool has_its_id = from.cluster == to.cluster || (!to.cluster.is_zero() && from.ancestry.parent_cluster == to.cluster);
+    return has_its_id || comes_from_origin_of(from, to);
+  };
+  return is_tied(one.lineage, other.lineage) || is_tied(other.lineage, one.lineage) ? Relation::rival : Relation::unrelated;
 }
 
 Claim claim_of(const HistoryPoint& one, const HistoryPoint& other) {

@@ -1,3 +1,4 @@
+#include <absl/strings/str_cat.h>
 #include <absl/strings/str_join.h>
 #include <unistd.h>
 
@@ -8,6 +9,7 @@
 
 #include "advice_text.hpp"
 #include "commands.hpp"
+#include "conclave/base/relation.hpp"
 #include "deadline.hpp"
 #include "diagnosis.hpp"
 
@@ -46,9 +48,9 @@ bool is_confirmed_at_terminal() {
   return false;
 }
 
-/// Until the member neither recovers nor restarts. With `leaves`, also until it no longer runs on that cluster.
-Result<void> follow_member(const Session& session, const DiagnosedMember& member, ClusterId leaves = {}) {
-  const Deadline whole(leaves.is_zero() ? recovery_wait_max : restart_wait_max);
+/// Until the member neither recovers nor restarts. With `leaves`, also until it no longer has that history.
+Result<void> follow_member(const Session& session, const DiagnosedMember& member, const advice::Report::Copy* leaves = nullptr) {
+  const Deadline whole(leaves == nullptr ? recovery_wait_max : restart_wait_max);
   std::string shown;
   for (Deadline silence(restart_wait_max); whole.pause_for_next_round();) {
     const auto reply = call_diagnosed(session, member, {RecoverAction::describe});
@@ -57,7 +59,8 @@ Result<void> follow_member(const Session& session, const DiagnosedMember& member
     silence = Deadline(restart_wait_max);
     const PeerReport& report = *reply->report;
     const auto is_left = [&](const StateCopy& copy) {
-      return copy.kind == StateCopy::Kind::member && !leaves.is_zero() && copy.cluster == leaves;
+      return copy.kind == StateCopy::Kind::member && leaves != nullptr && !copy.index.is_zero() &&
+             is_one_timeline(relate(point_of({copy.cluster, copy.timeline}), point_of({leaves->cluster, leaves->timeline})));
     };
     if (!report.recovering && !report.starting && std::ranges::none_of(report.copies, is_left)) return {};
     if (!report.waits_for.empty() && std::exchange(shown, report.waits_for) != report.waits_for)
@@ -75,8 +78,8 @@ Result<void> carry_out_plan(const Session& session, const advice::Report& diagno
   }
   for (const std::string& target : diagnosis.targets) {
     const auto* const given_up = diagnosis.step == advice::Step::evict ? diagnosis.data_of(target) : nullptr;
-    if (auto done = follow_member(session, *diagnosis.member(target), given_up != nullptr ? given_up->cluster : ClusterId()); !done)
-      return done;
+    if (auto done = follow_member(session, *diagnosis.member(target), given_up); !done) return done;
+    if (given_up != nullptr) print_progress(session, target + " has set its data aside.");
   }
   return {};
 }
@@ -104,18 +107,24 @@ Result<advice::Report> await_joins(const Session& session) {
   }
 }
 
+bool needs_order(const advice::Report& diagnosis) {
+  return is_for_recover(diagnosis.step) || diagnosis.step == advice::Step::choose;
+}
+
 /// `lacked_quorum`: then a leader is success, even if another history is still to be dealt with.
 int report_recovery(const Session& session, const advice::Report& diagnosis, const char* outcome, bool lacked_quorum = false) {
   const std::string& leader = diagnosis.leader;
   const std::string& problem = diagnosis.problem;
   const std::string next = next_command(session, diagnosis);
-  const bool is_done =
-      !leader.empty() && (lacked_quorum || !is_for_recover(diagnosis.step)) && diagnosis.step != advice::Step::configure;
+  const bool is_done = !leader.empty() && (lacked_quorum || !needs_order(diagnosis)) && diagnosis.step != advice::Step::configure;
   if (session.json()) print_json({{"leader", leader}, {"problem", problem}, {"next", next.empty() ? Json() : Json(next)}});
   if (!is_done) {
+    if (is_for_recover(diagnosis.step) && diagnosis.refusal.empty()) print_progress(session, "Next: " + next);
     for (const std::string& line : alternatives_text(session, diagnosis)) print_progress(session, line);
     const std::string& refusal = diagnosis.refusal;
-    program::print_error("conclavectl", "the cluster was not recovered: " + (refusal.empty() ? problem : refusal));
+    program::print_error(
+        "conclavectl", (leader.empty() ? "the cluster was not recovered: " : leader + " leads the cluster, but a step is left: ") +
+                           (refusal.empty() ? problem : refusal));
     return exit_error;
   }
   print_progress(session, outcome + leader + " leads the cluster.");
@@ -153,9 +162,8 @@ bool is_accepted(const Session& session, const RecoverFlags& flags, const advice
   return flags.yes || is_confirmed_at_terminal();
 }
 
-/// The cluster id of the data that the member has.
-Result<ClusterId> history_of_member(const advice::Report& diagnosis, const std::string& name) {
-  if (const auto* const data = diagnosis.data_of(name)) return data->cluster;
+Result<Lineage> history_of_member(const advice::Report& diagnosis, const std::string& name) {
+  if (const auto* const data = diagnosis.data_of(name)) return Lineage{data->cluster, data->timeline};
   return fail(Errc::invalid_argument,
               "--keep: no member named " + name + " responds with data; `conclavectl doctor` lists the copies");
 }
@@ -166,7 +174,8 @@ int keep_history(const Session& session, const RecoverFlags& flags, const advice
   constexpr int steps_max = 5;
   auto history = history_of_member(first, flags.keep);
   for (int steps = 0; history && steps < steps_max; ++steps) {
-    const std::string choice = "choose " + to_string(*history) + " ";
+    const std::string cluster = to_string(history->cluster);
+    const std::string choice = absl::StrCat("choose ", cluster, " keep ", cluster, " ", history->timeline.value());
     const auto diagnosis = get_diagnosis(session, {.wait = steps == 0 ? session.timeout() : joins_wait_max, .choice = choice});
     if (!diagnosis) return report(diagnosis.error());
     if (!diagnosis->supports_choices) return report({Errc::unsupported, "--keep needs members of version 0.4 or later"});
@@ -180,11 +189,11 @@ int keep_history(const Session& session, const RecoverFlags& flags, const advice
     if (diagnosis->leader.empty() && diagnosis->step == advice::Step::evict) continue;
     const auto after = await_joins(session);
     if (!after) return report(after.error());
-    if (after->leader.empty() || !is_for_recover(after->step)) return report_recovery(session, *after, "Done: ");
+    if (after->leader.empty() || !needs_order(*after)) return report_recovery(session, *after, "Done: ");
     if (diagnosis->step != advice::Step::recover) continue;
     const std::string& founder = diagnosis->targets[0];
     const auto founded = history_of_member(*after, founder);
-    if (founded.value_or(ClusterId()) == history_of_member(*diagnosis, founder).value_or(ClusterId())) break;  // it has refused
+    if (founded.value_or(Lineage()) == history_of_member(*diagnosis, founder).value_or(Lineage())) break;  // it has refused
     history = founded;
   }
   const auto after = history ? await_joins(session) : fail(history.error());
@@ -214,6 +223,9 @@ int run_recover(const Session& session, const RecoverFlags& flags, int attempt =
     return report_recovery(session, *diagnosis, "Nothing was changed, because a quorum serves: ");
   }
   const auto after = done ? await_joins(session) : fail(done.error());
+  // The side that was set aside may have written to the backup too.
+  if (after && diagnosis->step == advice::Step::evict && after->step == advice::Step::reclaim && attempt < plan_attempts_max)
+    return run_recover(session, flags, attempt + 1);
   return after ? report_recovery(session, *after, "Done: ", diagnosis->step == advice::Step::recover) : report(after.error());
 }
 

@@ -158,7 +158,7 @@ class Member final : public lifecycle::RunningMember {
 
   [[nodiscard]] const lifecycle::Identity& identity() const override { return self_; }
   [[nodiscard]] raft::Membership stored_membership() const override { return newest_membership(recovered_.value().raft); }
-  Result<void> start() override;
+  Result<void> start(Index backup_end) override;
   [[nodiscard]] const engine::Engine& engine() const override { return *engine_; }
   [[nodiscard]] transport::Transport& transport() override { return *transport_; }
   [[nodiscard]] bool is_http_at_limit() const override { return gateway_ != nullptr && gateway_->is_at_limit(); }
@@ -228,7 +228,8 @@ Result<void> Member::open(const raft::Membership& bootstrap, const std::optional
   return {};
 }
 
-Result<void> Member::start() {
+Result<void> Member::start(Index backup_end) {
+  recovered_.value().raft.backup_end = backup_end;
   auto config = engine_settings(options_, self_, version_);
   config.zone = zone_;
   auto password = root_password(options_);

@@ -227,6 +227,14 @@ Result<std::vector<StateCopy>> announced_successors(const std::string& location,
   return lineages;
 }
 
+Result<std::string> place_of(TimelineId timeline, const std::string& location, const std::string& endpoint,
+                             const std::atomic<bool>* over) {
+  const auto chain = chain_of(timeline, location, endpoint, over);
+  if (!chain) return fail(chain.error());
+  if (const StateCopy* const copy = chain->find(timeline)) return copy->place;
+  return fail(Errc::key_not_found, location + " holds no backup of timeline " + to_string(timeline));
+}
+
 SuccessorFiles successor_files_of(TimelineId timeline, std::span<const FileInfo> files) {
   const std::vector<Successor> successors = successors_among(files);
   const auto own = std::ranges::find(successors, timeline, &Successor::timeline);

@@ -1,6 +1,7 @@
 #include "data_directory.hpp"
 #include <algorithm>
 #include <fstream>
+#include "conclave/raft/membership_change.hpp"
 #include "conclave/storage/check.hpp"
 #include "conclave/storage/damage.hpp"
 #include "conclave/storage/replacement.hpp"
@@ -49,8 +50,12 @@ Result<Administrators> administrators_in(const restore::RestoredState& state) {
 }
 
 Administrators administrators_in(const engine::Engine& engine) {
-  // Nobody is known as root during a long apply, or before the member has the cluster's users.
-  const bool is_known = !engine.is_applying_long() && !engine.timeline().id.is_zero();
+  // Nobody is known as root during a long apply, or before the member has the cluster's users. A voter without a leader will get
+  // no more than it has.
+  const raft::Core& core = engine.core();
+  const bool has_all =
+      !engine.timeline().id.is_zero() || (!core.leader() && raft::is_voter(core.membership(), engine.status().member));
+  const bool is_known = !engine.is_applying_long() && has_all;
   Administrators administrators{.access_control = !is_known, .is_known = is_known};
   if (!engine.is_applying_long())
     engine.machine().for_each_row(mvcc::Table::access, [&](const mvcc::Row& row) { note_access_row(row, administrators); });

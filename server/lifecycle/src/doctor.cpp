@@ -66,8 +66,8 @@ void settle_succession(const uploader::Plan& plan, const OwnView& view, const St
   for (const StateCopy& own : view.report.copies) {
     if (plan.to.empty() || own.kind != StateCopy::Kind::member || own.timeline.is_zero() || kept.timeline.is_zero()) continue;
     Result<void> settled;
-    if (own.parent == kept.timeline) settled = archive::revoke_succession(plan.to, plan.endpoint, {own.cluster, own.timeline});
-    if (kept.parent == own.timeline) settled = archive::confirm_succession(plan.to, plan.endpoint, kept.timeline);
+    if (is_child_of(own, kept)) settled = archive::revoke_succession(plan.to, plan.endpoint, {own.cluster, own.timeline});
+    if (is_child_of(kept, own)) settled = archive::confirm_succession(plan.to, plan.endpoint, kept.timeline);
     if (!settled)
       log.warning("backup",
                   {{"warning", "a restore may still use the history that this member gave up: " + settled.error().context}});

@@ -94,9 +94,10 @@ class Driver {
   action::ChangeMembers::Outcome execute(const action::ChangeMembers& request) {
     return change_members(options_, self().name, request);
   }
-  action::CheckBackup::Outcome execute(const action::CheckBackup&) { return check_backups(options_); }
+  action::CheckBackup::Outcome execute(const action::CheckBackup& request) { return check_backups(options_, request); }
   action::FindSuccessors::Outcome execute(const action::FindSuccessors& request) {
-    return find_successors(backup_of(options_, request.membership));
+    return find_successors(backup_of(options_, request.membership),
+                           request.with_own_end ? request.membership.timeline.id : TimelineId());
   }
   action::TakeSurvey::Outcome execute(const action::TakeSurvey& request) { return surveyor_.run(request.view, request.keep); }
   action::Restore::Outcome execute(const action::Restore& request) {
@@ -108,7 +109,7 @@ class Driver {
   action::Serve::Outcome execute(const action::Serve& request) {
     auto member = loaded_ ? std::move(loaded_) : open_directory(request.bootstrap);
     if (!member) return fail(member.error());
-    if (auto started = (*member)->start(); !started) return fail(started.error());
+    if (auto started = (*member)->start(request.backup_end); !started) return fail(started.error());
     const Incarnation incarnation = (*member)->identity().incarnation;
     engine_.emplace(std::move(*member), options_, lifecycle_, doctor_);
     return incarnation;

@@ -20,8 +20,11 @@ EngineLink::EngineLink(std::unique_ptr<RunningMember> member, const Options& opt
         std::move(call), full_view(), [this](engine::Event event) { member_->transport().post(std::move(event)); },
         lists ? member_->engine().clients() : engine::ClientList());
   };
-  const auto on_caller = [&lifecycle](const ListedMember& caller) {
-    lifecycle.with([&](Lifecycle& machine) { machine.note_visitor(caller, transport::Transport::clock()); });
+  const auto on_caller = [this, &lifecycle](const ListedMember& caller) {
+    if (!lifecycle.with([&](Lifecycle& machine) { return machine.note_visitor(caller, transport::Transport::clock()); })) return;
+    const std::scoped_lock lock(mailbox_->mutex);
+    mailbox_->has_new_visitor = true;
+    mailbox_->changed.notify_all();
   };
   member_->transport().set_examiner({complete, take, on_caller});
 }
@@ -67,7 +70,8 @@ action::Observe::Outcome EngineLink::observe(const action::Observe& request) {
 
 void EngineLink::pause(Duration span) {
   std::unique_lock lock(mailbox_->mutex);
-  mailbox_->changed.wait_for(lock, span, [this] { return mailbox_->ended; });
+  mailbox_->changed.wait_for(lock, span, [this] { return mailbox_->ended || mailbox_->has_new_visitor; });
+  mailbox_->has_new_visitor = false;
 }
 
 void EngineLink::stop(const Error& why) {

@@ -33,6 +33,7 @@ class EngineLink {
     std::condition_variable changed;
     std::optional<action::Observe::Outcome> observed;
     bool ended = false;
+    bool has_new_visitor = false;  // it ends a pause, because the visitor may show that this member must stop
 
     [[nodiscard]] bool has_ended() {
       const std::scoped_lock lock(mutex);

@@ -8,7 +8,7 @@
 /// The actions that found a cluster from an earlier state. All calls block.
 namespace conclave::lifecycle {
 
-[[nodiscard]] action::CheckBackup::Outcome check_backups(const Options& options);
+[[nodiscard]] action::CheckBackup::Outcome check_backups(const Options& options, const action::CheckBackup& request);
 /// Errors: those of the backup; invalid_argument if another member sees a newer one.
 [[nodiscard]] action::Restore::Outcome bootstrap_from_backup(const Options& options, const start::Found& step, LogSink& log);
 /// `own` is the member's data, if it has read any.

@@ -112,7 +112,15 @@ Result<void> mark_as_restored(const Options& options, ClusterId cluster) {
 
 }  // namespace
 
-action::CheckBackup::Outcome check_backups(const Options& options) {
+action::CheckBackup::Outcome check_backups(const Options& options, const action::CheckBackup& request) {
+  if (options.mode != StartMode::members) {
+    const auto is_used = holds_backup(options.backup_to, options.backup_endpoint);
+    if (!is_used.value_or(request.needs_answer)) return {};
+    return {options.backup_to +
+            " holds the backup of a cluster, so this member founds no new one; start the members that have data, "
+            "or run `conclavectl recover` to go on from the backup; to start an empty cluster, set --backup-to "
+            "to an empty location"};
+  }
   if (const auto responds = check_responds(options.backup_to); !responds)
     return {"cannot check whether " + options.backup_to + " holds the backup of a cluster: " + responds.error().context};
   if (const auto responds = check_responds(options.restore_from); !responds) return {responds.error().context};

@@ -6,6 +6,7 @@
 
 #include "conclave/archive/share_call.hpp"
 #include "conclave/archive/succession.hpp"
+#include "conclave/backup/archive_names.hpp"
 #include "conclave/base/duration_text.hpp"
 #include "conclave/restore/archive_source.hpp"
 #include "conclave/restore/etcd_source.hpp"
@@ -62,6 +63,17 @@ void list_stored_copies(const Options& options, const OwnView& view, Survey& sur
   }
 }
 
+/// `read` gives a Result, and ends soon after the flag that it gets is set.
+template <class Read>
+auto read_within(Duration timeout, const std::string& location, Read read) -> decltype(read(nullptr)) {
+  std::atomic<bool> over = false;
+  auto reading = std::async(std::launch::async, read, &over);
+  over = reading.wait_for(timeout) != std::future_status::ready;
+  auto result = reading.get();
+  if (!result && over) return fail(Errc::timeout, "no response from " + location + " within " + duration_text(timeout));
+  return result;
+}
+
 }  // namespace
 
 Result<void> check_responds(const std::string& location) {
@@ -73,14 +85,31 @@ Result<void> check_responds(const std::string& location) {
   });
 }
 
-action::FindSuccessors::Outcome find_successors(const uploader::Plan& plan) {
-  constexpr Duration timeout = seconds(2);
+action::FindSuccessors::Outcome find_successors(const uploader::Plan& plan, TimelineId own) {
   if (plan.to.empty()) return std::vector<StateCopy>();
-  std::atomic<bool> over = false;
-  auto found = std::async(std::launch::async, [&] { return archive::announced_successors(plan.to, plan.endpoint, &over); });
-  if (found.wait_for(timeout) == std::future_status::ready) return found.get();
-  over = true;
-  return fail(Errc::timeout, "no response from " + plan.to + " within " + duration_text(timeout));
+  return read_within(seconds(2), plan.to, [&](const std::atomic<bool>* over) {
+    auto copies = archive::announced_successors(plan.to, plan.endpoint, over);
+    if (!copies || own.is_zero()) return copies;
+    // The successors count also if the member's own backup cannot be read in time. The uploader reports its faults.
+    const auto place = archive::place_of(own, plan.to, plan.endpoint, over);
+    const auto key = key_of(plan);
+    if (const auto copy = place && key ? restore::copy_at(*place, plan.endpoint, key->get(), over) : fail(Errc::io_error))
+      copies->push_back(*copy);
+    return copies;
+  });
+}
+
+Result<bool> holds_backup(const std::string& location, const std::string& endpoint) {
+  if (location.empty()) return false;
+  return read_within(seconds(1), location, [&](const std::atomic<bool>* over) -> Result<bool> {
+    const auto archive = archive::open_archive(location, endpoint, over);
+    if (!archive) return fail(archive.error());
+    for (const std::string_view prefix : {backup::snapshot_prefix, archive::successor_prefix}) {
+      const auto files = (*archive)->list_files(prefix);
+      if (!files || !files->empty()) return files.map([](const auto&) { return true; });
+    }
+    return false;
+  });
 }
 
 uploader::Plan backup_of(const Options& options, const raft::Membership& membership) {
@@ -117,7 +146,7 @@ Result<StoredContent> Surveyor::content_of(const uploader::Plan& plan, const Sta
   return content;
 }
 
-Result<Findings> Surveyor::run(const OwnView& view, ClusterId keep) {
+Result<Findings> Surveyor::run(const OwnView& view, const Lineage& keep) {
   Survey listing{.answers = {}, .keep = keep};
   // The members come last, so that the least time passes between their answers and what is done about them.
   list_stored_copies(options_, view, listing);

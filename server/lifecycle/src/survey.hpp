@@ -19,7 +19,9 @@ namespace conclave::lifecycle {
 [[nodiscard]] Result<std::unique_ptr<backup::Key>> key_of(const uploader::Plan& plan);
 /// io_error if `location` is a path on a share that hangs. For use before calls that have no time limit.
 [[nodiscard]] Result<void> check_responds(const std::string& location);
-[[nodiscard]] action::FindSuccessors::Outcome find_successors(const uploader::Plan& plan);
+[[nodiscard]] action::FindSuccessors::Outcome find_successors(const uploader::Plan& plan, TimelineId own);
+/// Whether a cluster has written there. It gives up after a second.
+[[nodiscard]] Result<bool> holds_backup(const std::string& location, const std::string& endpoint);
 /// Reads the state of a snapshot, of set-aside data, or of a backup as far as that is intact. `key` may be null, and outlives the
 /// result.
 [[nodiscard]] Result<restore::RestoredState> read_copy(const Options& options, const uploader::Plan& plan, const StateCopy& copy,
@@ -31,7 +33,7 @@ class Surveyor {
   Surveyor(const Options& options, LogSink& log) : options_(options), log_(log) {}
 
   /// A stored copy that would be chosen is read in full, once. Errors: those of the certificate files.
-  [[nodiscard]] Result<Findings> run(const OwnView& view, ClusterId keep = {});
+  [[nodiscard]] Result<Findings> run(const OwnView& view, const Lineage& keep = {});
 
  private:
   [[nodiscard]] Result<StoredContent> content_of(const uploader::Plan& plan, const StateCopy& listed);

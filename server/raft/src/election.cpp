@@ -34,7 +34,12 @@ constexpr std::uint32_t last_campaign_timeouts = 3;
   return is_voter(before, p.self()) && !names_other_directory(p, before);
 }
 
+/// A majority vouches for all committed entries only while its disks keep what they have acknowledged. The backup knows better after
+/// a rollback.
+[[nodiscard]] bool may_lead_with(const Parts& p, EntryId last) { return p.log.is_up_to_date(last) && last.index >= p.election.backup_end; }
+
 [[nodiscard]] bool may_campaign(const Parts& p) {
+  if (!may_lead_with(p, p.log.last_id())) return false;
   return p.role != Role::leader && !p.install && !p.loss && p.hard.term.value() + 1 < number_max && may_stand(p);
 }
 
@@ -96,11 +101,11 @@ void settle_campaign(Parts& p) {
 /// Grants at most one vote a term, and only to a log that has all ours (3.6.1).
 [[nodiscard]] bool may_vote_for(const Parts& p, MemberId candidate, EntryId last) {
   if (p.hard.vote ? p.hard.vote != candidate : p.leader.has_value()) return false;
-  return p.log.is_up_to_date(last);
+  return may_lead_with(p, last);
 }
 
 void answer_pre_vote(Parts& p, MemberId from, const VoteRequest& m) {
-  const bool granted = m.term > p.hard.term && p.log.is_up_to_date(m.last) && (m.transfer || !is_leader_protected(p));
+  const bool granted = m.term > p.hard.term && may_lead_with(p, m.last) && (m.transfer || !is_leader_protected(p));
   if (granted) {
     send(p, from, VoteReply{.term = m.term, .pre_vote = true, .granted = true, .stamp = p.stamp, .stamp_term = p.stamp_term});
   } else {
@@ -149,6 +154,7 @@ void become_follower(Parts& p, Term term, std::optional<MemberId> leader) {
   p.leader = leader;
   p.election.votes.clear();
   if (leader) end_fast_failover(p);
+  if (leader) p.election.backup_end = {};
 }
 
 void campaign_if_allowed(Parts& p) {

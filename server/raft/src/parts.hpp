@@ -27,6 +27,7 @@ struct Election {
   bool leader_link_closed = false;                ///< fast failover: the leader counts as unheard
   std::optional<std::uint32_t> fast_campaign_in;  ///< ticks
   std::uint32_t fast_campaigns = 0;               ///< since the link closed
+  Index backup_end;                               ///< as in Recovered; zero once it has followed a leader
 };
 
 /// What this process has learned from the leader of the current term about its own log.

@@ -85,6 +85,18 @@ Result<std::vector<StateCopy>> copies_of(archive::Timelines timelines, const std
   return copies;
 }
 
+Result<StateCopy> copy_at(const std::string& place, const std::string& endpoint, const backup::Key* key,
+                          const std::atomic<bool>* over) {
+  const auto archive = archive::open_archive(place, endpoint, over);
+  if (!archive) return fail(archive.error());
+  const Reading reading{key};
+  ArchiveReader reader(**archive, reading);
+  if (auto listed = reader.list(); !listed) return fail(listed.error());
+  if (reader.files().snapshots().empty()) return fail(Errc::key_not_found, place + " has no snapshot");
+  std::string damage;
+  return copy_in_timeline(reader, {.kind = StateCopy::Kind::backup, .place = place}, &damage);
+}
+
 Result<StateCopy> copy_in_snapshot(const std::filesystem::path& file) {
   const auto labels = backup::read_labels(file);
   if (!labels) return fail(labels.error());

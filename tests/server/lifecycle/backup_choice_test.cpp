@@ -74,7 +74,7 @@ TEST_CASE("a recovery takes a restored timeline, unless it may be a drill") {
     CHECK(diagnose(survey).problem.find("drill") != std::string::npos);
     survives(timelines[0].copy);
     CHECK(recovered() == "none");
-    survey.keep = ClusterId(1);
+    survey.keep = {ClusterId(1)};
     CHECK(recovered() == "b/1");
   }
 }

@@ -173,8 +173,12 @@ TEST_CASE("beside a leader the doctor evicts other histories, admits refused mem
   outage.is_empty("n3").report->state = MemberState::not_admitted;
   CHECK(diagnose(outage.survey).step == DoctorStep::admit);
   outage.has("n3", restored_from(serving, 20));
+  CHECK(diagnose(outage.survey).step == DoctorStep::choose);  // no default undoes a restore
+  CHECK(diagnose(outage.survey).choices.size() == 2);
+  outage.survey.keep = {serving.cluster};
   CHECK(diagnose(outage.survey).step == DoctorStep::evict);
   CHECK(diagnose(outage.survey).loses.starts_with("the writes of n3 (revision 20"));
+  outage.survey.keep = {};
   outage.has("n3", serving);
   CHECK(diagnose(outage.survey).step == DoctorStep::none);
 }
@@ -227,10 +231,11 @@ TEST_CASE("after a split the operator is told what each side loses, and the repl
   REQUIRE(advised.choices.size() == 1);
   CHECK(advised.choices[0].loses.ends_with("8 in all"));
 
-  outage.survey.keep = ClusterId(5);
+  outage.survey.keep = {ClusterId(5)};
   const Diagnosis chosen = diagnose(outage.survey);
   CHECK((chosen.step == DoctorStep::evict && chosen.targets == std::vector<std::string>{"n3"}));
-  CHECK(kept_by(plan_of(outage.survey, chosen)) == ClusterId(5));
+  CHECK(kept_by(plan_of(outage.survey, chosen)) == Lineage{ClusterId(5), chosen.newest->timeline});
+  CHECK(kept_by("choose 5 ") == Lineage{ClusterId(5)});
   successor.kind = StateCopy::Kind::set_aside;
   successor.serves = false;
   outage.is_empty("n3").report->copies = {successor};

@@ -90,6 +90,25 @@ TEST_CASE("a member that began alone founds no cluster after it has given up its
   CHECK(member.lifecycle().has_announced());
 }
 
+TEST_CASE("a first member founds a cluster at once, but not over a backup") {
+  GrownMember member(StartMode::initial_cluster);
+  member.finish<action::Inspect>({});
+  member.finish<action::Probe>({});
+  CHECK_FALSE(member.wants<action::CheckBackup>().needs_answer);
+  SECTION("the location is empty or away") {
+    member.finish<action::CheckBackup>({});
+    CHECK(member.wants<action::Serve>().bootstrap.timeline.founding);
+  }
+  SECTION("it holds a backup") {
+    member.finish<action::CheckBackup>({"in use"});
+    member.finish<action::ReserveIncarnation>(Incarnation(2));
+    member.finish<action::Pause>({});
+    member.finish<action::Probe>({});
+    member.finish<action::Pause>({});
+    CHECK(member.lifecycle().waiting().value().report.waits_for == "in use");
+  }
+}
+
 TEST_CASE("--force-new-cluster acts once, and only on data that was there before it") {
   GrownMember member(StartMode::initial_cluster, forced_recovery_id);
   action::Inspect::Contents contents = data_of_n1();

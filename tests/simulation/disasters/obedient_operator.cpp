@@ -76,14 +76,16 @@ void ObedientOperator::discard_drill(ListedMachine& machine) {
   if (!findings || !findings->diagnosis.newest || !suspect_drill(findings->survey, findings->diagnosis).forbids_recovery) return;
   if (findings->survey.backup_is_forked) return site_.backup->revoke(findings->survey.stored.back().cluster);
   for (const StateCopy& copy : findings->diagnosis.copies)
-    if (copy.kind == StateCopy::Kind::member) keep_ = copy.cluster;
+    if (copy.kind == StateCopy::Kind::member) keep_ = {copy.cluster, copy.timeline};
 }
 
 std::string ObedientOperator::consult(ListedMachine& machine) {
   auto report = run_doctor(machine);
-  if (report && !report->choices.empty() && prng_.chance(1, 3) && site_.report.choices != choices_max_) {
-    keep_ = report->data_of(report->choices.front().member)->cluster;
-    ++site_.report.choices;
+  const bool must_choose = report && report->step == Advice::choose;
+  if (must_choose || (report && !report->choices.empty() && prng_.chance(1, 3) && site_.report.choices != choices_max_)) {
+    const advice::Report::Copy& kept = *report->data_of(report->choices.at(prng_.below(report->choices.size())).member);
+    keep_ = {kept.cluster, kept.timeline};
+    site_.report.choices += must_choose ? 0U : 1U;
     report = run_doctor(machine);
   }
   if (!report) return "the doctor fails: " + report.error().message();
@@ -99,7 +101,7 @@ std::string ObedientOperator::consult(ListedMachine& machine) {
     if (report->step == Advice::start || report->step == Advice::configure) target.boot();
     if (advice::is_for_recover(report->step) && submit(target, report->plan)) is_accepted = true;
   }
-  commands_ += is_accepted && keep_.is_zero() ? 1 : 0;
+  commands_ += is_accepted && keep_.cluster.is_zero() ? 1 : 0;
   if (report->step != Advice::evict || !report->leader.empty()) keep_ = {};
   if (report->step == Advice::wait && report->leader.empty() && site_.backup) discard_drill(machine);
   // conclavectl waits until the members have acted.

@@ -35,7 +35,7 @@ class ObedientOperator {
 
   Site& site_;
   Prng prng_;
-  ClusterId keep_;
+  Lineage keep_;
   int commands_ = 0;
   std::optional<std::uint64_t> choices_max_;
 };

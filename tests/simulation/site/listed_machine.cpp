@@ -198,7 +198,7 @@ void ListedMachine::upload_later() {
   });
 }
 
-void ListedMachine::run_engine(Index let_in_at) {
+void ListedMachine::run_engine(Index let_in_at, Index backup_end) {
   config_.cluster = volume_.data->cluster;
   config_.self = volume_.data->member;
   config_.incarnation = volume_.data->incarnation;
@@ -208,6 +208,7 @@ void ListedMachine::run_engine(Index let_in_at) {
   require(recovered.has_value(), [&] { return listed().name + " does not start: " + recovered.error().message(); });
   if (!volume_.data->is_clone) volume_.data->life->raft.booted(MemberId(config_.incarnation.value()));
   progress_ = {};
+  recovered->raft.backup_end = backup_end;
   const engine::Ports ports{storage.log(), storage.state(), storage.snapshots(), peers_,
                             door_,         site_.batches,   site_.events,        passwords_};
   peers_.open(let_in_at);

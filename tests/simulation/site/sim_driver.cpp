@@ -179,9 +179,10 @@ void SimDriver::execute(const action::GiveUp& request) {
   });
 }
 
-void SimDriver::execute(const action::CheckBackup&) {
-  finish<action::CheckBackup>(file_operation_max, [this] {
-    const bool may_hold_cluster = site_.backup && (!machine_.reaches_backup || !site_.backup->timelines().empty());
+void SimDriver::execute(const action::CheckBackup& request) {
+  finish<action::CheckBackup>(file_operation_max, [this, request] {
+    const bool may_hold_cluster =
+        site_.backup && (machine_.reaches_backup ? !site_.backup->timelines().empty() : request.needs_answer);
     return action::CheckBackup::Outcome{may_hold_cluster ? "the location may hold the backup of a cluster" : ""};
   });
 }
@@ -263,7 +264,7 @@ void SimDriver::execute(const action::Serve& request) {
                         [this, request]() -> action::Serve::Outcome {
                           if (machine_.directory() == nullptr) create_directory(request);
                           if (machine_.directory()->damaged) return damaged_data();
-                          machine_.run_engine(lifecycle_->identity().let_in_at);
+                          machine_.run_engine(lifecycle_->identity().let_in_at, request.backup_end);
                           return machine_.incarnation();
                         });
 }

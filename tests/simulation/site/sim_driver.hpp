@@ -31,7 +31,7 @@ class SimDriver final : private LogSink {
   /// What it tells an operator of itself. Nothing: its ports are closed.
   [[nodiscard]] std::optional<lifecycle::OwnView> view() const;
   /// As for `conclavectl doctor`. There is no call if the ports are closed, or if the process ends.
-  void diagnose(ClusterId keep, OnFindings done);
+  void diagnose(const Lineage& keep, OnFindings done);
   void take(const lifecycle::Order& order);
 
   /// Its last line in the log.
@@ -84,7 +84,7 @@ class SimDriver final : private LogSink {
   void probe(const action::Probe& request, OnAnswers done);
   [[nodiscard]] peering::Greeting greet(const protocol::PeerHello& hello);
   [[nodiscard]] lifecycle::Survey list_backup() const;
-  void survey(const lifecycle::OwnView& view, ClusterId keep, OnFindings done);
+  void survey(const lifecycle::OwnView& view, const Lineage& keep, OnFindings done);
   void continue_survey(const std::shared_ptr<lifecycle::SurveyPlan>& plan, const OnFindings& done);
   [[nodiscard]] SimClient& client() const { return *site_.clients.at(client_endpoint_); }
 

@@ -150,7 +150,7 @@ lifecycle::Survey SimDriver::list_backup() const {
                                  : lifecycle::Survey{.answers = {}, .backup_problem = "it is not mounted"};
 }
 
-void SimDriver::survey(const lifecycle::OwnView& view, ClusterId keep, OnFindings done) {
+void SimDriver::survey(const lifecycle::OwnView& view, const Lineage& keep, OnFindings done) {
   lifecycle::Survey listing = list_backup();
   listing.keep = keep;
   machine_.after(milliseconds(1), "survey",
@@ -190,7 +190,7 @@ std::optional<lifecycle::OwnView> SimDriver::view() const {
   return own;
 }
 
-void SimDriver::diagnose(ClusterId keep, OnFindings done) {
+void SimDriver::diagnose(const Lineage& keep, OnFindings done) {
   if (const auto own = view()) survey(*own, keep, std::move(done));
 }
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "conclave/base/lineage.hpp"
 #include "conclave/base/member_list.hpp"
+#include "conclave/base/relation.hpp"
 #include "conclave/engine/member_id.hpp"
 
 namespace conclave::engine {
@@ -62,7 +62,8 @@ raft::Timeline MemberRecords::next_timeline() const {
                         !context_.peers.any(is_older);
   if (!founding && context_.machine->meta().machine_version < timeline_since) return timeline;
   if (!context_.timeline.id.is_zero()) return context_.timeline;
-  timeline.id = timeline.recovered ? recovered_timeline_id(timeline.parent, drawn_timeline_) : drawn_timeline_;
+  timeline.id = timeline.recovered ? recovered_timeline_id(timeline.parent, drawn_timeline_)
+                                   : restored_timeline_id(timeline.parent, drawn_timeline_);
   timeline.adopted = !founding;
   timeline.login_secret = context_.config.login_secret;
   return timeline;

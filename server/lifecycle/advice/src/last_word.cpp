@@ -1,8 +1,9 @@
 #include "conclave/advice/last_word.hpp"
 
 #include <algorithm>
-#include <tuple>
 #include <utility>
+
+#include "conclave/base/relation.hpp"
 
 namespace conclave::advice {
 namespace {
@@ -30,9 +31,11 @@ bool responds_in(const Report& report, const std::string& name) {
 bool matches_newest(const PeerReport& peer, const Report& report) {
   const auto newest = std::ranges::find_if(report.copies, &Report::Copy::newest);
   return newest != report.copies.end() && std::ranges::any_of(peer.copies, [&](const StateCopy& copy) {
-           const Term term = newest->term.is_zero() ? Term() : copy.term;
-           return copy.kind == StateCopy::Kind::member && copy.cluster == newest->cluster &&
-                  std::tie(term, copy.index) >= std::tie(newest->term, newest->index);
+           const auto point = [](const auto& one) {
+             return HistoryPoint{{one.cluster, one.timeline}, false, one.term, one.index.value()};
+           };
+           const Relation relation = relate(point(copy), point(*newest));
+           return copy.kind == StateCopy::Kind::member && (relation == Relation::same || relation == Relation::ahead);
          });
 }
 
@@ -309,9 +312,7 @@ std::string split_among(const Descriptions& described) {
     if (copy == peer->copies.end()) continue;
     const std::string text = address + " has timeline " + to_string(copy->timeline) + " of cluster " + to_string(copy->cluster);
     for (const auto& [other_text, other] : serving) {
-      // A member that has just joined does not know its timeline yet.
-      const bool are_known = !copy->timeline.is_zero() && !other.timeline.is_zero();
-      if (copy->cluster != other.cluster || (are_known && copy->timeline != other.timeline))
+      if (!is_one_timeline(relate(point_of({copy->cluster, copy->timeline}), point_of({other.cluster, other.timeline}))))
         return "the endpoints serve two timelines: " + other_text + ", and " + text;
     }
     serving.emplace_back(text, *copy);

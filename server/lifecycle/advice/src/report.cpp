@@ -12,7 +12,7 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 // In the order of the enumerators.
-constexpr std::array step_names{"none", "wait", "wait", "configure", "start", "admit", "recover", "evict", "reclaim"};
+constexpr std::array step_names{"none", "wait", "wait", "configure", "configure", "start", "admit", "recover", "evict", "reclaim"};
 constexpr std::array kind_names{"member", "set-aside", "backup", "snapshot"};
 constexpr std::array state_names{"unreachable", "recovering", "waiting", "running"};
 
@@ -149,6 +149,7 @@ Result<Report> decode_report(std::string_view text) {
                 .needs_replace = flag_in(json, "needs_replace"),
                 .peer_scheme = text_in(json, "peer_scheme")};
   if (const auto read = read_lists(json, report); !read) return fail(read.error());
+  if (report.step == Step::configure && report.targets.empty() && !report.choices.empty()) report.step = Step::choose;
   return report;
 }
 

@@ -10,7 +10,9 @@ namespace conclave::lifecycle {
 bool may_continue(std::span<const BackupTimeline> timelines, const StateCopy& lineage) {
   if (mutants::continue_only_recovered && !lineage.recovered) return false;
   for (auto timeline = timelines.rbegin(); timeline != timelines.rend() && !lineage.parent.is_zero(); ++timeline) {
-    if (timeline->copy.timeline == lineage.parent) return true;
+    StateCopy stored = timeline->copy;
+    if (stored.cluster.is_zero()) stored.cluster = lineage.parent_cluster;  // the names of files give only the timeline
+    if (!stored.timeline.is_zero() && is_child_of(lineage, stored)) return true;
     if (timeline->copy.branch.first_revision >= lineage.branch.first_revision) return false;
   }
   return false;

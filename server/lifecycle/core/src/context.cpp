@@ -55,6 +55,7 @@ void Context::complete(PeerReport& report) const {
     copy.successor_revision = rival->successor_revision;
     copy.successor_is_unconfirmed = rival->is_unconfirmed;
   }
+  if (!backup_end.is_zero()) report.backup_index = backup_end;
   if (set_aside) report.copies.push_back(*set_aside);
   report.recovering = report.recovering || (order && order->kind == Order::Kind::recover);
   if (!report.recovering || report.state != MemberState::empty) return;
@@ -70,12 +71,13 @@ void Context::complete(OwnView& view) const {
 }
 
 /// Until a recovered cluster has its voters back, it keeps calling its old peers. One of them may have recovered the cluster too,
-/// behind a broken link, and the two must meet.
+/// behind a broken link, and the two must meet. A member whose timeline was replaced keeps the peers that have shown it.
 void Context::follow(const raft::Membership& membership) {
   const std::vector<ListedMember> earlier = std::exchange(peers, addresses_in(membership));
   // Until its log arrives, a joining member knows only the voters that admitted it, and those may yield to another history.
   const bool is_joining = std::ranges::count(peers, self.name, &ListedMember::name) == 0;
-  if (peers_note.empty() || (!is_joining && membership.voters.size() >= membership.timeline.former_voters)) return;
+  const bool is_whole = !is_joining && membership.voters.size() >= membership.timeline.former_voters;
+  if (peers_note.empty() || (is_whole && !is_replaced())) return;
   for (const ListedMember& peer : earlier)
     if (std::ranges::count(peers, peer.name, &ListedMember::name) == 0) peers.push_back(peer);
 }
@@ -101,7 +103,7 @@ std::vector<ListedMember> Context::caller_addresses() const {
 
 action::TakeSurvey Context::survey(OwnView view) const {
   complete(view);
-  return {std::move(view), order ? order->recovery.keep : ClusterId()};
+  return {std::move(view), order ? order->recovery.keep : Lineage()};
 }
 
 action::Probe Context::probe(std::vector<ListedMember> targets, bool roll_call) const {
@@ -109,14 +111,17 @@ action::Probe Context::probe(std::vector<ListedMember> targets, bool roll_call) 
   return {std::move(targets), roll_call};
 }
 
-bool Context::learn(const StateCopy& own, std::span<const StateCopy> others) {
-  const std::optional<Rival> found = find_rival(own, others);
+bool Context::learn(const OwnView& own, Sightings seen) {
+  seen.known = rival;
+  const std::optional<Rival> found = find_rival(own, seen);
   if (!found || (mutants::check_only_with_members && config.mode != StartMode::members)) return false;
   const Rival both = combine(rival, *found);
   // The next recovery adds the margin, so the successor's ordinary writes need no new note.
   const Revision known = is_replaced() ? rival->successor_revision.plus(revision_margin / 2) : Revision();
   if (rival && found->successor_revision <= known && both.is_unconfirmed == rival->is_unconfirmed) return false;
-  if (found->replaces()) {
+  if (!found->reason.empty()) {
+    log.warning("this member's timeline must not serve", {{"why", found->reason}});
+  } else if (found->replaces()) {
     log.warning("a recovery has replaced this member's timeline", {{"shown_by", found->witness}});
   } else {
     log.error("another cluster claims to replace this one",

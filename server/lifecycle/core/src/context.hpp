@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 #include "conclave/lifecycle_core/lifecycle.hpp"
+#include "conclave/lifecycle_core/who_serves.hpp"
 
 namespace conclave::lifecycle {
 
@@ -28,6 +29,7 @@ struct Context {
   std::optional<Owner> owner{};
   std::optional<StateCopy> set_aside{};
   std::optional<Rival> rival{};
+  Index backup_end{};  ///< of its own timeline at its start; zero: not known, or it has had a leader since
   std::optional<Order> order{};
   std::string refusal{};
   std::map<std::string, Caller> callers{};   ///< recent ones, by name
@@ -66,8 +68,8 @@ struct Context {
   [[nodiscard]] action::Probe probe(std::vector<ListedMember> targets, bool roll_call = false) const;
 
   [[nodiscard]] bool is_replaced() const { return rival && rival->replaces(); }
-  /// Takes note of a rival among `others`. True: that is news, and remember() is due.
-  [[nodiscard]] bool learn(const StateCopy& own, std::span<const StateCopy> others);
+  /// Takes note of a rival. True: that is news, and remember() is due.
+  [[nodiscard]] bool learn(const OwnView& own, Sightings seen);
   [[nodiscard]] action::Remember remember() const;
   /// A member that cannot write the note still acts on it while it runs.
   void remembered(const Result<void>& written) const;

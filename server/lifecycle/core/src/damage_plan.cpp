@@ -41,7 +41,9 @@ rejoin::Step DamagePlan::next(const DamagedDirectory& own, std::span<const PeerA
     const bool is_own =
         own.cluster.is_zero() ? answer.report->asker_listed && !answer.report->asker_connected : answer.cluster == own.cluster;
     // A recovery has named the damaged and the silent members in what it loses.
-    const bool has_replaced_own = succeeds(answer, own.cluster, {}) && data_in(answer) != nullptr && data_in(answer)->recovered;
+    const bool has_replaced_own = std::ranges::any_of(copies_in({&answer, 1}), [&](const StateCopy& copy) {
+      return copy.open && claim_of(copy, {.cluster = own.cluster}) == Claim::recovery;
+    });
     if (!is_own && !has_replaced_own) continue;
     step = rejoin::Wait{"it rejoins once the others have a leader"};
     if (!answer.report->leads) continue;

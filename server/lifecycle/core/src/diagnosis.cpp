@@ -45,6 +45,7 @@ struct VoterCensus {
   Names stopped{};  // they have the data, but have closed it
   Names unknown{};  // with the reason
   Names silent{};
+  bool are_behind_backup = false;  // a quorum has data, but none of it may lead
 };
 
 class Examination {
@@ -63,7 +64,7 @@ class Examination {
   [[nodiscard]] Names writes_given_up(const StateCopy& kept) const;
   [[nodiscard]] Names silent_members() const;
   [[nodiscard]] bool is_replaced() const;
-  [[nodiscard]] const StateCopy* newest_of(ClusterId cluster) const;
+  [[nodiscard]] const StateCopy* newest_of(const Lineage& history) const;
   [[nodiscard]] std::string why_not_serving(const PeerAnswer& answer) const;
   [[nodiscard]] std::string executor() const;
   void conclude(Step step, std::string problem, Names targets = {});
@@ -76,6 +77,7 @@ class Examination {
   void advise_reclaim();
   void without_leader();
   void advise_recovery(const VoterCensus& voters);
+  void protect_restore();
   void offer_choices();
 
   const Survey& survey_;
@@ -116,6 +118,10 @@ std::vector<PeerReport::Voter> Examination::voters() const {
 VoterCensus Examination::count_voters() const {
   const auto all = voters();
   VoterCensus census{all.size() / 2};
+  Index backup_end;  // as the members saw it when they started
+  for (const PeerAnswer& answer : survey_.answers)
+    if (answer.report && has_newest_history(answer.name)) backup_end = std::max(backup_end, answer.report->backup_index);
+  bool can_lead = false;
   for (const PeerReport::Voter& voter : all) {
     const PeerAnswer* answer = answer_of(voter.name);
     if (answer == nullptr || !answer->failure.empty()) {
@@ -127,8 +133,13 @@ VoterCensus Examination::count_voters() const {
           !voter.incarnation.is_zero() && !answer->incarnation.is_zero() && answer->incarnation != unknown_incarnation;
       if (!is_known || voter.incarnation == answer->incarnation)
         (data_of(voter.name)->open ? census.running : census.stopped).push_back(voter.name);
+      can_lead = can_lead || !answer->report || data_of(voter.name)->index >= backup_end;
+    } else if (result_.newest->open && data_of(voter.name) == nullptr && !voter.incarnation.is_zero() &&
+               voter.incarnation == answer->incarnation) {
+      census.running.push_back(voter.name);  // a first member that is about to get the state
     }
   }
+  census.are_behind_backup = !can_lead && !backup_end.is_zero() && census.running.size() + census.stopped.size() > census.half;
   return census;
 }
 
@@ -160,9 +171,11 @@ bool Examination::is_replaced() const {
   });
 }
 
-const StateCopy* Examination::newest_of(ClusterId cluster) const {
+const StateCopy* Examination::newest_of(const Lineage& history) const {
   std::vector<StateCopy> copies = result_.copies;
-  std::erase_if(copies, [&](const StateCopy& copy) { return copy.cluster != cluster; });
+  std::erase_if(copies, [&](const StateCopy& copy) {
+    return !is_same_history(copy, {.cluster = history.cluster, .timeline = history.timeline});
+  });
   const StateCopy* const newest = newest_copy(copies);
   return newest == nullptr ? nullptr : &*std::ranges::find(result_.copies, *newest);
 }
@@ -190,7 +203,7 @@ void Examination::conclude(Step step, std::string problem, Names targets) {
 }
 
 void Examination::without_copy() {
-  if (!survey_.keep.is_zero()) return conclude(Step::wait, "no copy of the chosen history was found");
+  if (!survey_.keep.cluster.is_zero()) return conclude(Step::wait, "no copy of the chosen history was found");
   const Names silent = silent_members();
   const std::string backup = survey_.backup_problem.empty() ? "" : "; " + survey_.backup_problem;
   if (!silent.empty())
@@ -232,10 +245,9 @@ bool Examination::is_expected(const std::string& name) const {
 
 void Examination::with_leader() {
   if (is_replaced())
-    return conclude(Step::wait,
-                    result_.leader +
-                        " still leads a timeline that a recovery has replaced; it stops when it reaches the other members, "
-                        "unless it runs version 0.3 or older");
+    return conclude(Step::wait, result_.leader +
+                                    " still leads a timeline that was replaced; it stops when it reaches the other members, "
+                                    "unless it runs version 0.3 or older");
   Names rivals, silent, refused, waiting;
   for (const PeerAnswer& answer : survey_.answers) {
     if (&answer != answer_of(answer.name)) continue;
@@ -248,20 +260,6 @@ void Examination::with_leader() {
       if (answer.report && answer.report->state == MemberState::not_admitted && !has_name(survey_.vacant, answer.name))
         refused.push_back(answer.name);
     }
-  }
-  // A restore has looked at no member. With the silent ones, the cluster that it came from may have a quorum and prevail.
-  const auto has_later_writes = [&, &newest = *result_.newest](const std::string& name) {
-    const StateCopy& data = *data_of(name);
-    return !newest.recovered && !newest.parent.is_zero() && newest.parent == data.timeline && lacks_writes_of(newest, data);
-  };
-  if (const auto later = std::ranges::find_if(rivals, has_later_writes); later != rivals.end() && !silent_members().empty()) {
-    result_.retired.clear();
-    return conclude(Step::start,
-                    result_.leader + " leads a cluster that was restored from revision " +
-                        to_string(result_.newest->restored_from) + ", but " + describe(*data_of(*later)) +
-                        " has later writes; start " + listing(silent_members()) +
-                        " first, or if they are lost, stop the members whose state you do not want",
-                    silent_members());
   }
   if (!rivals.empty()) {
     result_.loses = listing(writes_given_up(*result_.newest), "; ");
@@ -343,8 +341,8 @@ void Examination::without_leader() {
       return conclude(Step::wait, answer.name + " has data that it has not read yet");
   }
   const VoterCensus voters = count_voters();
-  const std::size_t present = voters.running.size() + (is_replaced() ? 0 : voters.stopped.size());
-  if (voters.running.size() > voters.half)
+  const std::size_t present = voters.are_behind_backup ? 0 : voters.running.size() + (is_replaced() ? 0 : voters.stopped.size());
+  if (present != 0 && voters.running.size() > voters.half)
     return conclude(Step::wait,
                     "the running members form a quorum, but have elected no leader yet; check the network between them");
   if (present > voters.half)
@@ -353,11 +351,11 @@ void Examination::without_leader() {
     return conclude(Step::query,
                     "the cluster may still have a quorum, because a process that cannot be queried is at the address of " +
                         listing(voters.unknown) + "; correct the TLS settings, or stop that process");
-  if (const Names silent = silent_members(); is_replaced() && !silent.empty() && survey_.keep.is_zero())
-    return conclude(
-        Step::start,
-        "a recovery has replaced the timeline of " + describe(*result_.newest) + ", and its successor may be on " + listing(silent),
-        silent);
+  if (const Names silent = silent_members(); is_replaced() && !silent.empty() && survey_.keep.cluster.is_zero())
+    return conclude(Step::start,
+                    "another history has replaced the timeline of " + describe(*result_.newest) + ", and its successor may be on " +
+                        listing(silent),
+                    silent);
   // No recovery takes place beside a cluster that serves.
   Names rivals;
   for (const StateCopy& copy : result_.copies) {
@@ -385,7 +383,8 @@ void Examination::advise_recovery(const VoterCensus& voters) {
     return !survey_.recorded.empty() && std::ranges::count(survey_.recorded, name, &ListedMember::name) == 0;
   });
   Names silent = unseen;
-  bool could_split = voters.running.size() + voters.unknown.size() + voters.silent.size() > voters.half;
+  bool could_split =
+      (voters.are_behind_backup ? 0 : voters.running.size()) + voters.unknown.size() + voters.silent.size() > voters.half;
   for (const ListedMember& member : survey_.recorded) {
     // The caller may be a clone of the member at its recorded address.
     const bool has_moved = has_newest_history(member.name) && member.name != survey_.answers.back().name;
@@ -398,11 +397,13 @@ void Examination::advise_recovery(const VoterCensus& voters) {
     startable.push_back(silent.emplace_back(member.name + " at " + member.peer_address));
   }
   for (Names* names : {&unseen, &silent, &startable}) std::ranges::sort(*names);
-  std::string problem = is_replaced() ? "a recovery has replaced the timeline of " + describe(newest) +
-                                            ", so that data can serve again only after another recovery"
-                                      : "the cluster has no quorum: it needs " + std::to_string(voters.half + 1) +
-                                            " of its voters to respond and have their data, but has " +
-                                            std::to_string(voters.running.size() + voters.stopped.size());
+  std::string problem = is_replaced() ? "another history has replaced the timeline of " + describe(newest) +
+                                            ", so that data can serve again only after a recovery"
+                        : voters.are_behind_backup
+                            ? "the backup has writes that the voters lack, as after a rollback of their disks"
+                            : "the cluster has no quorum: it needs " + std::to_string(voters.half + 1) +
+                                  " of its voters to respond and have their data, but has " +
+                                  std::to_string(voters.running.size() + voters.stopped.size());
   if (is_replaced()) losses.emplace_back("any write of the timeline that had replaced it");
   if (!silent.empty()) losses.push_back("any later write on " + listing(silent) + ", which did not respond");
   if (!startable.empty()) problem += "; if you can start " + listing(startable) + " with the old data, do that first";
@@ -427,15 +428,34 @@ void Examination::advise_recovery(const VoterCensus& voters) {
   conclude(Step::recover, std::move(problem), {executor()});
 }
 
+/// Nothing shows whether a restore was meant, so only an operator may undo one.
+void Examination::protect_restore() {
+  if (result_.step != Step::evict && result_.step != Step::recover) return;
+  const StateCopy& newest = *result_.newest;
+  const auto restored = std::ranges::find_if(result_.copies, [&](const StateCopy& copy) {
+    if (copy.kind != StateCopy::Kind::member || copy.parent.is_zero() || shows_replaced(newest, copy)) return false;
+    const Relation relation = relate(copy, newest);
+    return relation == Relation::descendant || relation == Relation::rival;
+  });
+  if (restored == result_.copies.end()) return;
+  result_.loses.clear();
+  conclude(Step::choose, "there are two histories: " + describe(*restored) + " was restored from revision " +
+                             to_string(restored->restored_from) + ", and " + describe(newest) +
+                             (result_.leader.empty() ? " has the other" : " serves the other") + "; choose which one to keep");
+}
+
 void Examination::offer_choices() {
-  std::vector<ClusterId> offered;
+  const bool has_default = result_.step != Step::choose;
+  std::vector<const StateCopy*> offered;
   for (const StateCopy& copy : result_.copies) {
-    if (copy.kind != StateCopy::Kind::member || std::ranges::count(offered, copy.cluster) != 0) continue;
-    const bool is_newest = copy.cluster == result_.newest->cluster;
-    if (is_newest ? result_.step != Step::start || !is_replaced() : !lacks_writes_of(*result_.newest, copy)) continue;
-    offered.push_back(copy.cluster);
-    Names losses = writes_given_up(*newest_of(copy.cluster));
-    if (is_newest) losses.emplace_back("any write of the timeline that has replaced it");
+    const StateCopy* const kept = newest_of({copy.cluster, copy.timeline});
+    if (copy.kind != StateCopy::Kind::member || std::ranges::count(offered, kept) != 0) continue;
+    const bool is_newest = is_same_history(copy, *result_.newest);
+    if (has_default && (is_newest ? result_.step != Step::start || !is_replaced() : !lacks_writes_of(*result_.newest, copy)))
+      continue;
+    offered.push_back(kept);
+    Names losses = writes_given_up(*kept);
+    if (is_newest && has_default) losses.emplace_back("any write of the timeline that has replaced it");
     result_.choices.push_back({copy.holder, listing(losses, "; ")});
   }
 }
@@ -445,7 +465,7 @@ Diagnosis Examination::run() && {
     if (std::ranges::count(result_.copies, copy) == 0) result_.copies.push_back(std::move(copy));
   if (result_.copies.empty() || !mutants::ignore_backup)
     result_.copies.insert(result_.copies.end(), survey_.stored.begin(), survey_.stored.end());
-  const StateCopy* newest = survey_.keep.is_zero() ? newest_copy(result_.copies) : newest_of(survey_.keep);
+  const StateCopy* newest = survey_.keep.cluster.is_zero() ? newest_copy(result_.copies) : newest_of(survey_.keep);
   if (newest != nullptr) result_.newest = *newest;
   Names starting;
   for (const PeerAnswer& answer : survey_.answers) {
@@ -464,7 +484,10 @@ Diagnosis Examination::run() && {
     return std::move(result_);
   }
   result_.leader.empty() ? without_leader() : with_leader();
-  if (survey_.keep.is_zero()) offer_choices();
+  if (survey_.keep.cluster.is_zero()) {
+    protect_restore();
+    offer_choices();
+  }
   for (const PeerAnswer& answer : survey_.answers) {
     if (result_.step != Step::none && answer.report && answer.report->state == MemberState::impaired)
       result_.problem += "; also, " + answer.name + " says: " + answer.report->obstacle;

@@ -65,9 +65,10 @@ void Lifecycle::note_caller(const ListedMember& caller, ClusterId cluster, Insta
   if (callers.size() < raft::members_max || callers.contains(caller.name)) callers[caller.name] = {caller, cluster, now};
 }
 
-void Lifecycle::note_visitor(const ListedMember& visitor, Instant now) {
+bool Lifecycle::note_visitor(const ListedMember& visitor, Instant now) {
   auto& visitors = parts_->member.visitors;
-  if (visitors.size() < raft::members_max || visitors.contains(visitor.name)) visitors[visitor.name] = {visitor, {}, now};
+  if (visitors.size() >= raft::members_max && !visitors.contains(visitor.name)) return false;
+  return visitors.insert_or_assign(visitor.name, Context::Caller{visitor, {}, now}).second;
 }
 
 void Lifecycle::take(Order order) {

@@ -9,10 +9,14 @@
 namespace conclave::lifecycle {
 namespace {
 
-/// Logs compare as in an election: the long tail of a deposed leader lacks what later leaders have acknowledged.
-bool has_later_log(const StateCopy& one, const StateCopy& other) {
-  if (one.term.is_zero() || other.term.is_zero() || mutants::compare_index_alone) return one.index > other.index;
-  return std::tie(one.term, one.index) > std::tie(other.term, other.index);
+HistoryPoint point_of_copy(const StateCopy& copy) {
+  // The first timeline of a backup location, and a snapshot file, do not say where they come from.
+  const bool began_empty =
+      copy.kind == StateCopy::Kind::member && !copy.timeline.is_zero() && copy.parent.is_zero() && !copy.recovered;
+  return {{copy.cluster, copy.timeline, {copy.parent_cluster, copy.parent, began_empty ? Revision(1) : copy.branch.first_revision}},
+          copy.recovered,
+          mutants::compare_index_alone ? Term() : copy.term,
+          copy.index.value()};
 }
 
 /// All copies of one history.
@@ -38,7 +42,7 @@ std::vector<History> histories_of(std::span<const StateCopy> copies) {
   for (const StateCopy* copy : sorted) {
     auto history = std::ranges::find_if(histories, [&](const History& one) { return is_same_history(*one.origin, *copy); });
     if (history == histories.end()) history = histories.insert(history, {copy, copy});
-    if (has_later_log(*copy, *history->newest)) history->newest = copy;
+    if (relate(*copy, *history->newest) == Relation::ahead) history->newest = copy;
     if (!copy->parent.is_zero() && history->origin->parent.is_zero()) history->origin = copy;
     history->has_member = history->has_member || copy->kind == StateCopy::Kind::member;
     history->is_replaced = history->is_replaced || !copy->successor_revision.is_zero();
@@ -50,17 +54,15 @@ std::vector<History> histories_of(std::span<const StateCopy> copies) {
   return histories;
 }
 
-/// Whether the origin of the two settles the choice. Only a recovery has made sure that the parent had no quorum; a restore may be
-/// a drill or a mistake.
+/// Whether the origin of the two settles the choice.
 bool outranks_by_origin(const History& one, const History& other) {
   if (one.is_given_up || &one == &other) return false;
   // A successor that only the backup shows may be a test elsewhere.
   if (shows_replaced(*one.origin, *other.origin)) return other.serving == 0 || one.has_member;
-  if (is_child_of(*other.origin, *one.origin))
-    return one.serving != 0 && !other.origin->recovered && !mutants::yield_to_any_restore;
-  if (!is_child_of(*one.origin, *other.origin)) return false;
-  if (mutants::yield_to_any_restore) return true;
-  return other.serving == 0 && !lacks_writes_of(*one.origin, *other.newest);
+  const Relation relation = relate(*one.origin, *other.origin);
+  if (relation == Relation::ancestor) return one.serving != 0 && !one.is_replaced && !shows_replaced(*other.origin, *one.origin);
+  if (relation != Relation::descendant || (other.serving != 0 && !other.is_replaced) || one.is_replaced) return false;
+  return (one.has_member && !one.origin->timeline.is_zero()) || !lacks_writes_of(*one.origin, *other.newest);
 }
 
 bool is_preferred(const History& one, const History& other) {
@@ -83,23 +85,20 @@ StateCopy copy_of_older_program(const PeerAnswer& answer) {
 
 }  // namespace
 
-bool is_same_history(const StateCopy& one, const StateCopy& other) {
-  return one.cluster == other.cluster && (one.timeline.is_zero() || other.timeline.is_zero() || one.timeline == other.timeline);
-}
-
+Relation relate(const StateCopy& one, const StateCopy& other) { return relate(point_of_copy(one), point_of_copy(other)); }
+Claim claim_of(const StateCopy& one, const StateCopy& other) { return claim_of(point_of_copy(one), point_of_copy(other)); }
 bool is_child_of(const StateCopy& child, const StateCopy& parent) {
-  if (child.parent_cluster.is_zero()) return !child.parent.is_zero() && child.parent == parent.timeline;
-  return is_same_history({.cluster = child.parent_cluster, .timeline = child.parent}, parent);
+  return is_child_of(point_of_copy(child), point_of_copy(parent));
 }
+bool is_same_history(const StateCopy& one, const StateCopy& other) { return is_one_timeline(relate(one, other)); }
 
 bool shows_replaced(const StateCopy& copy, const StateCopy& other) {
-  if (is_same_history(copy, other)) return !copy.successor_revision.is_zero();
-  if (!copy.recovered) return false;
+  // Two timelines can have one cluster id, so a copy that has none yet must not take the fate of either.
+  if (is_same_history(copy, other)) return copy.timeline == other.timeline && !copy.successor_revision.is_zero();
+  if (claim_of(copy, other) != Claim::recovery) return false;
+  if (!is_child_of(copy, other)) return copy.kind == StateCopy::Kind::member;
   // Version 0.3, which records no branch point, could set a successor aside and go on with its parent.
-  if (is_child_of(copy, other)) return copy.kind != StateCopy::Kind::set_aside || !copy.branch.index.is_zero();
-  // Of two recoveries the later one counts, even if it knew nothing of the other.
-  const Revision first = other.branch.first_revision;
-  return copy.kind == StateCopy::Kind::member && other.recovered && !first.is_zero() && copy.branch.first_revision > first;
+  return copy.kind != StateCopy::Kind::set_aside || !copy.branch.index.is_zero();
 }
 
 Revision highest_revision(const StateCopy& copy) {
@@ -117,10 +116,11 @@ const StateCopy* newest_copy(std::span<const StateCopy> copies) {
 }
 
 bool lacks_writes_of(const StateCopy& chosen, const StateCopy& other) {
-  if (is_same_history(chosen, other)) return has_later_log(other, chosen);
+  if (is_same_history(chosen, other)) return relate(other, chosen) == Relation::ahead;
   if (!is_child_of(chosen, other)) return true;
   // Leases and users change no revision, and the tail of a deposed leader has revisions that nobody acknowledged.
-  if (!chosen.branch.index.is_zero()) return has_later_log(other, {.term = chosen.branch.term, .index = chosen.branch.index});
+  const StateCopy branch{.cluster = other.cluster, .term = chosen.branch.term, .index = chosen.branch.index};
+  if (!branch.index.is_zero()) return relate(other, branch) == Relation::ahead;
   return other.revision.is_zero() || other.revision > chosen.restored_from;
 }
 

@@ -8,23 +8,28 @@
 
 namespace conclave::lifecycle {
 
+StateCopy copy_of(ClusterId cluster, const raft::Timeline& timeline) {
+  return {.cluster = cluster,
+          .timeline = timeline.id,
+          .parent = timeline.parent,
+          .restored_from = timeline.restored_from,
+          .recovered = timeline.recovered,
+          .parent_cluster = timeline.parent_cluster,
+          .branch = timeline.branch};
+}
+
 void describe_engine(const engine::Engine& engine, PeerReport& report) {
   const raft::Core& core = engine.core();
-  const raft::Timeline& timeline = core.membership().timeline;
   const engine::StatusReply status = engine.status();
   const Index last = core.status().last;
-  report.copies = {{.cluster = status.cluster,
-                    .timeline = engine.timeline().id,
-                    .parent = timeline.parent,
-                    .restored_from = timeline.restored_from,
-                    .recovered = timeline.recovered,
-                    .term = core.term_at(last).value_or(Term()),
-                    .index = last,
-                    .revision = engine.revision_with_log(),
-                    .open = true,
-                    .serves = core.leader().has_value(),
-                    .parent_cluster = timeline.parent_cluster,
-                    .branch = timeline.branch}};
+  report.copies = {copy_of(status.cluster, core.membership().timeline)};
+  StateCopy& copy = report.copies.front();
+  copy.timeline = engine.timeline().id;
+  copy.term = core.term_at(last).value_or(Term());
+  copy.index = last;
+  copy.revision = engine.revision_with_log();
+  copy.open = true;
+  copy.serves = core.leader().has_value();
   const Alarm* const alarm = mutants::trust_dead_disk ? nullptr : alarm_that(Alarm::stores_nothing, status.alarms);
   if (!mutants::trust_dead_disk) report.stored = std::min(status.durable, status.committed);
   if (alarm == nullptr && engine.scrub().damaged == 0) return;

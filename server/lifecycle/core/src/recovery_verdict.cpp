@@ -1,5 +1,6 @@
 // Who may act on a diagnosis.
 #include <algorithm>
+#include <array>
 #include "conclave/base/assert.hpp"
 #include "conclave/base/parse_number.hpp"
 #include "conclave/base/rare_branch.hpp"
@@ -15,7 +16,7 @@ constexpr std::string_view choice_prefix = "choose ";
 std::string plan_of(const Survey& survey, const Diagnosis& diagnosis) {
   if (!diagnosis.newest) return {};
   const StateCopy& newest = *diagnosis.newest;
-  const std::string choice = survey.keep.is_zero() ? "" : std::string(choice_prefix) + to_string(survey.keep) + " ";
+  const std::string choice = survey.keep.cluster.is_zero() ? "" : std::string(choice_prefix) + to_string(survey.keep.cluster) + " ";
   const std::string history = to_string(newest.cluster) + " " + to_string(newest.timeline);
   if (diagnosis.step == Diagnosis::Step::reclaim) return choice + "reclaim for " + history;
   if (diagnosis.step != Diagnosis::Step::recover) return choice + "keep " + history;
@@ -24,8 +25,16 @@ std::string plan_of(const Survey& survey, const Diagnosis& diagnosis) {
   return plan;
 }
 
-ClusterId kept_by(std::string_view plan) {
-  return ClusterId(plan.starts_with(choice_prefix) ? leading_number(plan.substr(choice_prefix.size())) : 0);
+/// The numbers of such a plan begin with the cluster, the cluster again and the timeline. Version 0.5 asks with only the first.
+Lineage kept_by(std::string_view plan) {
+  if (!plan.starts_with(choice_prefix)) return {};
+  std::array<std::uint64_t, 3> numbers{};
+  for (std::uint64_t& number : numbers) {
+    plan.remove_prefix(std::min(plan.find_first_of("0123456789"), plan.size()));
+    number = leading_number(plan);
+    plan.remove_prefix(std::min(plan.find(' '), plan.size()));
+  }
+  return {ClusterId(numbers[0]), TimelineId(numbers[2])};
 }
 
 std::string growth_of_backup(const StateCopy& history, std::span<const StateCopy> earlier, std::span<const StateCopy> later) {

@@ -12,8 +12,8 @@ namespace conclave::lifecycle {
 namespace {
 
 bool shares_history(const OwnDirectory& own, const PeerAnswer& answer) {
-  return answer.report && answer.cluster == own.copy.cluster && !answer.timeline.is_zero() &&
-         (own.copy.timeline.is_zero() || answer.timeline == own.copy.timeline);
+  return answer.report && !answer.timeline.is_zero() &&
+         is_same_history({.cluster = answer.cluster, .timeline = answer.timeline}, own.copy);
 }
 
 /// A deposed leader may not have noticed yet, and its membership may be older than this member's admission. Either test rules that
@@ -94,8 +94,8 @@ std::optional<rejoin::Step> judge_succession(const OwnDirectory& own, std::span<
     const bool loses_nothing =
         own.copy.index.is_zero() || std::ranges::any_of(copies, passes_on_all) || (is_child && mutants::yield_later_writes);
     // A restore has not looked at the members, so it may be a test or a mistake.
-    const bool has_ended =
-        !own.copy.successor_revision.is_zero() || (has_lost_quorum(own, answers) && !may_have_quorum(own, answers));
+    const bool has_ended = (!own.copy.successor_revision.is_zero() && !own.copy.successor_is_unconfirmed) ||
+                           (has_lost_quorum(own, answers) && !may_have_quorum(own, answers));
     if (!(loses_nothing && has_ended && (is_child || successor.recovered)) && !(is_child && mutants::yield_to_any_restore))
       continue;
     CONCLAVE_RARE_BRANCH("lifecycle: a member yields to a successor");
@@ -111,7 +111,7 @@ std::optional<rejoin::Step> judge_succession(const OwnDirectory& own, std::span<
 rejoin::Step judge_directory(const OwnDirectory& own, std::span<const PeerAnswer> answers) {
   if (auto replaced = judge_succession(own, answers)) return std::move(*replaced);
   if (!own.copy.successor_revision.is_zero())
-    return rejoin::Wait{"split-cluster: a recovery has replaced the timeline of " + describe(own.copy) +
+    return rejoin::Wait{"split-cluster: another history has replaced the timeline of " + describe(own.copy) +
                         ", which keeps its data but does not serve it; run `conclavectl doctor`"};
   if (const PeerAnswer* leader = current_leader(own, answers)) return judge_by_leader(own, *leader);
   const bool has_declaration = own.has_declaration || std::ranges::any_of(answers, [&](const PeerAnswer& answer) {

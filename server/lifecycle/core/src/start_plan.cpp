@@ -48,10 +48,10 @@ Result<raft::Membership> joining_membership(std::string_view token, const PeerRe
   return membership;
 }
 
-bool shows_recovery(const PeerAnswer& answer) {
+bool shows_later_history(const PeerAnswer& answer) {
   const StateCopy* const data = data_in(answer);
   return (answer.report && answer.report->recovering) ||
-         (data != nullptr && (data->recovered || !data->successor_revision.is_zero()));
+         (data != nullptr && (data->recovered || !data->parent.is_zero() || !data->open));
 }
 
 }  // namespace
@@ -63,11 +63,6 @@ std::string token_among(std::span<const PeerAnswer> answers, const std::string& 
   };
   const auto best = std::ranges::max_element(answers, {}, weight);
   return best == answers.end() || weight(*best) == 0 || best->token.empty() ? own : best->token;
-}
-
-bool succeeds(const PeerAnswer& answer, ClusterId cluster, TimelineId timeline) {
-  return answer.report && !cluster.is_zero() && answer.parent_cluster == cluster &&
-         (timeline.is_zero() || answer.parent_timeline == timeline);
 }
 
 std::string exclusion_of(const std::string& name, const PeerReport& report) {
@@ -110,7 +105,8 @@ start::Step StartPlan::next(std::span<const PeerAnswer> answers, const std::stri
   for (const PeerAnswer& answer : answers) {
     // A member of a cluster that was replaced is about to join its successor, too.
     const auto replaces_it = [&](const PeerAnswer& other) {
-      if (!succeeds(other, answer.cluster, answer.timeline)) return false;
+      const StateCopy successor{.cluster = other.cluster, .parent = other.parent_timeline, .parent_cluster = other.parent_cluster};
+      if (!is_child_of(successor, {.cluster = answer.cluster, .timeline = answer.timeline})) return false;
       const auto copies = copies_in(answers);
       const StateCopy* newest = newest_copy(copies);
       return newest != nullptr && newest->cluster == other.cluster;
@@ -207,6 +203,7 @@ Result<start::DirectStep> StartPlan::decide(std::span<const PeerAnswer> answers)
     reasons += (reasons.empty() ? "" : "; ") + answer.name + ": " +
                (answer.failure.empty() ? "expects no such new member" : answer.failure);
     if (!answer.report || !runs_engine(answer.report->state)) continue;
+    if (std::ranges::count(options_.members, answer.name, &InitialMember::name) == 0) return start::OnlyJoin{};  // it has called
     // Beside a member that has imported etcd's data, this one would bootstrap a second, empty cluster.
     if (!options_.only_cluster.is_zero() && answer.cluster != options_.only_cluster && is_voter_in(*answer.report))
       return fail(Errc::wrong_cluster, options_.data_dir + " is empty, but " + answer.name +
@@ -228,7 +225,7 @@ Result<start::DirectStep> StartPlan::decide(std::span<const PeerAnswer> answers)
                     " with an empty directory. If they have no quorum, run `conclavectl doctor`");
   // etcd's list for a running cluster has today's members, so no cluster id follows from it.
   if (options_.mode == StartMode::etcd_existing) return start::Wait{std::move(reasons)};
-  if (std::ranges::any_of(answers, shows_recovery)) return start::FollowRecovery{};
+  if (std::ranges::any_of(answers, shows_later_history)) return start::OnlyJoin{};
   return start::AssumeList{};
 }
 

@@ -20,26 +20,14 @@ struct Inspecting {
   static Step on(Context& member, const Done<action::UseRecoveryId>& event);
 };
 
-/// Has never had data, and has no --members: it decides within seconds, or exits.
-class Joining {
- public:
-  Step on(Context& member, const Begin& event);
-  static Step on(Context& member, const Done<action::ReserveIncarnation>& event);
-  Step on(Context& member, const Done<action::Discover>& event);
-  Step on(Context& member, const Done<action::ListMembers>& event);
-  Step on(Context& member, const Done<action::ChangeMembers>& event);
-  Step on(Context& member, const Done<action::Probe>& event);
-  static Step on(Context& member, const Done<action::Pause>& event);
-
- private:
-  std::optional<Instant> deadline_;
-  bool has_waited_ = false;
-};
-
-/// Has no data, and waits until it can join a cluster, or found that of --members.
+/// Has no data, and waits until it can join a cluster or found one.
 class Empty {
  public:
-  static Step on(Context& member, const Begin& event);
+  /// `is_first_start`: it has never had data and has no --members, so its options say what to do unless something objects.
+  explicit Empty(bool is_first_start = false) : is_first_start_(is_first_start) {}
+  Step on(Context& member, const Begin& event);
+  Step on(Context& member, const Done<action::Discover>& event);
+  Step on(Context& member, const Done<action::ListMembers>& event);
   Step on(Context& member, const Done<action::ReserveIncarnation>& event);
   Step on(Context& member, const Done<action::Probe>& event);
   Step on(Context& member, const Done<action::CheckBackup>& event);
@@ -55,8 +43,16 @@ class Empty {
   [[nodiscard]] Step request(Context& member, const start::RequestAdmission& step);
   [[nodiscard]] std::string obstacle(const Context& member) const;
   void announce(Context& member, const std::string& reason) const;
+  [[nodiscard]] bool is_backup_check_due(const Context& member) const;
+  // first_start.cpp
+  [[nodiscard]] Step follow_options(Context& member);
+  [[nodiscard]] Step found_as_listed(Context& member);
+  [[nodiscard]] Step on_added(Context& member, const Result<void>& outcome);
 
-  std::optional<StartPlan> plan_;
+  bool is_first_start_;
+  std::optional<Instant> addition_deadline_;
+  bool has_waited_ = false;
+  std::optional<StartPlan> plan_;  // at a first start, only once it has to wait
   bool is_founder_ = false;
   Instant began_{};
   std::vector<PeerAnswer> answers_;
@@ -81,7 +77,8 @@ class Checking {
  private:
   [[nodiscard]] Step decide(Context& member) const;
 
-  std::vector<StateCopy> others_;
+  std::vector<PeerAnswer> answers_;
+  std::vector<StateCopy> backup_;
   OwnView view_;
 };
 
@@ -123,13 +120,15 @@ class Serving {
   std::optional<DamagedDirectory> damaged_;           // as of the last probe
   DamagePlan damage_plan_;
   std::optional<rejoin::Step> verdict_;  // why it stops
+  bool is_behind_backup_ = false;
   RecoveryTimer timer_;
 };
 
-/// Keeps its data closed, because a peer has rejected it or a recovery has replaced its timeline.
+/// Keeps its data closed, because a peer has rejected it, its timeline was replaced, or its quorum is behind the backup.
 class Excluded {
  public:
-  Excluded(OwnView view, Error why) : view_(std::move(view)), why_(std::move(why)) {}
+  Excluded(OwnView view, Error why, bool is_behind_backup = false)
+      : view_(std::move(view)), why_(std::move(why)), is_behind_backup_(is_behind_backup) {}
   Step on(Context& member, const Begin& event);
   Step on(Context& member, const Done<action::Probe>& event);
   Step on(Context& member, const Done<action::Remember>& event);
@@ -142,6 +141,7 @@ class Excluded {
 
   OwnView view_;
   Error why_;
+  bool is_behind_backup_;
   std::vector<PeerAnswer> answers_;
   bool resumes_ = false;
   RecoveryTimer timer_;
@@ -197,7 +197,7 @@ class Recovering {
   StateCopy source_;
 };
 
-using State = std::variant<Inspecting, Joining, Empty, Checking, Serving, Excluded, Damaged, GivingUp, Recovering>;
+using State = std::variant<Inspecting, Empty, Checking, Serving, Excluded, Damaged, GivingUp, Recovering>;
 struct Step : std::variant<Action, State> {
   using variant::variant;
 };

@@ -5,20 +5,6 @@
 #include "mutants.hpp"
 
 namespace conclave::lifecycle {
-namespace {
-
-/// In the file, the witness of an unconfirmed successor begins with this. A member's name has no space.
-constexpr const char* backup_witness = "the backup ";
-
-Rival successor_shown_by(const StateCopy& copy, const StateCopy& own) {
-  const Revision revision = std::max(highest_revision(copy), Revision(1));
-  if (copy.kind == StateCopy::Kind::backup) return {backup_witness + copy.place, revision, true};
-  if (copy.successor_is_unconfirmed && is_same_history(copy, own) && !mutants::trust_unconfirmed_successor)
-    return {backup_witness + ("as read by " + copy.holder), revision, true};
-  return {name_of(copy), revision};
-}
-
-}  // namespace
 
 std::string encode_rival(const std::optional<Rival>& rival) {
   return rival ? to_string(rival->successor_revision) + " " + rival->witness + "\n" : "";
@@ -27,7 +13,8 @@ std::string encode_rival(const std::optional<Rival>& rival) {
 Result<std::optional<Rival>> decode_rival(const std::string& note) {
   if (note.empty()) return std::nullopt;
   const std::string rest = note.substr(note.find(' ') + 1);
-  const Rival rival{rest.substr(0, rest.size() - 1), Revision(leading_number(note)), rest.starts_with(backup_witness)};
+  const Rival rival{rest.substr(0, rest.size() - 1), Revision(leading_number(note)),
+                    rest.starts_with(backup_witness) || rest.starts_with(cluster_witness)};
   if (encode_rival(rival) != note) return fail(Errc::corruption, "the file RIVAL in the data directory is malformed");
   return rival;
 }
@@ -40,23 +27,6 @@ Rival combine(const std::optional<Rival>& known, const Rival& found) {
   Rival both = weight(found) > weight(*known) ? found : *known;
   both.successor_revision = std::max(known->successor_revision, found.successor_revision);
   return both;
-}
-
-std::optional<Rival> find_rival(const StateCopy& own, std::span<const StateCopy> others) {
-  const auto serves_own = [&](const StateCopy& copy) { return copy.serves && is_same_history(copy, own); };
-  const bool has_leader = own.serves || std::ranges::any_of(others, serves_own);
-  std::optional<Rival> rival;
-  for (const StateCopy& copy : others) {
-    if (mutants::heed_only_leaders && !copy.serves) continue;
-    if (shows_replaced(copy, own)) {
-      const Rival shown = successor_shown_by(copy, own);
-      if (!shown.is_unconfirmed || !has_leader) rival = combine(rival, shown);
-    } else if (!rival && copy.kind == StateCopy::Kind::member && !own.timeline.is_zero() && !is_same_history(copy, own) &&
-               lacks_writes_of(own, copy)) {
-      rival = {copy.holder};
-    }
-  }
-  return rival;
 }
 
 Revision first_revision_after(Revision highest_seen, std::int64_t millis) {

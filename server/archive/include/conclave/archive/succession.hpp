@@ -48,6 +48,10 @@ struct Timelines {
 [[nodiscard]] Result<std::vector<StateCopy>> announced_successors(const std::string& location, const std::string& endpoint,
                                                                   const std::atomic<bool>* over = nullptr);
 
+/// The place of this timeline's backup, or key_not_found. `over` as in open_archive().
+[[nodiscard]] Result<std::string> place_of(TimelineId timeline, const std::string& location, const std::string& endpoint,
+                                           const std::atomic<bool>* over);
+
 /// The place of the newest timeline's backup: `location` itself, or a place below it. Errors beside the archive's: wrong_cluster if
 /// an earlier timeline went on writing beside its successor, so that only an operator can tell which one counts.
 [[nodiscard]] Result<std::string> newest_location(const std::string& location, const std::string& endpoint);

@@ -11,7 +11,7 @@ void wait_as_starting(Context& member, const std::string& reason) {
 }
 
 Step read_closed_data(Context& member) {
-  wait_as_starting(member, "reading its data, which a recovery may have replaced");
+  wait_as_starting(member, "reading its data, which another history may have replaced");
   return action::ReadData{};
 }
 
@@ -26,22 +26,26 @@ Step Checking::on(Context& member, const Begin&) {
 
 Step Checking::on(Context& member, const Done<action::Load>& event) {
   if (!event.outcome) return after_failure(member, event.outcome.error());
-  view_.membership = *event.outcome;
+  view_ = {member.self, {.copies = {copy_of(member.self.cluster, event.outcome->timeline)}}, *event.outcome};
   member.follow(view_.membership);
   return member.probe(member.contacts());
 }
 
 Step Checking::on(Context& member, const Done<action::Probe>& event) {
-  if (event.outcome) others_ = copies_in(*event.outcome);  // else opening the ports reports the certificate error
+  if (event.outcome) answers_ = *event.outcome;  // else opening the ports reports the certificate error
   // An ordinary restart beside a leader does not wait for the backup.
-  const auto serves = [&](const StateCopy& copy) { return copy.cluster == member.self.cluster && copy.serves; };
-  if (std::ranges::any_of(others_, serves)) return decide(member);
-  return action::FindSuccessors{view_.membership};
+  const auto serves = [&](const StateCopy& copy) { return copy.serves && is_same_history(copy, view_.report.copies.front()); };
+  if (std::ranges::any_of(copies_in(answers_), serves)) return decide(member);
+  return action::FindSuccessors{view_.membership, true};
 }
 
 Step Checking::on(Context& member, const Done<action::FindSuccessors>& event) {
   if (event.outcome) {
-    others_.insert(others_.end(), event.outcome->begin(), event.outcome->end());
+    backup_ = *event.outcome;
+    for (const StateCopy& copy : backup_) {
+      const bool is_own = !copy.timeline.is_zero() && copy.timeline == view_.membership.timeline.id;
+      if (is_own) member.backup_end = std::max(member.backup_end, copy.index);
+    }
   } else {
     member.log.warning("backup",
                        {{"warning", "starting without knowing whether it shows a successor: " + event.outcome.error().context}});
@@ -49,11 +53,9 @@ Step Checking::on(Context& member, const Done<action::FindSuccessors>& event) {
   return decide(member);
 }
 
-/// Only applying the log shows which timeline this is, but that doubles the time of a start.
+/// Only applying the log shows what the data holds. That doubles the time of a start, so it is done only if the data stays closed.
 Step Checking::decide(Context& member) const {
-  const raft::Timeline& timeline = view_.membership.timeline;
-  const StateCopy loaded{.cluster = member.self.cluster, .recovered = timeline.recovered, .branch = timeline.branch};
-  const std::optional<Rival> rival = find_rival(loaded, others_);
+  const std::optional<Rival> rival = find_rival(view_, {.answers = answers_, .backup = backup_, .known = member.rival});
   if (rival && rival->replaces()) return read_closed_data(member);
   return Serving();
 }
@@ -62,14 +64,14 @@ Step Checking::on(Context& member, const Done<action::ReadData>& event) {
   if (!event.outcome) return after_failure(member, event.outcome.error());
   if (*event.outcome) member.self.incarnation = (*event.outcome)->self.incarnation;
   view_ = member.closed_view(*event.outcome);
-  if (member.learn(view_.report.copies.front(), others_)) return member.remember();
+  if (member.learn(view_, {answers_, backup_})) return member.remember();
   return on(member, Done<action::Remember>{});
 }
 
 Step Checking::on(Context& member, const Done<action::Remember>& event) {
   member.remembered(event.outcome);
   if (!member.is_replaced()) return Serving();
-  return Excluded(view_, {Errc::wrong_cluster, "a recovery has replaced this member's timeline"});
+  return Excluded(view_, {Errc::wrong_cluster, "another history has replaced this member's timeline"});
 }
 
 }  // namespace conclave::lifecycle

@@ -16,7 +16,12 @@ bool lists(const std::vector<ListedMember>& members, const std::string& name) {
 
 }  // namespace
 
-Step Empty::on(Context&, const Begin&) { return action::ReserveIncarnation{}; }
+Step Empty::on(Context& member, const Begin&) {
+  const StartMode mode = member.config.mode;
+  if (!is_first_start_) return action::ReserveIncarnation{};
+  if (mode == StartMode::discovery_url || mode == StartMode::discovery_srv) return action::Discover{};
+  return probe(member);
+}
 
 Step Empty::on(Context& member, const Done<action::ReserveIncarnation>& event) {
   if (!event.outcome) return after_failure(member, event.outcome.error());
@@ -35,6 +40,7 @@ Step Empty::on(Context& member, const Done<action::ReserveIncarnation>& event) {
   began_ = member.now;
   change_.standby = config.standby;
   change_.replica = config.replica;
+  if (is_first_start_) return decide(member);
   if (!is_founder_) backup_.emplace();
   member.wait_as({.report = plan_->report(obstacle(member), {})}, "contacting the other members");
   return probe(member);
@@ -43,7 +49,8 @@ Step Empty::on(Context& member, const Done<action::ReserveIncarnation>& event) {
 /// A spare that has recovered the cluster leads it, and only its calls tell the listed members of it.
 Step Empty::probe(Context& member) const {
   if (member.has_order()) return Inspecting();
-  std::vector<ListedMember> peers = plan_->peers();
+  if (is_first_start_ && member.config.mode == StartMode::join_endpoint) return action::ListMembers{};
+  std::vector<ListedMember> peers = is_first_start_ ? member.self.members : plan_->peers();
   for (const ListedMember& caller : member.caller_addresses())
     if (!lists(peers, caller.name)) peers.push_back(caller);
   return member.probe(std::move(peers));
@@ -52,6 +59,7 @@ Step Empty::probe(Context& member) const {
 Step Empty::on(Context& member, const Done<action::Probe>& event) {
   if (!event.outcome) return member.cannot_start(event.outcome.error());
   answers_ = *event.outcome;
+  if (is_first_start_) return decide(member);
   std::erase_if(answers_, [&](const PeerAnswer& answer) {
     return !lists(plan_->peers(), answer.name) && !(answer.report && answer.report->leads);
   });
@@ -61,7 +69,7 @@ Step Empty::on(Context& member, const Done<action::Probe>& event) {
   }
   // Joining must not depend on the backup, which may be unreachable on the same bad day.
   const bool may_found = is_founder_ && std::ranges::all_of(answers_, &ClusterId::is_zero, &PeerAnswer::cluster);
-  if (may_found && (!backup_ || member.now - backup_checked_ >= costly_retry)) return action::CheckBackup{};
+  if (may_found && is_backup_check_due(member)) return action::CheckBackup{};
   return decide(member);
 }
 
@@ -70,6 +78,8 @@ Step Empty::on(Context& member, const Done<action::CheckBackup>& event) {
   backup_checked_ = member.now;
   return decide(member);
 }
+
+bool Empty::is_backup_check_due(const Context& member) const { return !backup_ || member.now - backup_checked_ >= costly_retry; }
 
 std::string Empty::obstacle(const Context& member) const {
   if (!member.callers.empty()) {
@@ -99,6 +109,7 @@ void Empty::announce(Context& member, const std::string& reason) const {
 
 Step Empty::decide(Context& member) {
   if (member.has_order()) return Inspecting();
+  if (is_first_start_) return follow_options(member);
   const start::Step step = plan_->next(answers_, obstacle(member));
   if (const auto* founding = std::get_if<start::Found>(&step)) return found(member, *founding);
   if (const auto* expected = std::get_if<start::Join>(&step)) return join(member, *expected, change_.standby);
@@ -146,6 +157,7 @@ Step Empty::request(Context& member, const start::RequestAdmission& step) {
 
 Step Empty::on(Context& member, const Done<action::ChangeMembers>& event) {
   using Verb = action::ChangeMembers::Verb;
+  if (is_first_start_) return on_added(member, event.outcome);
   const bool replaces = std::exchange(change_.verb, Verb::add_self) == Verb::remove_self;
   if (event.outcome) return replaces ? Action(change_) : Action(action::Pause{round_pause_min});
   const Error& why = event.outcome.error();
@@ -167,7 +179,7 @@ Step Empty::on(Context& member, const Done<action::ChangeMembers>& event) {
 }
 
 Step Empty::on(Context& member, const Done<action::Pause>&) {
-  return timer_.wants_survey(member) ? member.survey(*member.waiting) : probe(member);
+  return member.waiting && timer_.wants_survey(member) ? member.survey(*member.waiting) : probe(member);
 }
 
 Step Empty::on(Context& member, const Done<action::TakeSurvey>& event) {

@@ -12,7 +12,10 @@ Step Excluded::on(Context& member, const Begin&) {
 }
 
 Step Excluded::probe(Context& member) const {
-  if (member.has_order()) return obey(member, view_.report.copies.front());
+  if (member.has_order()) {
+    member.peers = member.contacts(answers_);
+    return obey(member, view_.report.copies.front());
+  }
   std::vector<ListedMember> known = member.contacts();
   for (ListedMember& caller : member.caller_addresses()) known.push_back(std::move(caller));
   return member.probe(peers_to_ask(directory_in(view_), known, answers_));
@@ -22,7 +25,7 @@ Step Excluded::on(Context& member, const Done<action::Probe>& event) {
   if (!event.outcome) return member.cannot_start(event.outcome.error());
   answers_ = *event.outcome;
   const StateCopy& own = view_.report.copies.front();
-  if (member.learn(own, copies_in(answers_))) return member.remember();
+  if (member.learn(view_, {answers_})) return member.remember();
   const auto leader = std::ranges::find_if(answers_, [&](const PeerAnswer& answer) {
     return answer.report && answer.report->leads && is_same_history({.cluster = answer.cluster, .timeline = answer.timeline}, own);
   });
@@ -43,7 +46,19 @@ Step Excluded::on(Context& member, const Done<action::Remember>& event) {
 
 Step Excluded::judge(Context& member) {
   OwnDirectory own = directory_in(view_);
-  if (member.rival) own.copy.successor_revision = member.rival->successor_revision;
+  if (is_behind_backup_ && !member.is_replaced()) {
+    resumes_ = !is_quorum_behind(view_, answers_, member.backup_end);
+    if (!resumes_)
+      member.announce("the backup reaches log entry " + to_string(member.backup_end) + ", but this member only " +
+                      to_string(own.copy.index) +
+                      ", and no voter that responds has it, as after a rollback of the disks; start all members, and run "
+                      "`conclavectl recover` to go on from the newest copy");
+    return action::Pause{member.config.election_timeout};
+  }
+  if (member.rival) {
+    own.copy.successor_revision = member.rival->successor_revision;
+    own.copy.successor_is_unconfirmed = member.rival->is_unconfirmed;
+  }
   const rejoin::Step step = judge_directory(own, answers_);
   if (gives_up(step)) {
     member.peers = member.contacts(answers_);

@@ -45,6 +45,7 @@ Step Inspecting::on(Context& member, const Begin&) {
   member.self = identity_of(member.config);
   member.owner.reset();
   member.left_behind.clear();
+  member.backup_end = {};
   return action::Inspect{};
 }
 
@@ -76,7 +77,7 @@ Step Inspecting::on(Context& member, const Done<action::Inspect>& event) {
 /// A member that has given up its data must not do again what its options once meant, such as founding a cluster alone.
 Step Inspecting::on(Context& member, const Done<action::UseRecoveryId>& event) {
   if (!event.outcome) return member.cannot_start(event.outcome.error());
-  return member.config.mode == StartMode::members || !member.peers_note.empty() ? State(Empty()) : State(Joining());
+  return Empty(member.config.mode != StartMode::members && member.peers_note.empty());
 }
 
 }  // namespace conclave::lifecycle

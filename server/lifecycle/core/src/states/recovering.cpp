@@ -16,6 +16,14 @@ Step recovery_failed(const Context& member, const Error& why) {
 
 Step refuse_recovery(Context& member, const std::string& why) {
   const bool by_flag = is_by_flag(member);
+  // A copy of the directory on another machine would go on to speak for the original.
+  for (const raft::Member& record : member.waiting->membership.members) {
+    if (by_flag && member.is_forced() && record.name == member.self.name && record.peer_address != member.config.peer_address)
+      return member.cannot_start(
+          {Errc::wrong_member, "--force-new-cluster is refused: " + why + "; this data belongs to " + record.name + " at " +
+                                   record.peer_address + ", not at " + member.config.peer_address +
+                                   "; to make a separate cluster from it, restore a snapshot with conclave-restore"});
+  }
   member.order.reset();
   member.refusal = why;
   member.log.error(

@@ -1,8 +1,6 @@
 #include <algorithm>
 #include "conclave/base/assert.hpp"
-#include "conclave/base/lineage.hpp"
 #include "conclave/engine/member_id.hpp"
-#include "mutants.hpp"
 #include "states.hpp"
 
 namespace conclave::lifecycle {
@@ -31,13 +29,6 @@ std::string advice_after(const Context& member, peering::Disowned how) {
          config.peer_address + "` (with --standby for a spare) and start it";
 }
 
-/// Anybody with the token can call, also a test that was made from the backup. So a visitor counts only with a timeline that this
-/// one has followed or that competes for its cluster id, and it never stops this member.
-bool is_left_behind(const StateCopy* data, const StateCopy& own) {
-  if (data == nullptr || is_same_history(*data, own) || shows_replaced(*data, own)) return false;
-  return is_child_of(own, *data) || data->cluster == own.cluster || is_same_family(own.timeline, data->timeline);
-}
-
 }  // namespace
 
 Step Serving::on(Context& member, const Begin&) {
@@ -47,7 +38,7 @@ Step Serving::on(Context& member, const Begin&) {
   member.self.cluster = cluster_id(member.config, member.self);
   auto bootstrap = bootstrap_ ? *bootstrap_ : bootstrap_membership(member.config, member.self);
   if (!bootstrap) return member.cannot_start(bootstrap.error());
-  return action::Serve{std::move(*bootstrap)};
+  return action::Serve{std::move(*bootstrap), member.backup_end};
 }
 
 Step Serving::on(Context& member, const Done<action::Serve>& event) {
@@ -67,7 +58,7 @@ std::vector<ListedMember> Serving::unheard_peers(const Context& member) const {
 
 /// Silence does not end it. The member with the other history must respond without it, or be retired.
 bool Serving::is_split_over(const Context& member) const {
-  if (!member.rival || member.is_replaced() || find_rival(view_.report.copies.front(), copies_in(answers_))) return false;
+  if (!member.rival || member.is_replaced() || find_rival(view_, {answers_})) return false;
   const std::string& witness = member.rival->witness;
   const auto has_left_it = [&](const PeerAnswer& answer) {
     return answer.name == witness && answer.report && (lacks_data(answer.report->state) || answer.cluster == member.self.cluster);
@@ -87,13 +78,8 @@ Step Serving::on(Context& member, const Done<action::Observe>& event) {
       traffic_[peer.name] = {count->second, member.now};
   }
   member.follow(view_.membership);
-  std::vector<StateCopy> others = copies_in(answers_);
-  // What a peer has read in the backup counts only when the backup itself does, and so not during an ordinary election.
-  for (StateCopy& copy : others)
-    if (!successors_ && copy.successor_is_unconfirmed && !mutants::trust_unconfirmed_successor) copy.successor_revision = {};
-  if (const auto successors = std::exchange(successors_, std::nullopt))
-    others.insert(others.end(), successors->begin(), successors->end());
-  if (member.learn(view_.report.copies.front(), others)) return member.remember();
+  const auto backup = std::exchange(successors_, std::nullopt);
+  if (member.learn(view_, {answers_, backup.value_or(std::vector<StateCopy>()), !backup})) return member.remember();
   if (!is_split_over(member)) return judge(member);
   member.rival.reset();
   return member.remember();
@@ -105,23 +91,26 @@ Step Serving::on(Context& member, const Done<action::Remember>& event) {
 }
 
 Step Serving::judge(Context& member) {
+  // The note comes first, because a member that stops for a visitor knows of it in no other way.
+  if (auto request = member.record_peers(); request.peers_note != member.peers_note && member.now >= note_due_) return request;
   const OwnDirectory own = directory_in(view_);
   verdict_ = judge_succession(own, answers_);
   if (!verdict_ && view_.must_replace_log) verdict_ = rejoin::SetAside{"this member lacks log entries that it had acknowledged"};
   if (!verdict_ && !own.copy.serves) {
     if (rejoin::Step step = judge_directory(own, answers_); gives_up(step)) verdict_ = std::move(step);
   }
-  if (member.has_order() || member.is_replaced()) verdict_ = rejoin::Resume{};
+  is_behind_backup_ = !verdict_ && is_quorum_behind(view_, answers_, member.backup_end);
+  if (member.has_order() || member.is_replaced() || is_behind_backup_) verdict_ = rejoin::Resume{};
   if (verdict_) return action::Stop{Error{Errc::wrong_member, "the cluster has gone on without this member"}};
   if (view_.scrub.needs_rejoin && damaged_ && gives_up(damage_plan_.next(*damaged_, answers_)))
     return action::Stop{Error{Errc::corruption, view_.scrub.problem.substr(0, view_.scrub.problem.rfind(';'))}};
   if (own.copy.serves) {
     timer_ = {};
     backup_due_.reset();
+    member.backup_end = {};
   } else if (!backup_due_) {
     backup_due_ = member.now + successor_search_interval;
   }
-  if (auto request = member.record_peers(); request.peers_note != member.peers_note && member.now >= note_due_) return request;
   return action::Pause{member.config.election_timeout};
 }
 
@@ -132,7 +121,7 @@ Step Serving::on(Context& member, const Done<action::RecordPeers>& event) {
     member.log.warning("cannot record the peers", {{"why", event.outcome.error().message()}});
     note_due_ = member.now + seconds(60);
   }
-  return action::Pause{member.config.election_timeout};
+  return judge(member);
 }
 
 Step Serving::on(Context& member, const Done<action::Pause>&) {
@@ -183,7 +172,7 @@ Step Serving::on(Context& member, const Done<action::Probe>& event) {
   member.left_behind.clear();
   auto answer = answers_.end() - (event.outcome ? std::ssize(visitors_) : 0);
   for (auto visitor = visitors_.begin(); answer != answers_.end(); ++visitor) {
-    const bool counts = is_left_behind(data_in(*answer), view_.report.copies.front());
+    const bool counts = visitor_counts(view_, *answer);
     if (counts) member.left_behind.push_back(*visitor);
     answer = counts ? answer + 1 : answers_.erase(answer);
   }
@@ -205,7 +194,7 @@ Step Serving::on(Context& member, const Done<action::Stop>& event) {
   if (member.has_order()) return obey(member, own);
   if (member.is_replaced()) return Inspecting();
   if (verdict_ && gives_up(*verdict_)) return GivingUp{*verdict_, own};
-  return Excluded(end.view, why);
+  return Excluded(end.view, why, is_behind_backup_);
 }
 
 }  // namespace conclave::lifecycle

@@ -23,4 +23,8 @@ namespace conclave::restore {
 /// `copy` with the position and the time of `state`, which was read from it.
 [[nodiscard]] StateCopy with_position_of(const RestoredState& state, StateCopy copy);
 
+/// The ids and the last intact entry of the one timeline at `place`. `over` as in archive::open_archive().
+[[nodiscard]] Result<StateCopy> copy_at(const std::string& place, const std::string& endpoint, const backup::Key* key,
+                                        const std::atomic<bool>* over);
+
 }  // namespace conclave::restore

@@ -16,6 +16,7 @@ enum class Step : std::uint8_t {
   wait,       ///< no command helps; `problem` says what to wait for or to check
   query,      ///< likewise, because a process that cannot be queried may complete a quorum; a Report has `wait` instead
   configure,  ///< the operator has to change what `problem` says; only last_word() concludes this
+  choose,     ///< the operator has to take one of `choices`; it is sent as `configure`, which version 0.5 knows
   start,      ///< start `targets`
   admit,      ///< add or replace `targets`
   recover,    ///< the first of `targets` founds a successor from the newest copy

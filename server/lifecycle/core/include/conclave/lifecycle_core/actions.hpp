@@ -113,6 +113,7 @@ struct ChangeMembers {
 
 /// Whether --backup-to and --restore-from allow a new cluster.
 struct CheckBackup {
+  bool needs_answer = true;  ///< false: a location that cannot be read within a second is no obstacle
   struct Outcome {
     std::string obstacle{};  ///< empty: they do
     Index restorable{};      ///< --restore-from reaches at least this index; zero: this machine cannot read it
@@ -121,12 +122,13 @@ struct CheckBackup {
 /// The lineages that the backup has, if it responds within seconds.
 struct FindSuccessors {
   raft::Membership membership{};  ///< its settings may name the backup
+  bool with_own_end = false;      ///< add the backup of the membership's own timeline, with its last entry
   using Outcome = Result<std::vector<StateCopy>>;
 };
 /// List the backup, and carry out a SurveyPlan.
 struct TakeSurvey {
   OwnView view;
-  ClusterId keep{};
+  Lineage keep{};
   using Outcome = Result<Findings>;
 };
 /// Write the directory of a new cluster from --restore-from.
@@ -148,6 +150,7 @@ struct Recover {
 /// Open the directory or create it, unless it is loaded, and start the engine. Gives the directory's incarnation.
 struct Serve {
   raft::Membership bootstrap;  ///< of a new directory
+  Index backup_end{};          ///< as in raft::Recovered
   using Outcome = Result<Incarnation>;
 };
 struct Observe {

@@ -22,7 +22,7 @@ struct Survey {
   bool backup_is_forked = false;         ///< two of its timelines were written side by side, so that a restore refuses
   std::vector<ListedMember> recorded{};  ///< the members that the newest copy names; empty: not known
   std::vector<ListedMember> reached{};   ///< the names and addresses that have responded, the caller's included
-  ClusterId keep{};                      ///< the history that an operator has chosen; zero: none
+  Lineage keep{};                        ///< the history that an operator has chosen; all zero: none
   std::size_t voters = 0;                ///< how many of `members` vote, or will once they have caught up
   std::size_t former_voters = 0;         ///< as in the caller's raft::Timeline
 };
@@ -56,7 +56,7 @@ struct Diagnosis {
 /// Identifies what an operator accepts. It is the same in the surveys of all members that agree.
 [[nodiscard]] std::string plan_of(const Survey& survey, const Diagnosis& diagnosis);
 /// The Survey::keep of a plan.
-[[nodiscard]] ClusterId kept_by(std::string_view plan);
+[[nodiscard]] Lineage kept_by(std::string_view plan);
 
 /// Why a recovery of `history` is forbidden, or empty: its backup has grown between two values of Survey::stored. Only a leader
 /// with a quorum adds entries to a backup, whether or not its members can be reached.
@@ -73,7 +73,7 @@ struct RecoveryOrder {
   Origin origin = Origin::flag;
   std::vector<std::string> accepted{};  ///< of Diagnosis::unseen
   ClusterId history{};                  ///< of the newest copy that the operator has seen; zero: any
-  ClusterId keep{};                     ///< as in Survey
+  Lineage keep{};                       ///< as in Survey
 };
 struct RecoveryVerdict {
   enum class Kind : std::uint8_t {

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "conclave/base/relation.hpp"
 #include "conclave/base/state_copy.hpp"
 #include "conclave/lifecycle_core/start_plan.hpp"
 
@@ -11,19 +12,20 @@
 /// docs/decisions/0230-one-judge-of-copies.md gives the reasons.
 namespace conclave::lifecycle {
 
-/// Whether the two have one log, up to the end of the older one.
+/// The functions of base/relation.hpp, for copies.
+[[nodiscard]] Relation relate(const StateCopy& one, const StateCopy& other);
+[[nodiscard]] Claim claim_of(const StateCopy& one, const StateCopy& other);
+[[nodiscard]] bool is_child_of(const StateCopy& child, const StateCopy& parent);
 [[nodiscard]] bool is_same_history(const StateCopy& one, const StateCopy& other);
 
-/// Whether the history of `child` was restored or recovered from that of `parent`.
-[[nodiscard]] bool is_child_of(const StateCopy& child, const StateCopy& parent);
-/// Whether the existence of `copy` shows that a recovery has replaced the history of `other`.
+/// Whether `copy` is a recovery in the place of `other`, or has the timeline of `other` and knows that it was replaced.
 [[nodiscard]] bool shows_replaced(const StateCopy& copy, const StateCopy& other);
 /// The highest revision that `copy` knows to have been in use.
 [[nodiscard]] Revision highest_revision(const StateCopy& copy);
 
-/// The copy to go on with; null: there is none. Within a history that is the newest log. Among histories it is the one that a
-/// recovery has put in the place of the others, else the one that serves, else one that a member has or the backup leads to, else
-/// the one written to last. The order of `copies` does not matter.
+/// The copy to go on with; null: there is none. Within a history that is the newest log. Among histories it is the one that has
+/// taken the place of the others, else the one that serves, else one that a member has or the backup leads to, else the one written
+/// to last. The order of `copies` does not matter.
 [[nodiscard]] const StateCopy* newest_copy(std::span<const StateCopy> copies);
 
 /// Whether `other` may hold an acknowledged write that `chosen` lacks.

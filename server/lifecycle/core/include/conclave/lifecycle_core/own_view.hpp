@@ -33,6 +33,8 @@ struct OwnView {
   bool http_at_limit = false;     ///< all of its HTTP connections are taken
 };
 
+/// Without a position.
+[[nodiscard]] StateCopy copy_of(ClusterId cluster, const raft::Timeline& timeline);
 /// Adds the state, the copy and what is stored. The copy has no time.
 void describe_engine(const engine::Engine& engine, PeerReport& report);
 [[nodiscard]] OwnView view_of(const Identity& self, const engine::Engine& engine);

@@ -18,9 +18,6 @@ namespace conclave::lifecycle {
 using engine::InitialMember;
 using peering::PeerAnswer;
 
-/// Whether the peer belongs to a cluster that was restored from this cluster and timeline, to replace it. A zero `timeline` is that
-/// of a member that has applied none.
-[[nodiscard]] bool succeeds(const PeerAnswer& answer, ClusterId cluster, TimelineId timeline);
 /// The token to join with: that of the peer which knows most of a cluster, and else `own`.
 [[nodiscard]] std::string token_among(std::span<const PeerAnswer> answers, const std::string& own);
 /// Why the declaration in `report` keeps `name` out of the cluster; empty: it has the name, or there is none.
@@ -58,9 +55,9 @@ using Step = std::variant<Wait, Found, Join, RequestAdmission>;
 
 /// Take the list for the first members of the cluster, whose id and first membership follow from it.
 struct AssumeList {};
-/// A recovery has ended the cluster that the list describes: join its successor, and found nothing.
-struct FollowRecovery {};
-using DirectStep = std::variant<Wait, Join, RequestAdmission, AssumeList, FollowRecovery>;
+/// The cluster that the list describes has been replaced, or has grown beyond the list: join what there is, and found nothing.
+struct OnlyJoin {};
+using DirectStep = std::variant<Wait, Join, RequestAdmission, AssumeList, OnlyJoin>;
 
 }  // namespace start
 

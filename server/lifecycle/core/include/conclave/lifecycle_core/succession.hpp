@@ -2,7 +2,6 @@
 
 #include <cstdint>
 #include <optional>
-#include <span>
 #include <string>
 #include <vector>
 #include "conclave/lifecycle_core/newest_copy.hpp"
@@ -13,14 +12,20 @@ namespace conclave::lifecycle {
 /// Another history of a member's cluster. The member keeps this on its disk.
 struct Rival {
   std::string witness;  ///< the member or the backup that has shown it
-  /// Not zero: a recovery has replaced the member's own timeline, and has reached this revision.
+  /// Not zero: it has replaced the member's own timeline, and has reached this revision.
   Revision successor_revision{};
-  /// Only a backup has shown the successor, which may be a test elsewhere. Otherwise the timeline is replaced for good.
+  /// The successor may be a test or a mistake, so it counts only while the member finds no leader of its own timeline.
+  /// Otherwise that timeline is replaced for good.
   bool is_unconfirmed = false;
+  std::string reason{};  ///< for the log, and not stored; empty: a recovery
 
   [[nodiscard]] bool replaces() const { return !successor_revision.is_zero(); }
   bool operator==(const Rival&) const = default;
 };
+/// In the file, only these beginnings of the witness mark an unconfirmed successor. A member's name has no space.
+inline constexpr const char* backup_witness = "the backup ";
+inline constexpr const char* cluster_witness = "the cluster ";
+
 /// The empty text stands for nothing.
 [[nodiscard]] std::string encode_rival(const std::optional<Rival>& rival);
 /// Errors: corruption.
@@ -28,9 +33,6 @@ struct Rival {
 
 /// The stronger evidence of the two, with the higher revision.
 [[nodiscard]] Rival combine(const std::optional<Rival>& known, const Rival& found);
-/// A history among `others` that replaces `own`, or else one that has writes which `own` lacks. What only a backup has
-/// shown does not count while `own`, or a copy of its history, has a leader.
-[[nodiscard]] std::optional<Rival> find_rival(const StateCopy& own, std::span<const StateCopy> others);
 
 /// How far revisions jump ahead in a restore or a recovery, at least.
 inline constexpr std::uint64_t revision_margin = 1'000'000'000;

@@ -1,3 +1,4 @@
+// What the options other than --members make an empty member do.
 #include <algorithm>
 #include <utility>
 #include "states.hpp"
@@ -38,30 +39,13 @@ Step join(Context& member, const start::Join& step, bool standby) {
   return Serving(step.bootstrap);
 }
 
-Step Joining::on(Context& member, const Begin&) {
-  const StartMode mode = member.config.mode;
-  if (mode == StartMode::alone) return action::ReserveIncarnation{};
-  if (mode == StartMode::join_endpoint) return action::ListMembers{};
-  if (mode == StartMode::discovery_url || mode == StartMode::discovery_srv) return action::Discover{};
-  deadline_ = member.now + addition_timeout;
-  return member.probe(member.self.members);
-}
-
-Step Joining::on(Context& member, const Done<action::ReserveIncarnation>& event) {
-  if (!event.outcome) return member.cannot_start(event.outcome.error());
-  member.self.incarnation = *event.outcome;
-  member.self.cluster = engine::drawn_cluster_id(member.self.token, *event.outcome);
-  return Serving();
-}
-
-Step Joining::on(Context& member, const Done<action::Discover>& event) {
+Step Empty::on(Context& member, const Done<action::Discover>& event) {
   if (!event.outcome) return member.cannot_start(event.outcome.error());
   member.self = *event.outcome;
-  deadline_ = member.now + addition_timeout;
-  return member.probe(member.self.members);
+  return probe(member);
 }
 
-Step Joining::on(Context& member, const Done<action::ListMembers>& event) {
+Step Empty::on(Context& member, const Done<action::ListMembers>& event) {
   using Verb = action::ChangeMembers::Verb;
   if (!event.outcome) return join_failed(member, event.outcome.error());
   member.self.token = event.outcome->token;
@@ -69,50 +53,62 @@ Step Joining::on(Context& member, const Done<action::ListMembers>& event) {
   if (!step) return join_failed(member, step.error());
   if (const auto* expected = std::get_if<start::Join>(&*step)) return join(member, *expected, member.config.standby);
   const auto& request = std::get<start::RequestAdmission>(*step);
-  if (!deadline_)
+  if (!addition_deadline_)
     return action::ChangeMembers{
         request.move ? Verb::move_self : Verb::add_self, request.cluster, {}, member.config.standby, member.config.replica};
-  if (member.now < *deadline_) return action::Pause{addition_retry};
+  if (member.now < *addition_deadline_) return action::Pause{addition_retry};
   return join_failed(member, {Errc::timeout, "the cluster added " + member.self.name + ", but does not list it; start it again"});
 }
 
-Step Joining::on(Context& member, const Done<action::ChangeMembers>& event) {
-  if (!event.outcome) return join_failed(member, event.outcome.error());
-  deadline_ = member.now + addition_timeout;
+Step Empty::on_added(Context& member, const Result<void>& outcome) {
+  if (!outcome) return join_failed(member, outcome.error());
+  addition_deadline_ = member.now + addition_timeout;
   return action::ListMembers{};
 }
 
-Step Joining::on(Context& member, const Done<action::Probe>& event) {
+Step Empty::follow_options(Context& member) {
   const Config& config = member.config;
-  if (!event.outcome) return member.cannot_start(event.outcome.error());
   // Only its data shows whether the list still describes the cluster.
-  const auto starting =
-      std::ranges::find_if(*event.outcome, [](const PeerAnswer& peer) { return peer.report && peer.report->starting; });
-  if (starting != event.outcome->end() && copies_in(*event.outcome).empty()) {
+  const auto starting = std::ranges::find_if(answers_, [](const PeerAnswer& peer) { return peer.report && peer.report->starting; });
+  if (starting != answers_.end() && copies_in(answers_).empty()) {
     if (!std::exchange(has_waited_, true))
       member.log.warning("waiting to start", {{"why", starting->name + " is loading its data"}});
-    deadline_ = member.now + addition_timeout;
+    addition_deadline_.reset();
     return action::Pause{addition_retry};
   }
-  const std::string own_token = std::exchange(member.self.token, token_among(*event.outcome, member.self.token));
-  const auto step = decide_directly(member, *event.outcome);
+  const std::string own_token = std::exchange(member.self.token, token_among(answers_, member.self.token));
+  const auto step = decide_directly(member, answers_);
   if (!step) return member.cannot_start(step.error());
   if (const auto* expected = std::get_if<start::Join>(&*step)) return join(member, *expected, config.standby);
-  if (std::holds_alternative<start::FollowRecovery>(*step)) {
+  if (std::holds_alternative<start::OnlyJoin>(*step)) {
     member.peers = member.self.members;
+    for (ListedMember& caller : member.caller_addresses()) member.peers.push_back(std::move(caller));
     return Empty();
   }
   if (!is_same_token(member.self.token, own_token)) member.self.token = own_token;
-  if (std::holds_alternative<start::AssumeList>(*step)) return Serving();
-  if (member.now < deadline_.value()) return action::Pause{addition_retry};
+  if (std::holds_alternative<start::AssumeList>(*step)) return found_as_listed(member);
+  if (!addition_deadline_) addition_deadline_ = member.now + addition_timeout;
+  if (member.now < *addition_deadline_) return action::Pause{addition_retry};
   return member.cannot_start({Errc::wrong_member, "cannot join the existing cluster (" + std::get<start::Wait>(*step).reason +
                                                       "); run `etcdctl member add` with the peer URL of " + config.peer_address +
                                                       " first, and pass the cluster's --initial-cluster-token"});
 }
 
-Step Joining::on(Context& member, const Done<action::Pause>&) {
-  if (member.config.mode == StartMode::join_endpoint) return action::ListMembers{};
-  return member.probe(member.self.members);
+Step Empty::found_as_listed(Context& member) {
+  const bool is_alone = member.config.mode == StartMode::alone;
+  // A first member that starts late finds the backup that the others have begun.
+  const bool only_joins = member.config.mode == StartMode::join_added || std::ranges::any_of(copies_in(answers_), &StateCopy::open);
+  // Once the location has shown a backup, its silence must not count as consent.
+  if (!only_joins && is_backup_check_due(member)) return action::CheckBackup{backup_ && !backup_->obstacle.empty()};
+  const std::string objection = only_joins ? "" : backup_->obstacle;
+  if ((is_alone || !objection.empty()) && !plan_) return action::ReserveIncarnation{};
+  if (objection.empty()) {
+    if (is_alone) member.self.cluster = engine::drawn_cluster_id(member.self.token, member.self.incarnation);
+    return Serving();
+  }
+  if (!member.waiting) member.wait_as({.report = {.state = MemberState::blocked}}, objection);
+  announce(member, objection);
+  return action::Pause{addition_retry};
 }
 
 }  // namespace conclave::lifecycle

@@ -1,0 +1,138 @@
+#include "conclave/lifecycle_core/who_serves.hpp"
+#include <algorithm>
+#include <vector>
+#include "mutants.hpp"
+
+namespace conclave::lifecycle {
+namespace {
+
+Revision revision_for_note(const StateCopy& copy) { return std::max(highest_revision(copy), Revision(1)); }
+
+/// The peer's data, if that is another history which has had a leader and has not been replaced itself.
+const StateCopy* other_history_in(const PeerAnswer& answer, const StateCopy& own) {
+  const StateCopy* const data = data_in(answer);
+  const bool counts =
+      data != nullptr && !data->timeline.is_zero() && data->successor_revision.is_zero() && !is_same_history(*data, own);
+  return counts ? data : nullptr;
+}
+
+/// Whether the peer votes in its own cluster with a name and an address that `membership` has too.
+bool is_in_place_of_member(const PeerAnswer& answer, const raft::Membership& membership) {
+  const auto voter = std::ranges::find(answer.report->voters, answer.name, &PeerReport::Voter::name);
+  return voter != answer.report->voters.end() &&
+         std::ranges::count(addresses_in(membership), ListedMember{voter->name, voter->peer_address}) != 0;
+}
+
+/// A recovery, or a member of the same timeline that knows of a successor.
+std::optional<Rival> successor_shown_by(const StateCopy& copy, const StateCopy& own) {
+  if (!shows_replaced(copy, own) || (mutants::heed_only_leaders && !copy.serves)) return std::nullopt;
+  const Revision revision = revision_for_note(copy);
+  if (!is_same_history(copy, own)) return Rival{name_of(copy), revision, copy.kind == StateCopy::Kind::backup};
+  const std::string reason = copy.holder + " knows that this timeline was replaced";
+  if (!copy.successor_is_unconfirmed || mutants::trust_unconfirmed_successor) return Rival{name_of(copy), revision, false, reason};
+  return Rival{cluster_witness + ("that " + copy.holder + " has seen"), revision, true, reason};
+}
+
+/// A restored cluster. It stops a quorum only if that cannot be a drill elsewhere, nor the mistake of one machine.
+std::optional<Rival> restored_successor_in(const PeerAnswer& answer, const OwnView& own) {
+  const StateCopy& mine = own.report.copies.front();
+  const StateCopy* const data = other_history_in(answer, mine);
+  if (data == nullptr || data->parent.is_zero() || shows_replaced(*data, mine) || shows_replaced(mine, *data)) return std::nullopt;
+  const Relation relation = relate(*data, mine);
+  const bool has_taken_machine = data->serves && is_in_place_of_member(answer, own.membership);
+  // Revisions do not order two restores, because conclave-restore has no clock. They decide only if each side lists the other.
+  const bool is_later_rival =
+      relation == Relation::rival && has_taken_machine && (!answer.report->asker_listed || claim_of(*data, mine) != Claim::none);
+  if (relation != Relation::descendant && !is_later_rival) return std::nullopt;
+  const std::string reason = answer.name + " belongs to a cluster that was restored in its place";
+  if (has_taken_machine && answer.report->voters.size() > 1) return Rival{answer.name, revision_for_note(*data), false, reason};
+  return Rival{cluster_witness + ("of " + answer.name), revision_for_note(*data), true, reason};
+}
+
+/// A cluster that had this machine first, and still counts on it. This member has founded or restored its own beside that one.
+std::optional<Rival> earlier_cluster_in(const PeerAnswer& answer, const OwnView& own) {
+  const StateCopy& mine = own.report.copies.front();
+  const StateCopy* const data = other_history_in(answer, mine);
+  if (data == nullptr || answer.report->asker_connected || shows_replaced(mine, *data)) return std::nullopt;
+  const Relation relation = relate(*data, mine);
+  const bool serves_beside = data->serves && (relation == Relation::ancestor || relation == Relation::rival);
+  const bool is_only_voter = directory_in(own).voters == std::vector{own.self.name};
+  const bool knows_other_directory = !answer.known_incarnation.is_zero();
+  const auto stop = [&](const char* what) {
+    return Rival{answer.name, revision_for_note(*data), false,
+                 "it was " + std::string(what) + " beside the earlier cluster of " + answer.name};
+  };
+  if (!mine.restored_from.is_zero())
+    return is_only_voter && serves_beside && knows_other_directory ? std::optional(stop("restored")) : std::nullopt;
+
+  // The later of two clusters was founded without the peer, and so has never met a directory of it.
+  const auto record = std::ranges::find(own.membership.members, answer.name, &raft::Member::name);
+  const bool has_met_peer = record != own.membership.members.end() && !record->incarnation.is_zero();
+  if (has_met_peer || relation == Relation::descendant || mine.timeline.is_zero()) return std::nullopt;
+  // A recovery forgets the directories of the silent members.
+  const bool is_earlier =
+      knows_other_directory ? is_only_voter || serves_beside : is_only_voter && serves_beside && data->recovered;
+  return is_earlier ? std::optional(stop("founded")) : std::nullopt;
+}
+
+/// A restored cluster beside which this member has served is a drill, and must not hinder its next start.
+bool has_served_beside(const PeerAnswer& answer, const Sightings& seen) {
+  return seen.known && !seen.known->replaces() && std::ranges::any_of(seen.answers, [&](const PeerAnswer& other) {
+           return other.name == seen.known->witness && data_in(other) != nullptr &&
+                  is_same_history(*data_in(other), *data_in(answer));
+         });
+}
+
+}  // namespace
+
+std::optional<Rival> find_rival(const OwnView& own, const Sightings& seen) {
+  const StateCopy& mine = own.report.copies.at(0);
+  std::vector<StateCopy> copies = copies_in(seen.answers);
+  copies.insert(copies.end(), seen.backup.begin(), seen.backup.end());
+  const bool has_leader =
+      mine.serves || std::ranges::any_of(copies, [&](const StateCopy& copy) { return copy.serves && is_same_history(copy, mine); });
+  std::optional<Rival> rival;
+  bool has_successor = false;
+  const auto weigh = [&](const std::optional<Rival>& found) {
+    if (!found || (found->is_unconfirmed && has_leader)) return;
+    has_successor = true;
+    if (!found->is_unconfirmed || !seen.may_be_electing) rival = combine(rival, *found);
+  };
+  for (const StateCopy& copy : copies) weigh(successor_shown_by(copy, mine));
+  for (const PeerAnswer& answer : seen.answers) {
+    const std::optional<Rival> restored = restored_successor_in(answer, own);
+    if (restored && !(restored->is_unconfirmed && has_served_beside(answer, seen))) weigh(restored);
+    weigh(earlier_cluster_in(answer, own));
+  }
+  if (has_successor || mine.timeline.is_zero()) return rival;
+  for (const StateCopy& copy : copies)
+    if (copy.kind == StateCopy::Kind::member && !is_same_history(copy, mine) && lacks_writes_of(mine, copy))
+      return Rival{copy.holder};
+  return std::nullopt;
+}
+
+bool visitor_counts(const OwnView& own, const PeerAnswer& visitor) {
+  const StateCopy* const data = data_in(visitor);
+  if (data == nullptr) return false;
+  const StateCopy& mine = own.report.copies.at(0);
+  const Relation relation = relate(*data, mine);
+  return earlier_cluster_in(visitor, own) || relation == Relation::ancestor ||
+         (relation == Relation::rival && !shows_replaced(*data, mine));
+}
+
+bool is_quorum_behind(const OwnView& own, std::span<const PeerAnswer> answers, Index backup_end) {
+  const OwnDirectory directory = directory_in(own);
+  std::vector<StateCopy> copies = copies_in(answers);
+  copies.push_back(directory.copy);
+  std::erase_if(copies, [&](const StateCopy& copy) {
+    return copy.kind != StateCopy::Kind::member || !is_same_history(copy, directory.copy);
+  });
+  const auto can_lead = [&](const StateCopy& copy) {
+    return copy.serves || (copy.index >= backup_end && std::ranges::count(directory.voters, copy.holder) != 0);
+  };
+  const auto is_there = [&](const std::string& voter) { return std::ranges::count(copies, voter, &StateCopy::holder) != 0; };
+  return directory.copy.index < backup_end && std::ranges::none_of(copies, can_lead) &&
+         std::ranges::count_if(directory.voters, is_there) > std::ssize(directory.voters) / 2;
+}
+
+}  // namespace conclave::lifecycle

@@ -1,0 +1,174 @@
+/// How histories are related, and the table "Who serves" with both of its halves.
+#include "conclave/lifecycle_core/who_serves.hpp"
+
+#include "conclave/engine/member_id.hpp"
+#include "conclave/test/catch.hpp"
+
+namespace conclave::lifecycle {
+namespace {
+
+TimelineId spread_id(std::uint64_t number) { return TimelineId(number * 0x9e37'79b9'7f4a'7c15); }
+
+StateCopy founded_copy(std::uint64_t number) {
+  return {.cluster = ClusterId(number),
+          .timeline = spread_id(number),
+          .term = Term(1),
+          .index = Index(9),
+          .open = true,
+          .serves = true};
+}
+
+/// Its revisions begin at a thousand times `number`.
+StateCopy branched_copy(const StateCopy& parent, std::uint64_t number, Claim how) {
+  StateCopy copy = founded_copy(number);
+  copy.recovered = how == Claim::recovery;
+  copy.timeline = (copy.recovered ? recovered_timeline_id : restored_timeline_id)(parent.timeline, copy.timeline);
+  copy.parent = parent.timeline;
+  copy.parent_cluster = parent.cluster;
+  copy.restored_from = Revision(5);
+  copy.branch = {Term(1), Index(9), Revision(1000 * number)};
+  return copy;
+}
+
+/// One member of a cluster. Each digit of `voters` is a machine, and the first is this member's.
+OwnView member_among(const StateCopy& copy, std::string_view voters) {
+  std::vector<ListedMember> list;
+  for (const char digit : voters) list.push_back({std::string("n") + digit, std::string("host:") + digit});
+  OwnView view{{list.front().name, "token"}, {.copies = {copy}}, engine::founding_membership("token", list).value()};
+  for (raft::Member& member : view.membership.members) member.incarnation = Incarnation(copy.timeline.value());
+  return view;
+}
+
+OwnView leaderless(OwnView view) {
+  view.report.copies.front().serves = false;
+  return view;
+}
+
+PeerAnswer answer_to(const OwnView& asker, const OwnView& peer) {
+  PeerAnswer answer{.name = peer.self.name, .report = peering::report_to(asker.self.id(), peer.membership, false, false)};
+  answer.report->copies = peer.report.copies;
+  if (answer.report->asker_listed) answer.known_incarnation = peer.membership.members.front().incarnation;
+  return answer;
+}
+
+/// `waits`: until it finds a leader of its own timeline.
+enum class Fate : std::uint8_t { serves, alarm, waits, stops };
+
+Fate fate_by(const OwnView& own, const Sightings& seen) {
+  std::optional<Rival> rival = find_rival(own, seen);
+  if (!rival) return Fate::serves;
+  rival->reason.clear();
+  CHECK(decode_rival(encode_rival(rival)).value() == rival);
+  return !rival->replaces() ? Fate::alarm : rival->is_unconfirmed ? Fate::waits : Fate::stops;
+}
+
+Fate fate_beside(const OwnView& own, const OwnView& peer) { return fate_by(own, {std::vector{answer_to(own, peer)}}); }
+
+/// Whether only `loser` stops when the two meet.
+bool prevails(const OwnView& winner, const OwnView& loser) {
+  return fate_beside(winner, loser) <= Fate::alarm && fate_beside(loser, winner) == Fate::stops;
+}
+
+}  // namespace
+
+TEST_CASE("histories are related through any restores and recoveries, and only recoveries give the stronger claim") {
+  const StateCopy first = founded_copy(1);
+  const Claim one = GENERATE(Claim::restore, Claim::recovery);
+  const Claim two = GENERATE(Claim::restore, Claim::recovery);
+  const StateCopy child = branched_copy(first, 2, one);
+  const StateCopy grandchild = branched_copy(child, 3, two);
+  const StateCopy sibling = branched_copy(first, 4, two);
+  const StateCopy stranger = branched_copy(founded_copy(5), 6, two);
+  CHECK(relate(grandchild, first) == Relation::descendant);
+  CHECK(relate(first, grandchild) == Relation::ancestor);
+  CHECK(relate(sibling, grandchild) == Relation::rival);
+  CHECK(relate(stranger, child) == Relation::unrelated);
+  CHECK(claim_of(grandchild, first) == std::min(one, two));
+  CHECK(claim_of(sibling, child) == two);
+  for (const StateCopy& left : {first, child, grandchild, sibling, stranger})
+    for (const StateCopy& right : {first, child, grandchild, sibling, stranger})
+      CHECK(std::min(claim_of(left, right), claim_of(right, left)) == Claim::none);
+
+  CHECK(relate(first, first) == Relation::same);
+  CHECK(relate(StateCopy{.cluster = first.cluster, .term = Term(2), .index = Index(8)}, first) == Relation::ahead);
+  CHECK(relate(StateCopy{.cluster = first.cluster, .index = Index(8)}, first) == Relation::behind);
+}
+
+TEST_CASE("when two related sides serve and meet, one stops") {
+  const StateCopy first = founded_copy(1);
+  const OwnView old = member_among(first, "213");
+  const StateCopy recovered = branched_copy(first, 3, Claim::recovery);
+  const StateCopy restored = branched_copy(first, 4, Claim::restore);
+  CHECK(prevails(member_among(recovered, "1"), old));
+  CHECK(prevails(member_among(branched_copy(first, 5, Claim::recovery), "2"), member_among(recovered, "1")));
+  CHECK(prevails(member_among(restored, "145"), old));
+  CHECK(prevails(member_among(branched_copy(restored, 5, Claim::recovery), "14"), old));
+  CHECK(prevails(member_among(branched_copy(first, 2, Claim::restore), "145"), member_among(restored, "213")));
+  CHECK(prevails(old, member_among(restored, "1")));
+
+  StateCopy refounded = founded_copy(7);
+  CHECK(prevails(leaderless(old), member_among(refounded, "1")));
+  refounded.cluster = first.cluster;
+  CHECK(prevails(old, member_among(refounded, "145")));
+  CHECK(prevails(member_among(recovered, "2"), member_among(refounded, "1")));
+  CHECK(fate_beside(member_among(refounded, "145"), leaderless(old)) == Fate::alarm);
+}
+
+TEST_CASE("no drill and no unrelated cluster stops a quorum") {
+  const StateCopy production = branched_copy(founded_copy(1), 2, Claim::recovery);
+  const OwnView own = member_among(production, "145");
+  const OwnView drill = member_among(branched_copy(production, 3, Claim::restore), "23");
+  CHECK(fate_beside(own, drill) == Fate::alarm);
+  CHECK_FALSE(visitor_counts(own, answer_to(own, drill)));
+  CHECK_FALSE(visitor_counts(own, answer_to(own, member_among(branched_copy(production, 3, Claim::recovery), "2"))));
+  const OwnView stranger = member_among(branched_copy(founded_copy(8), 9, Claim::recovery), "45");
+  CHECK(fate_beside(own, stranger) == Fate::alarm);
+  CHECK(fate_beside(leaderless(own), stranger) == Fate::alarm);
+
+  SECTION("a member without a leader waits, unless it is electing one or has served beside that cluster") {
+    const std::vector answers{answer_to(own, drill)};
+    CHECK(fate_by(leaderless(own), {answers}) == Fate::waits);
+    CHECK(fate_by(leaderless(own), {.answers = answers, .may_be_electing = true}) == Fate::serves);
+    CHECK(fate_by(leaderless(own), {.answers = answers, .known = Rival{"n2"}}) == Fate::alarm);
+  }
+}
+
+TEST_CASE("what only a backup has shown does not count beside a leader, and any member's copy confirms it") {
+  const OwnView own = member_among(founded_copy(1), "123");
+  const StateCopy recovered = branched_copy(founded_copy(1), 2, Claim::recovery);
+  std::vector backup{recovered};
+  backup.front().kind = StateCopy::Kind::backup;
+  OwnView peer = member_among(founded_copy(1), "213");
+  CHECK(fate_by(own, {.backup = backup}) == Fate::serves);
+  CHECK(fate_by(leaderless(own), {.backup = backup}) == Fate::waits);
+  CHECK(fate_by(leaderless(own), {std::vector{answer_to(own, peer)}, backup}) == Fate::serves);
+  CHECK(fate_by(leaderless(own), {std::vector{answer_to(own, member_among(recovered, "3"))}, backup}) == Fate::stops);
+  backup.front().recovered = false;
+  CHECK(fate_by(leaderless(own), {.backup = backup}) == Fate::serves);
+
+  peer = leaderless(peer);
+  StateCopy& informed = peer.report.copies.front();
+  informed.successor_revision = Revision(2000);
+  CHECK(fate_beside(own, peer) == Fate::stops);
+  CHECK(fate_beside(member_among({.cluster = informed.cluster}, "123"), peer) == Fate::serves);
+  informed.successor_is_unconfirmed = true;
+  CHECK(fate_beside(own, peer) == Fate::serves);
+  CHECK(fate_beside(leaderless(own), peer) == Fate::waits);
+
+  informed = recovered;  // version 0.3 has given this successor up
+  informed.kind = StateCopy::Kind::set_aside;
+  informed.branch = {};
+  CHECK(fate_beside(leaderless(own), peer) == Fate::serves);
+}
+
+TEST_CASE("a quorum waits if the backup is ahead of all its logs") {
+  const OwnView own = leaderless(member_among(founded_copy(1), "123"));
+  std::vector answers{answer_to(own, leaderless(member_among(founded_copy(1), "213")))};
+  CHECK(is_quorum_behind(own, answers, Index(10)));
+  CHECK_FALSE(is_quorum_behind(own, answers, Index(9)));
+  CHECK_FALSE(is_quorum_behind(own, {}, Index(10)));
+  answers.front().report->copies.front().index = Index(10);
+  CHECK_FALSE(is_quorum_behind(own, answers, Index(10)));
+}
+
+}  // namespace conclave::lifecycle
