@@ -239,6 +239,7 @@ void Engine::Parts::leader_changed() {
   }
   // A leader that has lost its quorum may never hear of the next one. Clients whose requests wait here begin to look elsewhere.
   if (was_leader && !leader && context.core.term() == known_term) watches.tell_leader(true);
+  if (leader) announce_if_new(*leader);
   known_leader = leader;
   known_term = context.core.term();
   was_leader = leads;
@@ -249,6 +250,16 @@ void Engine::Parts::leader_changed() {
   version.on_leader_changed();
   leadership.on_leader_changed();
   members.on_leader_changed();
+}
+
+/// An idle client may lack the address of a new member, and the members that it knows may be removed next. Other leaders are not
+/// announced, because all idle clients would move to them at once.
+void Engine::Parts::announce_if_new(MemberId leader) {
+  if (known_to_clients.empty()) {
+    for (const raft::Member& member : context.core.membership().members) known_to_clients.insert(member.id);
+  } else if (known_to_clients.insert(leader).second) {
+    watches.tell_leader(true);
+  }
 }
 
 /// A member without a leader for an election timeout says so, and says when there is one again.

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <deque>
+#include <set>
 #include <vector>
 
 #include "access/accounts.hpp"
@@ -61,6 +62,7 @@ struct Engine::Parts {
   void link_to_members();
   void allow_on_disk();
   void leader_changed();
+  void announce_if_new(MemberId leader);
   void watch_for_silence();
   void watch_for_stalls();
   void tick_lag_grace();
@@ -144,6 +146,7 @@ struct Engine::Parts {
   Instant next_tick;
   Instant last_run;
   std::optional<MemberId> known_leader;
+  std::set<MemberId> known_to_clients;  ///< the members under the first leader, and the leaders that were announced since
   bool was_leader = false;
   Term known_term;
 };

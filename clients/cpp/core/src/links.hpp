@@ -69,6 +69,10 @@ class Links {
     return main_ && !leader_.is_zero() && leader_ != main_->member && !addresses_.contains(leader_);
   }
 
+  /// The last member list named only the serving member, so nobody else could name its successor.
+  [[nodiscard]] bool knows_no_other_member() const { return main_ && addresses_.size() == 1 && addresses_.contains(main_->member); }
+  [[nodiscard]] MemberId leader() const { return leader_; }
+
   /// The link that requests go over; nothing while there is none.
   [[nodiscard]] std::optional<LinkId> serving() const;
   /// The link that served before and still answers.

@@ -60,6 +60,7 @@ Duration SessionCore::Parts::next_members_interval() {
     leader_address_missing_since.reset();
     return usual;
   }
+  if (links.leader() != members_requested_under) return {};  // the serving member may be removed right after its handover
   if (!leader_address_missing_since) leader_address_missing_since = shared.now;
   return std::clamp<Duration>(members_requested_at - *leader_address_missing_since, first_refresh_interval, usual);
 }
@@ -128,8 +129,10 @@ bool SessionCore::Parts::awaits(LinkId link) const {
 /// Moves away from a member that cannot serve requests at the moment.
 void SessionCore::Parts::leave(LinkId link, const Error& why) {
   if (links.serving() != link) return;  // that is done already
+  const bool needs_members = shared.options.follow_leader && (links.lacks_leader_address() || links.knows_no_other_member());
   links.abandon(why);
   follow_link_news();
+  if (needs_members && links.retired() == link) request_members(link);  // a member answers that without a leader
 }
 
 bool SessionCore::Parts::log_in(LinkId link) {
@@ -203,6 +206,7 @@ void SessionCore::Parts::renew_leases(std::optional<LinkId> link) {
 void SessionCore::Parts::request_members(LinkId link) {
   members_requested = link;
   members_requested_at = shared.now;
+  members_requested_under = links.leader();
   const std::uint64_t wire_id = shared.next_wire_id();
   internal_requests[wire_id] = {InternalRequest::Kind::members, link, {}, shared.now};
   shared.act(Send{link, shared.encoder.ask(wire_id, Ask{Ask::MemberList{}})});

@@ -73,6 +73,7 @@ struct SessionCore::Parts {
   std::map<std::uint64_t, InternalRequest> internal_requests;
   LinkId members_requested;  ///< the link over which the member list was requested
   Instant members_requested_at{};
+  MemberId members_requested_under;  ///< the leader at that time
   std::optional<Instant> leader_address_missing_since;
   bool replacement_reported = false;
   bool refusal_reported = false;  ///< of a login

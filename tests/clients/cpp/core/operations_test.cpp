@@ -249,6 +249,27 @@ TEST_CASE("a client soon asks again for the address of a leader that had not pub
   CHECK(bench.connects.back() == "leader:9");
 }
 
+TEST_CASE("a client learns the successor of its only member, however recent its member list is") {
+  SessionOptions options;
+  options.endpoints = {"a:1"};
+  Bench bench(options);
+  bench.hello();
+  bench.answer_members(bench.last("members").id, {{1, "a:1"}});
+  SECTION("the member names the new leader") {
+    bench.leader = 2;
+    bench.say_leader();
+  }
+  SECTION("the member turns the client away") {
+    bench.leader = GENERATE(0U, 2U);
+    bench.put("a");
+    bench.answer_refused(bench.last("open").id, Errc::no_leader);
+  }
+  REQUIRE(bench.count("members") == 2);
+  bench.over(bench.last("members").link, [&] { bench.answer_members(bench.last("members").id, {{2, "successor:2"}}); });
+  bench.run(seconds(1));
+  CHECK(std::ranges::count(bench.connects, "successor:2") > 0);
+}
+
 TEST_CASE("a client asks ever less often for the address of a leader that has none") {
   Bench bench;
   bench.answers_pings = true;
