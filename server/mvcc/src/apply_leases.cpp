@@ -7,6 +7,7 @@
 #include "conclave/base/rare_branch.hpp"
 #include "mutants.hpp"
 #include "rules.hpp"
+#include "state_hash.hpp"
 #include "validate.hpp"
 
 namespace conclave::mvcc {
@@ -27,7 +28,7 @@ Result<ResponseBody> ApplyRun::body(const LeaseGrant& grant) {
   }
   if (!has_room()) return no_lease_without_room();
   LeaseRow row;
-  row.id = grant.id.is_zero() ? free_lease_id() : grant.id;
+  row.id = grant.id.is_zero() ? free_lease_id(0) : grant.id;
   row.ttl = grant.ttl;
   row.deadline = deadline_after(grant.ttl);
   row.owner = grant.owner;
@@ -68,8 +69,7 @@ Result<ResponseBody> ApplyRun::body(const SessionOpen& open) {
   if (auto valid = validate_lease(open.ttl, limits.lease_ttl_max, open.owner, open.note, limits); !valid.has_value())
     return fail(valid.error());
   if (open.nonce != 0) {
-    const auto known = state_.sessions.opened_with(open.nonce);
-    if (known && state_.leases.alive(*known, state_.meta.stamp)) {
+    if (const auto known = living_session(open.nonce)) {
       if (!may_use_session(state_.leases.find(*known)->row()))
         return fail(Errc::permission_denied, "another user has opened a session with this nonce");
       // The client counts its own deadline from the repeat that was answered, so the server must count from there too.
@@ -82,7 +82,7 @@ Result<ResponseBody> ApplyRun::body(const SessionOpen& open) {
   // Who deletes to make room needs a session for it.
   if (!has_room() && state_.sessions.size() >= limits.sessions_without_room) return no_lease_without_room();
   LeaseRow row;
-  row.id = free_lease_id();
+  row.id = free_lease_id(open.nonce);
   row.ttl = open.ttl;
   row.deadline = deadline_after(open.ttl);
   row.owner = open.owner;
@@ -131,9 +131,27 @@ Result<void> ApplyRun::room_for_lease() const {
               "there are " + std::to_string(state_.leases.size()) + " leases; the limit is " + std::to_string(limit));
 }
 
-LeaseId ApplyRun::free_lease_id() const {
-  // Index and position never come again, so no counter is stored; a client may have chosen the same number for a lease of its own.
+/// A dead session stays until its expiry is applied, so a nonce may have several.
+std::optional<LeaseId> ApplyRun::living_session(std::uint64_t nonce) const {
+  for (const LeaseId id : state_.sessions.opened_with(nonce)) {
+    if (state_.leases.alive(id, state_.meta.stamp)) return id;
+    if (state_.meta.machine_version < rules::random_lease_ids) break;  // under those rules only the highest id counts
+  }
+  return std::nullopt;
+}
+
+LeaseId ApplyRun::free_lease_id(std::uint64_t nonce) const {
   LeaseId id((index_.value() << 16U) | (position_ & 0xffffU));
+  if (state_.meta.machine_version >= rules::random_lease_ids) {
+    // All members must compute the same id, so the randomness comes from the entry: a member numbers its requests from a random
+    // start in each run. The client's nonce or session differs even if the member's memory was rolled back too.
+    Digest digest(id.value());
+    digest.add(envelope_.origin_request).add(nonce).add(envelope_.session.value());
+    // These ids lie above those of the older rules, and are exact as JavaScript numbers.
+    constexpr std::uint64_t first_id = std::uint64_t{1} << 52U;
+    id = LeaseId(first_id + digest.value() % first_id);
+  }
+  // A client may have chosen the same number for a lease of its own.
   while (id.is_zero() || state_.leases.find(id) != nullptr) id = id.next();
   return id;
 }

@@ -129,12 +129,12 @@ Limits ApplyRun::limits_in_force() const {
   limits.keys_changed_max = limits.lease_keys_max = std::numeric_limits<std::size_t>::max();
   limits.keys_scanned_max += 4 * state_.kv.keys().size();
   // A client that takes only one frame is better refused than left without the result.
-  if (is_streamed_) limits.response_bytes_max = limits.streamed_bytes_max;
+  if (envelope_.is_streamed()) limits.response_bytes_max = limits.streamed_bytes_max;
   return limits;
 }
 
 Response ApplyRun::execute(const Command& command) {
-  is_streamed_ = command.envelope.is_streamed();
+  envelope_ = command.envelope;
   if (auto may = check_access(command); !may.has_value()) return {state_.meta.revision, refused(may.error())};
   if (auto valid = validate(command.guards, state_.config.limits); !valid.has_value()) {
     return {state_.meta.revision, refused(valid.error())};

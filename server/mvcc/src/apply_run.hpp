@@ -1,5 +1,6 @@
 #pragma once
 
+#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -51,7 +52,8 @@ class ApplyRun {
   [[nodiscard]] Unexpected no_lease_without_room();
   void raise_version(MachineVersion version);
   [[nodiscard]] Result<void> room_for_lease() const;
-  [[nodiscard]] LeaseId free_lease_id() const;
+  [[nodiscard]] LeaseId free_lease_id(std::uint64_t nonce) const;
+  [[nodiscard]] std::optional<LeaseId> living_session(std::uint64_t nonce) const;
   [[nodiscard]] ClusterTime deadline_after(milliseconds ttl) const;
   void renew(LeaseId id, milliseconds ttl);
   [[nodiscard]] Result<void> add_lease(LeaseRow row);
@@ -65,7 +67,7 @@ class ApplyRun {
   Term term_;
   std::uint64_t position_ = 0;  // of the command in the batch
   std::uint64_t quota_bytes_ = 0;
-  bool is_streamed_ = false;        // the command that is executed
+  Envelope envelope_;               // of the command that is executed
   const Rights* rights_ = nullptr;  // of whose command it is; null: access control is off
   ByteView user_;                   // who sent the command, also while access control is off
   std::vector<LeaseId> leases_changed_;

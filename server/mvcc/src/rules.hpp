@@ -24,5 +24,7 @@ inline constexpr milliseconds long_lease_ttl_max = seconds(9'000'000'000);
 inline constexpr MachineVersion users_in_history{4};
 /// A lease or session that a known user obtains while access control is off belongs to that user. Until then it belonged to nobody.
 inline constexpr MachineVersion lease_owner_while_off{5};
+/// The ids of leases and sessions look random. Until then they came from the log index, which a rollback of the disks takes back.
+inline constexpr MachineVersion random_lease_ids{7};
 
 }  // namespace conclave::mvcc::rules

@@ -10,10 +10,7 @@ namespace conclave::mvcc {
 void SessionTable::open(LeaseId id, std::uint64_t nonce) {
   const bool added = sessions_.try_emplace(id).second;
   CONCLAVE_ASSERT(added);
-  if (nonce == 0) return;
-  // Ids grow, so that rows restored in any order end in the same map as the openings made one after the other.
-  LeaseId& newest = by_nonce_[nonce];
-  newest = std::max(newest, id);
+  if (nonce != 0) by_nonce_.emplace(nonce, id);
 }
 
 SessionTable::Session& SessionTable::existing(LeaseId id) {
@@ -29,15 +26,16 @@ std::vector<RequestSeq> SessionTable::close(LeaseId id, std::uint64_t nonce) {
     digest_ -= digest_of(id, sequence, *outcome, texts_);
   }
   sessions_.erase(id);
-  const auto named = by_nonce_.find(nonce);
-  if (named != by_nonce_.end() && named->second == id) by_nonce_.erase(named);
+  by_nonce_.erase(std::pair(nonce, id));
   return gone;
 }
 
-std::optional<LeaseId> SessionTable::opened_with(std::uint64_t nonce) const {
-  const auto found = by_nonce_.find(nonce);
-  if (found == by_nonce_.end()) return std::nullopt;
-  return found->second;
+std::vector<LeaseId> SessionTable::opened_with(std::uint64_t nonce) const {
+  std::vector<LeaseId> ids;
+  for (auto next = by_nonce_.lower_bound(std::pair(nonce, LeaseId())); next != by_nonce_.end() && next->first == nonce; ++next)
+    ids.push_back(next->second);
+  std::ranges::reverse(ids);
+  return ids;
 }
 
 ResponsePtr SessionTable::outcome(LeaseId id, RequestSeq sequence) const {

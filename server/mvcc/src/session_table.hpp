@@ -2,10 +2,11 @@
 
 #include <cstdint>
 #include <functional>
-#include <optional>
+#include <utility>
 #include <vector>
 
 #include "absl/container/btree_map.h"
+#include "absl/container/btree_set.h"
 #include "conclave/mvcc/state_row.hpp"
 #include "state_hash.hpp"
 
@@ -19,8 +20,8 @@ class SessionTable {
   void open(LeaseId id, std::uint64_t nonce);
   /// Forgets the session; returns the sequences whose outcomes went with it, ascending.
   std::vector<RequestSeq> close(LeaseId id, std::uint64_t nonce);
-  /// The newest session opened with this nonce that is still there.
-  [[nodiscard]] std::optional<LeaseId> opened_with(std::uint64_t nonce) const;
+  /// The sessions opened with this nonce that are still there, by descending id.
+  [[nodiscard]] std::vector<LeaseId> opened_with(std::uint64_t nonce) const;
 
   /// Null: no outcome is remembered.
   [[nodiscard]] ResponsePtr outcome(LeaseId id, RequestSeq sequence) const;
@@ -55,7 +56,7 @@ class SessionTable {
   void forget(LeaseId id, Session& session, RequestSeq sequence, const Response& outcome);
 
   absl::btree_map<LeaseId, Session> sessions_;
-  absl::btree_map<std::uint64_t, LeaseId> by_nonce_;
+  absl::btree_set<std::pair<std::uint64_t, LeaseId>> by_nonce_;
   Texts texts_ = Texts::count;
   std::uint64_t digest_ = 0;  // sum over the outcomes
 };

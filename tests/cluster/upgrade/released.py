@@ -19,7 +19,7 @@ from model import ALL_KEYS, DEFAULT_SETTINGS
 from round import INITIAL_CLUSTER, MEMBERS, Round
 
 OLD, NEW = (str(pathlib.Path(folder).resolve()) for folder in sys.argv[1:3])
-OLD_MACHINE_VERSION, NEW_MACHINE_VERSION = 4, 6
+OLD_MACHINE_VERSION, NEW_MACHINE_VERSION = 4, 7
 
 
 def repeat_after_old_hole(case):

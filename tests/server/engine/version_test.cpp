@@ -92,6 +92,18 @@ TEST_CASE("the first write does not wait long for a member that does not come, a
   CHECK((*bench)[leader].engine->machine().meta().machine_version == MachineVersion(1));
 }
 
+TEST_CASE("the version does not rise at once when the last older member is removed, because it may join again") {
+  const auto bench = two_of_three();
+  arrives(*bench, MachineVersion(6));
+  const std::size_t leader = bench->elect();
+  bench->run(seconds(2));
+  bench->remove(leader, "n3");
+  bench->run(seconds(10));
+  CHECK((*bench)[leader].engine->machine().meta().machine_version == MachineVersion(6));
+  bench->run(seconds(30));
+  CHECK((*bench)[leader].engine->machine().meta().machine_version == mvcc::machine_version_max);
+}
+
 TEST_CASE("the version rises when the last member has a newer program, and revisions go on") {
   const auto bench = two_of_three();
   const std::size_t leader = bench->elect();

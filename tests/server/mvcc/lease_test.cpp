@@ -51,6 +51,37 @@ TEST_CASE("a lease granted without an id gets one that was never used") {
   CHECK(world.grant() == next.next());
 }
 
+TEST_CASE("from machine version 7 on, a log index that comes again gives other ids") {
+  const auto ids_of_run = [](std::uint64_t version, std::uint64_t request) {
+    World world;
+    world.run(SetMachineVersion{MachineVersion(version)});
+    Envelope envelope;
+    envelope.origin_request = request;
+    const Response lease = world.run(Command{envelope, {}, LeaseGrant{{}, milliseconds(5'000), {}, {}}});
+    const Response session = world.run(Command{envelope, {}, SessionOpen{0, milliseconds(5'000), {}, {}}});
+    return std::vector{as<LeaseGranted>(lease).id.value(), as<SessionOpened>(session).id.value()};
+  };
+  std::set<std::uint64_t> seen;
+  for (std::uint64_t request = 0; request < 20; ++request) {
+    CHECK(ids_of_run(6, request) == std::vector<std::uint64_t>{2U << 16U, 3U << 16U});
+    for (const std::uint64_t id : ids_of_run(7, request)) {
+      CHECK(seen.insert(id).second);
+      CHECK(id >> 52U == 1);
+    }
+  }
+}
+
+TEST_CASE("a repeated opening finds its session among dead ones of the same nonce, whatever their ids") {
+  World world;
+  world.run(SetMachineVersion{machine_version_max});
+  for (int round = 0; round < 20; ++round) {
+    const LeaseId session = world.open(5);
+    CHECK(world.open(5) == session);
+    world.advance(milliseconds(11'000));
+  }
+  CHECK(world.replays());
+}
+
 TEST_CASE("leases granted in one batch get different ids") {
   World world;
   const Command grant{{}, {}, LeaseGrant{{}, milliseconds(5'000), {}, {}}};

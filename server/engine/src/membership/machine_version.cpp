@@ -1,6 +1,7 @@
 #include "machine_version.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include "access/root_setup.hpp"
 #include "mutants.hpp"
@@ -13,7 +14,12 @@ void VersionRaiser::on_leader_changed() {
 }
 
 void VersionRaiser::raise() {
-  if (!may_rise()) return;
+  // From version 6 on, a member that has lost its disk removes itself and joins again. If it runs the last older program, the
+  // version must not rise between these two steps.
+  constexpr MachineVersion rejoins_since{6};
+  const std::size_t count = context_.core.membership().members.size();
+  if (count < std::exchange(member_count_, count) && reached() >= rejoins_since) not_before_ = context_.now + seconds(30);
+  if (!may_rise() || context_.now < not_before_) return;
   const auto all = version_of_all();
   if (all && *all > reached() && proposals_.propose_ahead({context_.ports.batches.set_machine_version(*all)})) proposed_ = *all;
 }

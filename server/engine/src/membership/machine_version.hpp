@@ -31,6 +31,8 @@ class VersionRaiser {
   Proposals& proposals_;
   MachineVersion proposed_;  // in this leadership; zero: none
   Instant leader_since_{};
+  std::size_t member_count_ = 0;  // in the last pass
+  Instant not_before_{};
 };
 
 /// The names of the members that have not reported their version, with commas. The version does not rise while there is one.

@@ -19,8 +19,8 @@ Served<api::WriteResponse> write_once(RecipeCall& call, const api::WriteId& id, 
 
 }  // namespace
 
-/// A session's number comes from the log index, which a restore takes back. So its name also has the timeline: otherwise a caller
-/// could get the result of somebody else's write.
+/// Before machine version 7, a session's number comes from the log index, which a restore takes back. So its name also has the
+/// timeline: otherwise a caller could get the result of somebody else's write.
 void open_session(const CallContext& context, const api::OpenSessionRequest& request, const CallerPtr& caller) {
   Identity identity = caller->identity();
   identity.guards = RequestGuards();

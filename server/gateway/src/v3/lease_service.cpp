@@ -50,8 +50,8 @@ void lease_grant(const CallContext& context, const RequestPtr<etcdserverpb::Leas
   const mvcc::Limits& limits = context.settings.limits;
   if (request->ttl() > ttl_max) return caller->refuse({Code::out_of_range, "etcdserver: too large lease TTL"});
   mvcc::LeaseGrant grant;
-  // The machine's ids come from the log index, which a restore takes back, and etcd's clients do not notice a restore: they would
-  // renew somebody else's lease. These ids are exact as JavaScript numbers.
+  // Before machine version 7, ids come from the log index, which a restore takes back, and etcd's clients do not notice a restore:
+  // they would renew somebody else's lease. These ids are exact as JavaScript numbers.
   constexpr std::uint64_t random_ids = std::uint64_t{1} << 52U;
   grant.id = request->id() != 0 ? lease_id(request->id()) : LeaseId(random_ids + context.prng.below(random_ids));
   grant.ttl = std::max<milliseconds>(seconds(std::max<std::int64_t>(request->ttl(), 0)), limits.lease_ttl_min);

@@ -17,7 +17,7 @@
 namespace conclave::mvcc {
 
 /// The newest rules this code knows. Batches above it must not be applied (the member stops).
-inline constexpr MachineVersion machine_version_max{6};
+inline constexpr MachineVersion machine_version_max{7};
 /// From here on apply keeps the quota that comes with a batch.
 inline constexpr MachineVersion quota_in_apply{2};
 /// From here on a command may change any number of keys, and the history of a revision may take several rows.
