@@ -23,6 +23,8 @@ type attempt struct {
 	isFirst   bool
 	limit     time.Duration // for a response that needs no wait
 	makeRoom  func()        // lets another request through the gate
+	seen      uint64        // the highest revision that the client knew before this attempt
+	seenIn    *scope        // the timeline of that revision
 
 	quiet    *time.Timer // limits how long a dead connection can hide that the caller's turn has come
 	answered context.CancelFunc
@@ -152,6 +154,7 @@ func (a *attempt) exchange(post *http.Request, response any, connected func()) *
 		problem.Status = reply.StatusCode
 		return problem.failure()
 	}
+	a.noteRevision(revisionOfBody(body))
 	if response == nil {
 		response = &struct{}{}
 	}

@@ -63,9 +63,10 @@ func (l lineage) succeeds(earlier lineage) bool {
 
 // timelines decides which cluster the client uses, by the rule in docs/concepts/timelines.md.
 type timelines struct {
-	own    lineage
-	left   []lineage
-	failed map[int]lineage // the endpoints that have failed since the last success, with the other cluster that answered there
+	own      lineage
+	left     []lineage
+	replaced []lineage       // those of left after which the client has used a restored or recovered cluster
+	failed   map[int]lineage // the endpoints that have failed since the last success, with the other cluster that answered there
 }
 
 func (h *timelines) learn(own lineage) {
@@ -81,9 +82,28 @@ func (h *timelines) learn(own lineage) {
 	}
 }
 
+func (h *timelines) moveTo(next lineage) {
+	left := []lineage{h.own}
+	for _, earlier := range h.left {
+		if !earlier.is(next) {
+			left = append(left, earlier)
+		}
+	}
+	h.own, h.left, h.failed = next, left, map[int]lineage{}
+	// A cluster that began empty may be an accident, as when a founder has lost its disk. It replaces nothing for good.
+	if next.firstRevision != 1 {
+		h.replaced = left
+	}
+}
+
 func (h *timelines) isEarlier(other lineage) bool {
 	for _, left := range h.left {
-		if left.is(other) || left.succeeds(other) {
+		if left.succeeds(other) {
+			return true
+		}
+	}
+	for _, replaced := range h.replaced {
+		if replaced.is(other) {
 			return true
 		}
 	}
@@ -135,8 +155,8 @@ func (t *transport) admit(member int, from lineage, succeeded bool) (*scope, err
 		return nil, fmt.Errorf("expected %v, but the member belongs to %v; restart the program if that is the right cluster", h.own, from)
 	}
 	t.timeline.end(fmt.Errorf("%w: the cluster was restored or replaced (it changed from %v to %v)", ErrLost, h.own, from))
-	*h = timelines{own: from, left: append(h.left, h.own), failed: map[int]lineage{}}
-	t.timeline, t.current = newScope(), member
+	h.moveTo(from)
+	t.timeline, t.revision, t.current = newScope(), 0, member
 	for i, links := range t.links { // old members may still serve streams
 		t.links[i][forCalls] = t.newLink(i)
 		links[forCalls].close()

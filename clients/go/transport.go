@@ -16,6 +16,7 @@ const (
 	recipes      = "/recipes/v1/"
 	loginPath    = "/v3/auth/authenticate"
 	renewalPath  = "/v3/lease/keepalive"
+	checkPath    = "/v3/lease/timetolive"
 	sessionPath  = recipes + "session/open"
 	anonymous    = "-"              // stands for the token until access control is turned on
 	attemptMax   = 2 * time.Second  // until a response counts as late
@@ -80,11 +81,13 @@ type transport struct {
 	opening gate // guards session
 	session *session
 
-	mu        sync.Mutex
-	current   int
-	links     [][2]*link // by member, then forCalls or forRenewals
-	timelines timelines
-	timeline  *scope // ends when the client moves to another timeline
+	mu             sync.Mutex
+	current        int
+	links          [][2]*link // by member, then forCalls or forRenewals
+	timelines      timelines
+	timeline       *scope // ends when the client moves to another timeline, or finds its own rolled back
+	revision       uint64 // the highest that a response has named within that scope
+	checksRevision bool
 }
 
 type gateKind struct{ http1, lasting bool }
@@ -144,6 +147,7 @@ func (t *transport) begin(ctx context.Context, r *request, isFirst bool) *attemp
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	a.transport, a.link, a.calls = t, t.links[t.current][purpose], t.links[t.current][forCalls]
+	a.seen, a.seenIn = t.revision, t.timeline
 	return a
 }
 

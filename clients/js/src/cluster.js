@@ -4,6 +4,7 @@ import { toJson } from "./arguments.js";
 import { AttemptError, ConclaveError, hasCode, hasFault, messageOf } from "./errors.js";
 import { Gate } from "./gate.js";
 import { Member } from "./member.js";
+import { RollbackDetector } from "./rollback.js";
 import { Scope } from "./scope.js";
 import { Timelines } from "./timelines.js";
 import { Writes } from "./writes.js";
@@ -57,6 +58,7 @@ export class Cluster {
   /** @type {Promise<string> | undefined} */
   #token;
   #writes = new Writes(this);
+  #rollbacks = new RollbackDetector(this);
   #requestsMax = HTTP1_REQUESTS;
   #calls = new Gate(() => this.#requestsMax);
   #newWaits = new Gate(() => this.#requestsMax);
@@ -251,8 +253,10 @@ export class Cluster {
       if (result) onResult?.(result);
     };
     try {
+      const noteRevision = this.#rollbacks.beforeRequest(path);
       const response = await member.send(link, { path, json, headers, scope, onSent }, onResult && onLine);
       this.#noteSuccess(member);
+      noteRevision(response);
       return response;
     } finally {
       scope.end();

@@ -49,10 +49,14 @@ export class Timelines {
   #lastHeader = "";
   /** @type {Lineage[]} */
   #left = [];
+  /** @type {Lineage[]} Those of #left after which the client has used a restored or recovered cluster. */
+  #replaced = [];
   /** @type {Map<URL, Lineage>} The endpoints that have failed since the last success, with the other cluster that answered there. */
   #failed = new Map();
   /** Ends with the timeline. Its replacement has the old leases, with holds that were released since, and without the latest ones. */
   scope = new Scope();
+  /** The highest that a response has named within that scope. */
+  revision = 0n;
 
   /** @param {number} endpoints @param {(endpoint: URL) => void} onMove Gets the endpoint at which a replacement has answered. */
   constructor(endpoints, onMove) {
@@ -88,21 +92,29 @@ export class Timelines {
       return undefined;
     }
     this.#failed.set(endpoint, from);
-    if ([own, ...this.#left].some((known) => known.is(from) || known.succeeds(from)))
+    if (this.#replaced.some((known) => known.is(from)) || [own, ...this.#left].some((known) => known.succeeds(from)))
       return `${from} was replaced, and a running client never returns to it`;
     // `recover --keep` may continue a timeline that the client has left.
     const isSuccessor = from.succeeds(own) || this.#left.some((left) => from.succeeds(left) && from.beginsAfter(own));
     const hasJumped = revision > this.#highestRevision + REVISION_JUMP;
     if (!isSuccessor && !hasJumped && !this.#hasMostEndpoints(from))
       return `expected ${own}, but the member belongs to ${from}; restart the program if that is the right cluster`;
-    this.#left.push(own);
+    this.#left = [own, ...this.#left.filter((left) => !left.is(from))];
+    // A cluster that began empty may be an accident, as when a founder has lost its disk. It replaces nothing for good.
+    if (from.firstRevision !== 1n) this.#replaced = this.#left;
     this.#own = from;
     this.#highestRevision = Math.max(revision, Number(from.firstRevision));
     this.#failed.clear();
-    this.scope.end(new ConclaveError("lost", `the cluster was restored or replaced (it changed from ${own} to ${from})`));
-    this.scope = new Scope();
+    this.loseHolds(`the cluster was restored or replaced (it changed from ${own} to ${from})`);
     this.#onMove(endpoint);
     return undefined;
+  }
+
+  /** @param {string} why */
+  loseHolds(why) {
+    this.scope.end(new ConclaveError("lost", why));
+    this.scope = new Scope();
+    this.revision = 0n;
   }
 
   /** @param {Lineage} own @param {number} revision */

@@ -274,6 +274,27 @@ scenario("a restored cluster ends the holds, and waits and registrations get new
   await mock.seen("register", ({ body }) => body.lease !== "2");
 });
 
+scenario("only a linearizable read behind a known revision ends the holds", async ({ mock, client }) => {
+  const held = await client.lock("a");
+  const checks = [];
+  mock.on("timetolive", (call) => checks.push(call));
+  const putAt = (revision) => {
+    mock.on("put", (call) => call.reply({ revision: String(revision) }));
+    return client.put("k", "v");
+  };
+  await putAt(TOKEN - 1n); // The receipt of an earlier attempt.
+  const overtaken = await waitFor(() => checks.pop());
+  await putAt(TOKEN + 5n);
+  overtaken.reply({ header: { revision: String(TOKEN) } });
+  while (checks.length === 0 && held.held) await putAt(TOKEN); // Until the first check is over.
+  assert.equal(held.held, true);
+
+  checks.pop().reply({ header: { revision: String(TOKEN + 4n) } });
+  await waitFor(() => !held.held);
+  await failsWith("lost", held.put("k", "v"), /rolled back/);
+  assert.equal((await client.lock("a")).held, true);
+});
+
 scenario("a port that has only ever hung up may need TLS", async ({ mock, clock, client }) => {
   mock.on("timetolive", drop);
   const connecting = assert.rejects(connect(mock.endpoints), /set the option tls/);

@@ -1,8 +1,10 @@
 #!/usr/bin/python3
 """recovery_test.py BIN_DIR: real members give the proof that ../timelines.txt assumes, and running programs follow a lone survivor."""
+import pathlib
 import shutil
 import urllib.error
 
+from drivers import Driver
 from harness import TIMEOUT, Cluster, encode, main, wait_for
 from operations_test import ENDLESS_TTL, FAST
 from stage import THIN, Scenario
@@ -47,6 +49,57 @@ class Recoveries(Scenario):
             hold.driver.resume()
             hold.driver.send("lock", name=f"new-{hold.driver.name}").wait()
             self.assertFalse(hold.send("held")["held"])
+
+    def test_a_rollback_of_all_disks_drops_no_new_write_and_ends_holds_and_watches(self) -> None:
+        self.cluster = cluster = self.own(Cluster(self.programs, 1, FAST))
+        cluster.start()
+        cluster.ctl("put", "first", "v")
+        holds = [driver.send("lock", name=driver.name).wait() for driver in self.drivers(*self.languages, ttl=ENDLESS_TTL)]
+        old, new = self.drivers(*["js"] * 4), [self.start_driver("js") for _ in range(4)]
+
+        def restart(source: pathlib.Path, target: pathlib.Path) -> None:
+            cluster.kill(0)
+            shutil.rmtree(target, ignore_errors=True)
+            shutil.copytree(source, target)
+            cluster.start()
+
+        def put(drivers: list[Driver], value: str) -> None:
+            for driver in drivers:
+                driver.send("put", key=f"k/{driver.name}", value=value).wait()
+
+        restart(cluster[0].directory, self.folder / "image")
+        put(old, "lost")
+        put([hold.driver for hold in holds] * 10, "lost")
+        watch = holds[-1].driver.send("follow", key="k/")
+        wait_for("the watch has all writes", lambda: len(watch.updates) == 34)
+        self.assertTrue(all(hold.send("held")["held"] for hold in holds))  # a restart is no rollback
+
+        restart(self.folder / "image", cluster[0].directory)
+        for driver in new:
+            self.connect(driver).wait()
+        put(new + old, "early")
+        put(new, "last")
+        self.assertEqual([driver.send("get", key=f"k/{driver.name}")["value"] for driver in new], ["last"] * 4)
+        self.assertIn("rolled back", watch.fails("replaced").response["message"])
+        for hold in holds:
+            hold.driver.send("get", key="first").wait("replaced")
+            wait_for(f"{hold.driver.name} ends its hold", lambda: not hold.send("held")["held"])
+
+    def test_an_idle_client_follows_when_its_only_member_is_replaced(self) -> None:
+        self.cluster = cluster = self.own(Cluster(self.programs, 1))
+        cluster.start()
+        cluster.ctl("put", "k", "old")
+        watch = self.drivers("python")[0].send("follow", key="k")
+        wait_for("the watch runs", lambda: watch.updates)
+        successor = cluster.add("n2")
+        cluster.ctl("member", "add", f"n2=127.0.0.1:{successor.peer}")
+        successor.start()
+        wait_for("the successor votes", lambda: cluster.roles().get("n2") == "voter")
+        cluster.hand_over("n2")
+        cluster.ctl("member", "remove", "n1", endpoints=successor.endpoint)
+        wait_for("the first member exits", lambda: not cluster[0].runs())
+        cluster.ctl("put", "k", "new", endpoints=successor.endpoint)
+        wait_for("the watch goes on", lambda: len(watch.updates) == 2)
 
     def test_services_of_conclavectl_go_on_and_other_waits_fail(self) -> None:
         self.start_cluster(FAST)

@@ -216,6 +216,21 @@ void Links::on_other_cluster(LinkId id, const std::string& endpoint, const Linea
   replacement_ = std::move(why);
 }
 
+void Links::on_revision_checked(Revision seen, Revision current) {
+  may_be_rolled_back_ = false;
+  if (current >= seen) return;
+  Error why{Errc::wrong_cluster, "the cluster was rolled back from revision " + to_string(seen) + " to " + to_string(current)};
+  drop_links();
+  revision_ = current;
+  if (!shared_.options.follow_restore) {
+    why.context += "; restart the client to use it";
+    shared_.replaced = true;
+    superseded_ = why;
+  }
+  shared_.last_link_error = why.context;
+  replacement_ = std::move(why);
+}
+
 bool Links::expects_members() const {
   const bool is_recovered = !shared_.timelines.own().ancestry.parent_cluster.is_zero();
   return is_outside_zone() || (is_recovered && addresses_.size() < std::max<std::size_t>(3, targets()));
@@ -534,6 +549,7 @@ bool Links::is_better(const Attempt& attempt, const protocol::ServerHello& hello
 void Links::take_over(const Attempt& attempt, const protocol::ServerHello& hello) {
   std::erase_if(attempts_, [&](const Attempt& one) { return one.id == attempt.id; });
   drop_attempts();
+  if (!main_ || is_due(stalled_from())) may_be_rolled_back_ = !revision_.is_zero();
   if (main_) next_move_ = shared_.now + move_pause;
   if (is_due(stalled_from())) {
     avoid(main_->member, failed_avoided_for);

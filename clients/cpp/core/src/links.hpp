@@ -50,8 +50,12 @@ class Links {
   void learn(const std::vector<Member>& members);
   /// The serving member says who leads; zero: nobody that it knows of.
   void on_leader(MemberId leader);
-  /// The serving member has reached this revision.
+  /// A member has reached this revision.
   void on_revision(Revision revision) { revision_ = std::max(revision_, revision); }
+  /// A linearizable read has found the cluster at `current`. It was sent when revision() was `seen`.
+  void on_revision_checked(Revision seen, Revision current);
+  /// The client may not read, so it holds nothing that a rollback could take.
+  void skip_revision_check() { may_be_rolled_back_ = false; }
   /// A request was refused that only the leader carries out: for a while the leader is preferred to the zone.
   void want_leader();
   /// Whether responses are due on the serving link.
@@ -72,6 +76,9 @@ class Links {
   /// The last member list named only the serving member, so nobody else could name its successor.
   [[nodiscard]] bool knows_no_other_member() const { return main_ && addresses_.size() == 1 && addresses_.contains(main_->member); }
   [[nodiscard]] MemberId leader() const { return leader_; }
+  [[nodiscard]] Revision revision() const { return revision_; }
+  /// The client has lost touch with its cluster, and has not checked the revision since.
+  [[nodiscard]] bool may_be_rolled_back() const { return may_be_rolled_back_; }
 
   /// The link that requests go over; nothing while there is none.
   [[nodiscard]] std::optional<LinkId> serving() const;
@@ -186,7 +193,8 @@ class Links {
   Instant leader_wanted_until_{};
   std::optional<Instant> zone_deadline_;  ///< of looks_for_zone()
   MemberId leader_;
-  Revision revision_;  ///< the highest that a serving member has named
+  Revision revision_;  ///< the highest that a member has named
+  bool may_be_rolled_back_ = false;
   std::map<MemberId, std::string> addresses_;
   std::vector<MemberId> zone_members_;         ///< of the preferred zone, with an address
   std::map<MemberId, Instant> avoided_until_;  ///< members that have failed lately: the client does not move to them
@@ -197,7 +205,7 @@ class Links {
   /// Of each endpoint, since a leader was last known: the other clusters that its latest connections met, one for each address.
   /// A connection that failed in another way has a zero entry.
   std::map<std::string, std::deque<Lineage>> foreign_;
-  std::optional<Error> superseded_;  ///< a successor has answered, and the client does not follow: no member serves it again
+  std::optional<Error> superseded_;  ///< by a successor or a rollback, and the client does not follow: no member serves it again
   std::optional<Error> replacement_;
   std::uint64_t connections_ = 0;
   bool closed_ = false;

@@ -9,6 +9,7 @@ namespace {
 constexpr Duration members_refresh_interval = std::chrono::minutes(1);  // members are added, removed and moved
 constexpr Duration short_refresh_interval = seconds(10);                // while the client expects further members
 constexpr Duration first_refresh_interval = seconds(2);                 // while it lacks the leader's address
+constexpr Duration revision_retry_pause = milliseconds(100);
 constexpr std::size_t renewed_at_once_max = 10'000;
 }  // namespace
 
@@ -18,12 +19,13 @@ void SessionCore::Parts::settle() {
   note_waiting();
 }
 
-/// The member list is left out: nobody waits for it.
+/// The member list and the check of the revision are left out: nobody waits for them.
 void SessionCore::Parts::note_waiting() {
   const auto link = links.serving();
   if (!link) return;
   const auto is_awaited = [&](const auto& item) {
-    return item.second.link == *link && item.second.kind != InternalRequest::Kind::members;
+    return item.second.link == *link && item.second.kind != InternalRequest::Kind::members &&
+           item.second.kind != InternalRequest::Kind::check_revision;
   };
   links.on_waiting(operations.awaits(*link) || watches.awaits(*link) || std::ranges::any_of(internal_requests, is_awaited));
 }
@@ -36,6 +38,7 @@ void SessionCore::Parts::work() {
   const auto serving = links.serving();
   early_rows.keep_only(serving, links.retired());
   const auto link = serving && log_in(*serving) ? serving : std::nullopt;
+  if (link && links.may_be_rolled_back()) check_revision(*link);  // before the client's own writes raise the revision
   renew_leases(link);
   report_lease_changes();
   if (!link) return;
@@ -95,7 +98,7 @@ void SessionCore::Parts::on_replaced(const Error& why) {
     leases.lose_all();
     report_lease_changes();
     operations.fail_sent(why);
-    watches.end_begun({Errc::compacted, "the cluster was restored or recreated; read the keys again"});
+    watches.end_begun({Errc::compacted, "the cluster was restored, recreated or rolled back; read the keys again"});
     return;
   }
   // Waits end before their leases, so that they give this reason.
@@ -212,6 +215,28 @@ void SessionCore::Parts::request_members(LinkId link) {
   shared.act(Send{link, shared.encoder.ask(wire_id, Ask{Ask::MemberList{}})});
 }
 
+/// A rollback of the disks keeps the timeline, so only the revision shows it. Most responses may rightly name an old revision, but
+/// not a linearizable read, at whichever member. Every user may ask for the lease 0, which never exists.
+void SessionCore::Parts::check_revision(LinkId link) {
+  if (revision_requested == link && shared.now < revision_retry_at) return;
+  std::erase_if(internal_requests, [](const auto& item) { return item.second.kind == InternalRequest::Kind::check_revision; });
+  revision_requested = link;
+  revision_retry_at = Instant::max();
+  const std::uint64_t wire_id = shared.next_wire_id();
+  internal_requests[wire_id] = {InternalRequest::Kind::check_revision, link, {}, shared.now, links.revision()};
+  shared.act(Send{link, shared.encoder.read(wire_id, Read{Read::LeaseTimeToLive{}})});
+}
+
+void SessionCore::Parts::on_revision_reply(const InternalRequest& request, const WireReply& reply) {
+  revision_retry_at = shared.now + revision_retry_pause;
+  const auto* refused = std::get_if<WireRefused>(&reply.body);
+  if (refused == nullptr) return;
+  if (refused->error.code == Errc::unauthenticated && shared.options.user.empty()) return links.skip_revision_check();
+  if (refused->error.code != Errc::lease_not_found) return;
+  links.on_revision_checked(request.seen, reply.header.revision);
+  follow_link_news();
+}
+
 void SessionCore::Parts::report_lease_changes() {
   for (const LeaseTold& told : leases.take_news(shared.now)) {
     if (told.lease == session && told.health == LeaseHealth::lost) lose_session();
@@ -237,10 +262,8 @@ void SessionCore::Parts::on_reply(LinkId link, const protocol::Frame& frame) {
     return follow_link_news();
   }
   if (auto* answer = std::get_if<Reply>(&reply->body)) shared.home.take_off(*answer);
-  if (links.serving() == link) {
-    links.on_leader(reply->header.leader);
-    links.on_revision(reply->header.revision);
-  }
+  if (links.serving() == link) links.on_leader(reply->header.leader);
+  links.on_revision(reply->header.revision);
   if (const auto request = internal_requests.find(frame.id); request != internal_requests.end()) {
     InternalRequest mine = std::move(request->second);
     internal_requests.erase(request);
@@ -281,6 +304,7 @@ void SessionCore::Parts::on_internal_reply(InternalRequest request, std::uint64_
   if (unknown_caller && request.kind != InternalRequest::Kind::login) login.on_unknown_caller(request.link, wire_id);
   switch (request.kind) {
     case InternalRequest::Kind::login: return on_login_reply(request.link, reply);
+    case InternalRequest::Kind::check_revision: return on_revision_reply(request, reply);
     case InternalRequest::Kind::members:
       if (unknown_caller) members_requested = LinkId();
       if (const auto* answer = std::get_if<Reply>(&reply.body))
@@ -323,11 +347,18 @@ void SessionCore::Parts::on_push(LinkId link, const protocol::Frame& frame) {
     return follow_link_news();
   }
   if (auto* events = std::get_if<EventsPush>(&*push)) {
+    links.on_revision(events->revision);
     shared.home.take_off(events->events);
     return watches.on_push(std::move(*events));
   }
-  if (const auto* bookmark = std::get_if<BookmarkPush>(&*push)) return watches.on_push(*bookmark);
-  if (const auto* turn = std::get_if<TurnPush>(&*push)) return watches.on_push(*turn);
+  if (const auto* bookmark = std::get_if<BookmarkPush>(&*push)) {
+    links.on_revision(bookmark->revision);
+    return watches.on_push(*bookmark);
+  }
+  if (const auto* turn = std::get_if<TurnPush>(&*push)) {
+    links.on_revision(turn->turn.revision);
+    return watches.on_push(*turn);
+  }
   if (const auto* ended = std::get_if<WatchEndedPush>(&*push)) {
     if (watches.on_push(*ended) == WatchBook::After::elsewhere) leave(link, {Errc::shutting_down, "the member ended a watch"});
     return;

@@ -19,10 +19,11 @@ namespace conclave::client {
 
 /// A request that the core sent on its own behalf.
 struct InternalRequest {
-  enum class Kind : std::uint8_t { open_session, renew, members, login } kind = Kind::members;
+  enum class Kind : std::uint8_t { open_session, renew, members, login, check_revision } kind = Kind::members;
   LinkId link;
   std::vector<LeaseId> leases;
   Instant sent;
+  Revision seen{};  ///< the highest revision that the client knew when it sent a check
 };
 
 struct SessionCore::Parts {
@@ -46,6 +47,8 @@ struct SessionCore::Parts {
   [[nodiscard]] bool is_session_idle() const;
   void renew_leases(std::optional<LinkId> link);
   void request_members(LinkId link);
+  void check_revision(LinkId link);
+  void on_revision_reply(const InternalRequest& request, const WireReply& reply);
   void report_lease_changes();
   Duration next_members_interval();
   void follow_link_news();
@@ -75,6 +78,8 @@ struct SessionCore::Parts {
   Instant members_requested_at{};
   MemberId members_requested_under;  ///< the leader at that time
   std::optional<Instant> leader_address_missing_since;
+  LinkId revision_requested;  ///< the link over which the revision was last checked
+  Instant revision_retry_at{};
   bool replacement_reported = false;
   bool refusal_reported = false;  ///< of a login
   bool closing = false;           ///< new requests and watches are refused

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "conclave/base/relation.hpp"
 #include "mutants.hpp"
 
 namespace conclave::client {
@@ -12,11 +13,8 @@ bool begins_later(const Lineage& one, const Lineage& other) {
   return !other.ancestry.first_revision.is_zero() && one.ancestry.first_revision > other.ancestry.first_revision;
 }
 
-/// Whether `later` was recovered from `earlier`, or is a later recovery of the same family (decision 0303).
 bool succeeds(const Lineage& later, const Lineage& earlier) {
-  const Ancestry& from = later.ancestry;
-  return is_same_timeline({from.parent_cluster, from.parent}, earlier) ||
-         (is_same_family(from.parent, earlier.timeline) && begins_later(later, earlier));
+  return claim_of(point_of(later), point_of(earlier)) == Claim::recovery;
 }
 
 std::string lineage_text(const Lineage& lineage) {
@@ -25,9 +23,7 @@ std::string lineage_text(const Lineage& lineage) {
 
 }  // namespace
 
-bool is_same_timeline(const Lineage& one, const Lineage& other) {
-  return one.cluster == other.cluster && (one.timeline.is_zero() || other.timeline.is_zero() || one.timeline == other.timeline);
-}
+bool is_same_timeline(const Lineage& one, const Lineage& other) { return is_one_timeline(relate(point_of(one), point_of(other))); }
 
 void Timelines::learn(const Lineage& own) {
   own_.cluster = own.cluster;
@@ -35,12 +31,18 @@ void Timelines::learn(const Lineage& own) {
   if (own.ancestry != Ancestry{}) own_.ancestry = own.ancestry;
 }
 
-void Timelines::move_to(const Lineage& next) { left_.push_back(std::exchange(own_, next)); }
+void Timelines::move_to(const Lineage& next) {
+  left_.push_back(std::exchange(own_, next));
+  std::erase_if(left_, [&](const Lineage& left) { return is_same_timeline(left, next); });
+  // A cluster that began empty may be an accident, as when a founder has lost its disk. It replaces nothing for good.
+  if (next.ancestry.first_revision != Revision(1)) replaced_ = left_;
+}
 
 Timelines::Relation Timelines::relation_of(const Lineage& other) const {
   if (own_.cluster.is_zero() || is_same_timeline(own_, other)) return Relation::own;
-  const auto rules_out = [&](const Lineage& known) { return is_same_timeline(known, other) || succeeds(known, other); };
-  if (rules_out(own_) || std::ranges::any_of(left_, rules_out))
+  const auto is_other = [&](const Lineage& known) { return is_same_timeline(known, other); };
+  const auto rules_out = [&](const Lineage& known) { return succeeds(known, other); };
+  if (std::ranges::any_of(replaced_, is_other) || rules_out(own_) || std::ranges::any_of(left_, rules_out))
     return mutants::return_to_old_timeline ? Relation::unproven : Relation::earlier;
   // `recover --keep` may continue a timeline that the client has left for a restored or empty cluster.
   const auto is_continued = [&](const Lineage& left) { return succeeds(other, left) && begins_later(other, own_); };

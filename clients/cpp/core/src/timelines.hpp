@@ -37,6 +37,7 @@ class Timelines {
  private:
   Lineage own_;
   std::vector<Lineage> left_;
+  std::vector<Lineage> replaced_;  ///< those of left_ after which the client has used a restored or recovered cluster
 };
 
 }  // namespace conclave::client

@@ -70,7 +70,8 @@ Sent describe(const Bytes& bytes) {
   const char* payload = frame.payload.data();
   if (frame.kind == protocol::FrameKind::write) describe_write(*flatbuffers::GetRoot<wire::WriteRequest>(payload), sent);
   if (frame.kind == protocol::FrameKind::ask) describe_ask(*flatbuffers::GetRoot<wire::Ask>(payload), sent);
-  if (frame.kind == protocol::FrameKind::read) sent.what = "get";
+  if (frame.kind == protocol::FrameKind::read)
+    sent.what = flatbuffers::GetRoot<wire::ReadRequest>(payload)->query_as_LeaseTimeToLive() != nullptr ? "check" : "get";
   if (frame.kind == protocol::FrameKind::ping) sent.what = "ping";
   if (frame.kind == protocol::FrameKind::client_hello) sent.what = "hello";
   return sent;
@@ -214,8 +215,8 @@ void Bench::answer_renewed(std::uint64_t id, std::uint64_t lease, std::uint64_t 
     return wire::CreateLeaseRenewed(to, rows, age_millis == 0 ? 0 : to.CreateVector(&age_millis, 1));
   }));
 }
-void Bench::answer_refused(std::uint64_t id, Errc code) {
-  deliver(reply_frame(leader, id, 5, wire::ReplyBody::Refused,
+void Bench::answer_refused(std::uint64_t id, Errc code, std::uint64_t revision) {
+  deliver(reply_frame(leader, id, revision, wire::ReplyBody::Refused,
                       [&](Builder& to) { return wire::CreateRefused(to, static_cast<std::uint16_t>(code)); }));
 }
 void Bench::answer_login(std::uint64_t id, const std::string& token, const std::string& home) {

@@ -54,7 +54,7 @@ class Bench {
   void push_turn(std::uint64_t watch);
   void answer_opened(std::uint64_t id, std::uint64_t session = 900, std::uint64_t ttl_millis = 15'000);
   void answer_renewed(std::uint64_t id, std::uint64_t lease, std::uint64_t ttl_millis, std::uint64_t age_millis = 0);
-  void answer_refused(std::uint64_t id, Errc code);
+  void answer_refused(std::uint64_t id, Errc code, std::uint64_t revision = 5);
   void answer_login(std::uint64_t id, const std::string& token, const std::string& home = {});
   void end_watch(std::uint64_t watch, Errc code);
   void answer_nonsense(std::uint64_t id);

@@ -43,6 +43,7 @@ struct Cluster {
     const std::uint64_t id = asked.id;
     if (asked.what == "open") return bench.answer_opened(id, 900, 3'600'000);
     if (asked.what == "renew") return bench.answer_renewed(id, 900, 3'600'000);
+    if (asked.what == "check") return bench.answer_refused(id, Errc::lease_not_found, std::max<std::uint64_t>(revision, 5));
     if (asked.what == "members") return bench.answer_members(id, {{1, "a:1"}, {2, "b:2"}, {3, "c:3"}});
     if (asked.what.starts_with("watch")) {
       const std::uint64_t from = std::stoull(asked.what.substr(std::string("watch from ").size()));

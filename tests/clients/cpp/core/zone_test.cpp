@@ -23,7 +23,7 @@ struct InZones : Bench {
   }
   void arrive(std::uint64_t member) {
     hello(member, 1);
-    if (member == 2) answer_put(last("status").id);  // only the revision in the header counts
+    if (member == 2) answer_put(last("status").id, 6);  // only the revision in the header counts
     list_members();
   }
   void get() {
