@@ -5,6 +5,10 @@ verb_sim() {
     build_quietly conclave-sim-mutants
     exec tests/simulation/find_mutants.sh build/bin/conclave-sim-mutants 200 "${@:2}"
   fi
+  if [ "${1:-}" = --orders ]; then
+    build_quietly conclave-sim-orders
+    exec build/bin/conclave-sim-orders "${@:2}"
+  fi
   build_quietly conclave-sim
   exec build/bin/conclave-sim "$@"
 }

@@ -39,6 +39,14 @@ conclave_command_test(simulation_short UNIT ${one_thread} COMMAND $<TARGET_FILE:
 conclave_script_test(simulation unless_passed.sh IDLE ${one_thread} ARGS $<TARGET_FILE:simulation_test> "[long]")
 conclave_script_test(simulation_later unless_passed.sh IDLE ${one_thread} ARGS $<TARGET_FILE:simulation_test> "[later]")
 
+# Every order of a few events. It is a program of its own, because it forks.
+file(GLOB orders_sources CONFIGURE_DEPENDS orders/*.cpp)
+add_executable(conclave-sim-orders ${orders_sources})
+target_link_libraries(conclave-sim-orders PRIVATE conclave_simulation)
+conclave_warnings(conclave-sim-orders)
+conclave_optimise(conclave-sim-orders -O1)
+conclave_script_test(simulation_orders unless_passed.sh IDLE ${one_thread} ARGS $<TARGET_FILE:conclave-sim-orders> --depth 2)
+
 # The simulator with the layers that have planted bugs compiled once more, so that it can switch each bug on (find_mutants.sh).
 # The switch is part of every build, because clang-tidy checks only what was compiled.
 add_library(conclave_planted_bugs OBJECT planted_bugs.cpp)

@@ -45,12 +45,18 @@ ListedMachine* ObedientOperator::reach(const ListedMachine& from, const std::str
 Result<advice::Report> ObedientOperator::run_doctor(const ListedMachine& from) {
   constexpr int requests_max = 40;
   std::vector endpoints{from.config().client_address};
-  for (const auto& machine : site_.machines)
-    if (machine.get() != &from) endpoints.push_back(machine->config().client_address);
+  for (const auto& machine : site_.machines) {
+    const std::string& address = machine->config().client_address;
+    const bool is_endpoint = site_.endpoints.empty() || std::ranges::count(site_.endpoints, address) != 0;
+    if (machine.get() != &from && is_endpoint) endpoints.push_back(address);
+  }
   advice::Evidence evidence{endpoints};
   for (int request = 0; request < requests_max; ++request) {
     const advice::Word word = advice::last_word(evidence);
-    if (const auto* report = std::get_if<advice::Report>(&word)) return *report;
+    if (const auto* report = std::get_if<advice::Report>(&word)) {
+      if (keep_.cluster.is_zero()) on_advice(*report);
+      return *report;
+    }
     if (const auto* error = std::get_if<Error>(&word)) return fail(*error);
     if (const auto* again = std::get_if<advice::LookAgain>(&word)) {
       site_.world.run_until(site_.world.now() + advice::second_look_delay);

@@ -69,6 +69,7 @@ void check_revisions(const Site& site, const ListedMachine& machine, const lifec
 
 void check_recovery(const Site& site, const ListedMachine& machine, const lifecycle::Findings& findings, const SavedState& source,
                     bool is_unattended, Revision first) {
+  if (site.own_oracle) return;
   const lifecycle::Diagnosis& diagnosis = findings.diagnosis;
   const auto check_copy = [&](const SavedState& copy, const std::string& name, bool is_unseen) {
     const std::string key = endangered_key(copy, source.keys);
@@ -98,6 +99,12 @@ void check_recovery(const Site& site, const ListedMachine& machine, const lifecy
 }
 
 void check_yield(const Site& site, const ListedMachine& machine) {
+  // A member whose disk was rolled back gets its writes from its leader again.
+  const auto leads_it = [&](const auto& other) {
+    return other->engine() != nullptr && other->engine()->core().is_leader() &&
+           other->directory()->life == machine.directory()->life;
+  };
+  if (site.own_oracle && std::ranges::any_of(site.machines, leads_it)) return;
   const SavedState own = committed_state(site, *machine.directory());
   const auto has_all = [&](const ClusterLife& life) {
     return life.parent == own.life && endangered_key(own, life.restored).empty();

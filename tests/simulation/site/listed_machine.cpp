@@ -45,6 +45,7 @@ ListedMachine::ListedMachine(Site& site, Endpoint endpoint, ListedMember listed)
 
 std::vector<ListedMember> ListedMachine::members() const {
   if (volume_.options.mode != StartMode::members) return {};
+  if (!volume_.options.own_members.empty()) return volume_.options.own_members;
   std::vector<ListedMember> members = site_.members;
   const auto own = std::ranges::find(members, listed_.name, &ListedMember::name);
   if (own == members.end()) return {listed_};
@@ -57,7 +58,11 @@ std::int64_t ListedMachine::wall_clock() const {
   return first_millis + std::chrono::floor<milliseconds>(site_.world.now().time_since_epoch() + clock_error).count();
 }
 
-void ListedMachine::note(const std::string& what) const { site_.world.trace().note(listed().name + " " + what); }
+void ListedMachine::note(const std::string& what) const {
+  const std::string line = listed().name + " " + what;
+  site_.world.trace().note(line);
+  site_.on_note(line);
+}
 
 std::function<void()> ListedMachine::in_process(std::function<void()> action) {
   return [this, process = process_, action = std::move(action)] {
@@ -215,7 +220,7 @@ void ListedMachine::run_engine(Index let_in_at, Index backup_end) {
   engine_ = std::make_unique<engine::Engine>(config_, std::move(*recovered), ports, log_, Prng(prng_.next()), site_.world.now());
   wake(site_.world.now());
   if (is_full_) set_disk_full(true);
-  if (site_.backup) upload_later();
+  if (has_backup()) upload_later();
 }
 
 ListedMachine::Sender ListedMachine::as_sender() const {
@@ -258,7 +263,11 @@ void ListedMachine::run() {
   require(!engine_->finished(), [&] { return listed().name + " ends: " + engine_->finished()->message(); });
   door_.pass_ended();
   peers_.pass_ended();
-  if (!volume_.data->is_clone) site_.oracle.saw_member(*volume_.data->life, config_, *engine_, progress_);
+  if (site_.own_oracle) {
+    site_.own_oracle(*this);
+  } else if (!volume_.data->is_clone) {
+    site_.oracle.saw_member(*volume_.data->life, config_, *engine_, progress_);
+  }
   const raft::Membership& now = engine_->core().membership();
   if (volume_.data->rejoining && raft::is_voter(now, config_.self) &&
       std::ranges::count(now.members, config_.incarnation, &raft::Member::incarnation) != 0) {

@@ -18,6 +18,8 @@ struct StartOptions {
   StartMode mode = StartMode::members;
   std::vector<ListedMember> list{};  ///< --initial-cluster, or what discovery finds; nobody updates it
   bool force_new_cluster = false;
+  std::vector<ListedMember> own_members{};  ///< --members, if it is not the site's
+  bool omits_backup = false;
 };
 
 /// The disk that holds a data directory and the member's options. A new one has --members.
@@ -51,6 +53,7 @@ class ListedMachine final : public DoorOwner {
   [[nodiscard]] const engine::InitialMember& listed() const { return listed_; }
   /// Its --members: the site's with its own address, or only itself if the site does not have its name. Empty in other modes.
   [[nodiscard]] std::vector<ListedMember> members() const;
+  [[nodiscard]] bool has_backup() const { return site_.backup && !volume_.options.omits_backup; }
   [[nodiscard]] std::int64_t wall_clock() const;
   [[nodiscard]] const Volume& volume() const { return volume_; }
   [[nodiscard]] Volume& volume() { return volume_; }

@@ -182,7 +182,7 @@ void SimDriver::execute(const action::GiveUp& request) {
 void SimDriver::execute(const action::CheckBackup& request) {
   finish<action::CheckBackup>(file_operation_max, [this, request] {
     const bool may_hold_cluster =
-        site_.backup && (machine_.reaches_backup ? !site_.backup->timelines().empty() : request.needs_answer);
+        machine_.has_backup() && (machine_.reaches_backup ? !site_.backup->timelines().empty() : request.needs_answer);
     return action::CheckBackup::Outcome{may_hold_cluster ? "the location may hold the backup of a cluster" : ""};
   });
 }
@@ -193,6 +193,7 @@ void SimDriver::execute(const action::FindSuccessors&) {
 
 /// A late answer can still lead a member into a cluster that is gone. Such a directory is younger than the last probe.
 void SimDriver::check_founding() const {
+  if (site_.own_oracle) return;
   for (const auto& other : site_.machines) {
     require(other->directory() == nullptr || other->changed() >= probed_,
             [&] { return config_.name + " founds a cluster although " + other->listed().name + " has data"; });
@@ -247,7 +248,8 @@ void SimDriver::create_directory(const action::Serve& request) {
   const lifecycle::Identity& self = lifecycle_->identity();
   // Of two histories with one cluster id the directory may get the wrong one here; ListedMachine::receive corrects that.
   ClusterLife* const life = lives_.contains(self.cluster) ? lives_.at(self.cluster) : site_.oracle.find(self.cluster);
-  const bool founds = life == nullptr;
+  // Where a founder can lose its disk, an id says nothing about the history.
+  const bool founds = life == nullptr || site_.own_oracle;
   site_.report.foundings += founds ? 1U : 0U;
   DataDirectory& data = machine_.create(self.cluster, founds ? site_.oracle.begin(nullptr) : *life, request.bootstrap);
   data.member = self.id();

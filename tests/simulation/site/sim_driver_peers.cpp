@@ -103,6 +103,7 @@ void SimDriver::connect_client(std::vector<std::string> endpoints) {
   client::SessionOptions options;
   for (const auto& other : site_.machines)
     if (other.get() != &machine_) options.endpoints.push_back(other->config().client_address);
+  if (!site_.endpoints.empty()) options.endpoints = site_.endpoints;
   if (!endpoints.empty()) options.endpoints = std::move(endpoints);
   client().restart_with(options);
 }
@@ -145,7 +146,7 @@ void SimDriver::execute(const action::ChangeMembers& request) {
 }
 
 lifecycle::Survey SimDriver::list_backup() const {
-  if (!site_.backup) return {};
+  if (!machine_.has_backup()) return {};
   return machine_.reaches_backup ? site_.backup->listing()
                                  : lifecycle::Survey{.answers = {}, .backup_problem = "it is not mounted"};
 }

@@ -37,6 +37,10 @@ struct Site : ClientWorld {
   std::optional<SimBackup> backup{};  ///< --backup-to of every machine
   Duration recover_after{};
   std::vector<ListedMachine*> visitors{};  ///< machines that are in no list
+  std::vector<std::string> endpoints{};    ///< of --join and of the doctor; empty: those of all machines
+  /// Called after each pass of an engine. It replaces the rules that assume one cluster whose disks never go back in time.
+  std::function<void(const ListedMachine&)> own_oracle{};
+  std::function<void(const std::string&)> on_note = [](const std::string&) {};
 
   /// Null: no machine has that address now.
   [[nodiscard]] ListedMachine* machine_at(const std::string& peer_address) const;
