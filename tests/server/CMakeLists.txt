@@ -8,6 +8,10 @@ target_include_directories(storage_test PRIVATE $<TARGET_PROPERTY:conclave_stora
 # These use names that mean something else in the files beside them.
 set_source_files_properties(storage/revision_times_test.cpp storage/snapshot_receipt_test.cpp storage/write_early_test.cpp
   storage/runs_test.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+conclave_test(storage_failed_calls storage/failed_calls ${only_in_release} LAYERS storage INTERNALS storage LIBS ${CMAKE_DL_LIBS})
+target_sources(storage_failed_calls_test PRIVATE storage/bare_member.cpp)
+# It defines functions of the C library, whose declarations it must not see.
+set_source_files_properties(storage/failed_calls/call_sites.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON)
 conclave_test(peering peering UNIT LAYERS peering)
 conclave_test(lifecycle lifecycle UNIT LAYERS lifecycle_core)
 conclave_test(transport transport UNIT LAYERS transport)

@@ -66,10 +66,12 @@ Result<File> File::open_expected(const std::filesystem::path& path, Mode mode) {
 
 void File::drop_from_cache() const { static_cast<void>(::posix_fadvise(fd_, 0, 0, POSIX_FADV_DONTNEED)); }
 
-bool File::is_linked() const {
+Result<bool> File::is_linked() const {
   struct ::stat opened {};
   struct ::stat named {};
-  return ::fstat(fd_, &opened) == 0 && ::stat(path_.c_str(), &named) == 0 && opened.st_ino == named.st_ino && opened.st_dev == named.st_dev;
+  if (::fstat(fd_, &opened) != 0 || ::stat(path_.c_str(), &named) != 0)
+    return errno == ENOENT ? Result<bool>(false) : failed("cannot stat", path_, errno);
+  return opened.st_ino == named.st_ino && opened.st_dev == named.st_dev;
 }
 
 Result<void> File::write_at(std::uint64_t offset, ByteView bytes) const {
@@ -96,8 +98,7 @@ Result<std::size_t> File::read_into(char* to, std::uint64_t offset, std::size_t 
   while (have < count) {
     const ::ssize_t got = ::pread(fd_, to + have, count - have, static_cast<::off_t>(offset + have));
     if (got < 0 && errno == EINTR) continue;
-    // A bad sector, or a checksum of the file system.
-    if (got < 0 && (errno == EIO || errno == EBADMSG)) return fail(Errc::corruption, failed("cannot read", path_, errno).value().context);
+    if (got < 0 && is_unreadable(errno)) return fail(Errc::corruption, failed("cannot read", path_, errno).value().context);
     if (got < 0) return failed("cannot read", path_, errno);
     if (got == 0) break;
     have += static_cast<std::size_t>(got);
@@ -191,6 +192,17 @@ Result<std::string> read_file(const std::filesystem::path& path) {
   if (!size.has_value()) return fail(size.error());
   return file->read_at(0, static_cast<std::size_t>(*size));
 }
+
+Result<std::string> reread_file(const std::filesystem::path& path) {
+  auto bytes = File::open_expected(path, File::Mode::read).and_then([](const File& file) {
+    file.drop_from_cache();
+    return file.size().and_then([&](std::uint64_t size) { return file.read_at(0, static_cast<std::size_t>(size)); });
+  });
+  if (!bytes.has_value() && bytes.error().code == Errc::corruption) return std::string();
+  return bytes;
+}
+
+bool is_unreadable(int code) { return code == EIO || code == EBADMSG; }
 
 Result<void> sync_directory(const std::filesystem::path& path) {
   auto directory = File::open(path.empty() ? std::filesystem::path(".") : path, File::Mode::read);

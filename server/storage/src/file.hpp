@@ -38,7 +38,7 @@ class File {
   /// The next read of what has been flushed comes from the disk. A hint.
   void drop_from_cache() const;
   /// Whether its path still names it.
-  [[nodiscard]] bool is_linked() const;
+  [[nodiscard]] Result<bool> is_linked() const;
   [[nodiscard]] Result<std::uint64_t> size() const;
   [[nodiscard]] Result<void> sync_data() const;
   /// Takes the whole file for this open description until it is closed. False: another one has it.
@@ -65,6 +65,10 @@ class File {
 /// the directory flushed.
 [[nodiscard]] Result<void> write_file_atomically(const std::filesystem::path& path, ByteView bytes);
 [[nodiscard]] Result<std::string> read_file(const std::filesystem::path& path);
+/// For a scrub: reads past the page cache. A file that is missing or has a bad sector gives no bytes; any error says nothing of it.
+[[nodiscard]] Result<std::string> reread_file(const std::filesystem::path& path);
+/// Whether the errno of a read means a bad sector, or a wrong checksum of the file system.
+[[nodiscard]] bool is_unreadable(int code);
 [[nodiscard]] Result<void> sync_directory(const std::filesystem::path& path);
 /// False: there is nothing of that name. A disk or permissions that keep it from being seen are an error.
 [[nodiscard]] Result<bool> is_there(const std::filesystem::path& path);

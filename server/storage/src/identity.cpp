@@ -188,15 +188,18 @@ Result<DataDirectory> open_directory(const std::filesystem::path& root, const Ow
 }
 
 Result<bool> mend_identity(DataDirectory& directory) {
-  if (!directory.lock.is_linked()) {
+  const auto has_lock = directory.lock.is_linked();
+  if (!has_lock.has_value()) return has_lock;
+  if (!*has_lock) {
     auto lock = lock_directory(directory.root);
     if (!lock.has_value()) return fail(lock.error());
     directory.lock = std::move(*lock);
   }
   const auto path = directory.root / "IDENTITY";
-  if (const auto file = File::open(path, File::Mode::read)) file->drop_from_cache();
+  const auto stored = reread_file(path);
+  if (!stored.has_value()) return fail(stored.error());
   const std::string text = encode(directory.identity);
-  if (read_file(path).value_or("") == text) return false;
+  if (*stored == text) return false;
   return write_file_atomically(path, text).map([] { return true; });
 }
 

@@ -47,13 +47,17 @@ struct Ground {
 };
 
 /// Crash argument: a database that WiredTiger was making when the process died may not open again. So it is made beside its place,
-/// closed, and renamed: there is none, or a whole one.
+/// closed, and renamed: there is none, or a whole one. That includes its first table, because a creation that fails late leaves the table
+/// in WiredTiger's metadata and deletes its file, which would look like damage.
 Result<void> create_database(const std::filesystem::path& root, const Options& options, LogSink& log) {
   const auto beside = root / "db.new";
   if (auto done = empty_directory(beside); !done.has_value()) return done;
   auto connection = WtConnection::open(beside, config_of(options), log);
   if (!connection.has_value()) return fail(connection.error());
-  if (auto done = (*connection)->close(); !done.has_value()) return done;
+  auto created = (*connection)->session().and_then([](WtSession session) { return create_state_table(session, 1); });
+  auto closed = (*connection)->close();
+  if (!created.has_value()) return created;
+  if (!closed.has_value()) return closed;
   if (auto done = rename_file(beside, root / "db"); !done.has_value()) return done;
   return sync_directory(root);
 }

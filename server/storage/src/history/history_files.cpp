@@ -154,7 +154,7 @@ Result<void> HistoryFiles::read_all(std::span<const HistoryPlace> places, Readin
 
 Result<void> HistoryFiles::verify(std::span<const HistoryPlace> places, const std::function<void(std::size_t, const Error&)>& damaged) {
   // Else later rows would go to a file that has been deleted.
-  if (out_.is_open() && !out_.is_linked()) {
+  if (out_.is_open() && !out_.is_linked().value_or(false)) {
     if (auto done = open_for_patches(files_.back()); !done.has_value()) return done;
   }
   const auto ignore = [](std::size_t, ByteView) {};
@@ -168,7 +168,7 @@ Result<void> HistoryFiles::verify(std::span<const HistoryPlace> places, const st
 }
 
 Result<void> HistoryFiles::open_for_patches(std::uint64_t number) {
-  if (patched_.is_open() && patched_.path() == path_of(number) && patched_.is_linked()) return {};
+  if (patched_.is_open() && patched_.path() == path_of(number) && patched_.is_linked().value_or(false)) return {};
   if (auto done = flush(); !done.has_value()) return done;
   if (auto done = make_generation_directory(directory_); !done.has_value()) return done;
   auto file = File::open(path_of(number), File::Mode::write);
@@ -185,8 +185,11 @@ Result<void> HistoryFiles::open_for_patches(std::uint64_t number) {
 Result<void> HistoryFiles::patch(const HistoryPlace& place, ByteView bytes) {
   CONCLAVE_ASSERT(bytes.size() <= place.bytes);
   if (auto done = open_for_patches(place.file); !done.has_value()) return done;
-  // A place that cannot be written again is damage that only a new directory ends.
-  return patched_.write_at(place.offset, bytes).map_error([](const Error& why) { return Error{Errc::corruption, why.context}; });
+  auto written = patched_.write_at(place.offset, bytes);
+  if (written.has_value()) return written;
+  // A bad sector that cannot be written again is damage that only a new directory ends. A read tells it from a full disk.
+  const auto read = patched_.read_at(place.offset, bytes.size());
+  return read.has_value() ? written : fail(read.error());
 }
 
 void HistoryFiles::erase(std::uint64_t number) {

@@ -87,8 +87,12 @@ Result<void> DurableMark::sync() const {
 Result<bool> DurableMark::mend() {
   const std::scoped_lock lock(*mutex_);
   file_.drop_from_cache();
-  const std::string bytes = file_.read_at(0, 2 * slot_bytes).value_or("");
-  if (file_.is_linked() && bytes.size() > slot_bytes && decode_slot(bytes) && decode_slot(ByteView(bytes).substr(slot_bytes))) return false;
+  const auto is_linked = file_.is_linked();
+  if (!is_linked.has_value()) return is_linked;
+  const auto read = file_.read_at(0, 2 * slot_bytes);
+  if (!read.has_value() && read.error().code != Errc::corruption) return fail(read.error());
+  const std::string bytes = read.value_or("");
+  if (*is_linked && bytes.size() > slot_bytes && decode_slot(bytes) && decode_slot(ByteView(bytes).substr(slot_bytes))) return false;
   std::string slot = encode_slot({sequence_, settled_});
   slot.resize(slot_bytes);
   auto file = write_file_atomically(file_.path(), slot + slot).and_then([&] { return File::open(file_.path(), File::Mode::write); });

@@ -33,15 +33,19 @@ Result<void> verify_through_links(const std::filesystem::path& directory, const 
 }  // namespace
 
 Result<bool> check_database(const std::filesystem::path& directory, std::uint64_t generation) {
-  const auto root_of_all = [&] { return read_file(directory / "WiredTiger.turtle").value_or(""); };
-  const std::string before = root_of_all();
+  const auto root_of_all = [&] { return reread_file(directory / "WiredTiger.turtle"); };
+  const auto before = root_of_all();
+  if (!before) return fail(before.error());
   const auto links = directory / "scrub";
   const std::string table = "state_" + std::to_string(generation);
   auto verified = verify_through_links(directory, links, table);
   if (!verified) verified = verify_through_links(directory, links, table);  // a rejoin is too costly for a passing error
   std::error_code ignored;
   std::filesystem::remove_all(links, ignored);
-  if (verified || root_of_all() != before) return verified.has_value();
+  if (verified) return true;
+  const auto after = root_of_all();
+  if (!after) return fail(after.error());
+  if (*after != *before) return false;
   return fail(verified.error());
 }
 

@@ -55,7 +55,7 @@ Scrubber::Scrubber(Parts parts)
 
 void Scrubber::begin(std::uint64_t pass) {
   parts_.thread.post([this, pass]() -> Result<void> {
-    if ((pass_ && pass_->hurries) || status_.ended_pass >= pass) return {};
+    if ((pass_ && pass_->hurries) || (incomplete_ ? status_.begun_pass : status_.ended_pass) >= pass) return {};
     status_.begun_pass = std::max(status_.begun_pass, pass - 1);  // the number may be from before a restart
     begin_pass(true);
     return {};
@@ -122,7 +122,7 @@ bool Scrubber::resume(std::uint64_t token) {
 
 /// A pass that a wrong clock has dated in the future must not put off the next one.
 bool Scrubber::is_due() {
-  return parts_.interval != Duration(0) && Clock::now() >= first_pass_at_ &&
+  return !incomplete_ && parts_.interval != Duration(0) && Clock::now() >= first_pass_at_ &&
          std::chrono::abs(milliseconds(ScrubRecord::now() - record_.last_pass)) >= parts_.interval;
 }
 
@@ -138,7 +138,7 @@ Result<Duration> Scrubber::step() {
   const Clock::time_point began = Clock::now();
   if (!lost_until_.is_zero() && !lacks_history() && !std::exchange(hurried_for_compaction_, true)) retry_at_ = began;
   if (lacks_history()) hurried_for_compaction_ = false;
-  const bool must_hurry = began >= retry_at_ && (parts_.completions.has_seen_damage() || status_.damaged != 0);
+  const bool must_hurry = began >= retry_at_ && (parts_.completions.has_seen_damage() || status_.damaged != 0 || incomplete_);
   if (must_hurry ? !(pass_ && pass_->hurries) : !pass_ && is_due()) begin_pass(must_hurry);
   if (record_.forget_old() || (pass_ && began - published_at_ >= scrub_poll)) publish();
   if (!pass_) return seconds(1);
@@ -185,17 +185,25 @@ void Scrubber::on_database_checked(const Result<bool>& checked) {
   if (checked && !*checked) return;
   pass_->round.stage = Stage::small_files;
   if (checked) return;
+  if (checked.error().code != Errc::corruption) {
+    pass_->round.unchecked = checked.error().context;
+    return;
+  }
   note_found(checked.error().context);
-  pass_->round.needs_rejoin = checked.error().code == Errc::corruption;
+  pass_->round.needs_rejoin = true;
   // Reading on through a damaged table would stop a member that can still serve.
-  if (pass_->round.needs_rejoin) end_round();
+  end_round();
 }
 
 Result<void> Scrubber::mend_small_files() {
-  for (const auto& [name, mended] :
-       {std::pair("IDENTITY", mend_identity(parts_.directory)), std::pair("MARK", parts_.mark.mend())}) {
-    if (!mended) return fail(mended.error());
-    if (!*mended) continue;
+  // The log depends on MARK, but only the next start needs IDENTITY.
+  const auto mark = parts_.mark.mend();
+  if (!mark) return fail(mark.error());
+  const auto identity = mend_identity(parts_.directory);
+  if (!identity && identity.error().code != Errc::io_error) return fail(identity.error());
+  if (!identity) pass_->round.unchecked = identity.error().context;
+  for (const auto& [name, mended] : {std::pair("IDENTITY", identity.value_or(false)), std::pair("MARK", *mark)}) {
+    if (!mended) continue;
     note_found((parts_.directory.root / name).string() + " is damaged or missing");
     ++pass_->round.mended;
   }
@@ -292,7 +300,9 @@ void Scrubber::end_round() {
     return;
   }
   lost_until_ = round.lost_until;
-  status_.ended_pass = status_.begun_pass;
+  incomplete_ = round.found == 0 && !round.unchecked.empty();
+  const bool is_sound = round.found == 0 && !incomplete_;
+  if (!incomplete_) status_.ended_pass = status_.begun_pass;
   status_.mended += pass.mended;
   status_.damaged = round.found;
   status_.problem = round.found != 0 ? round.problem : pass.mended != 0 ? pass.problem : "";
@@ -306,13 +316,14 @@ void Scrubber::end_round() {
   if (round.needs_rejoin)
     status_.problem += "; only a rejoin mends that, for which it needs --members and a sound majority of others";
   record_ = ScrubRecord::read(parts_.directory.root);  // an operator deletes it to end the alarm
-  record_.last_pass = ScrubRecord::now();
-  if (pass.mended != 0) record_.mends.push_back(record_.last_pass);
+  if (!incomplete_) record_.last_pass = ScrubRecord::now();
+  if (pass.mended != 0) record_.mends.push_back(ScrubRecord::now());
   record_.write(parts_.directory.root);
-  retry_pause_ = round.found == 0 ? seconds(1) : std::clamp(2 * retry_pause_, scrub_retry_min, scrub_retry_max);
+  retry_pause_ = is_sound ? seconds(1) : std::clamp(2 * retry_pause_, scrub_retry_min, scrub_retry_max);
   retry_at_ = Clock::now() + retry_pause_;
   if (round.found != 0) parts_.log.error("damage could not be mended", {{"pieces", round.found}, {"what", status_.problem}});
-  if (round.found == 0) parts_.log.info("scrub done", {{"bytes", status_.read_bytes}, {"mended", pass.mended}});
+  if (incomplete_) parts_.log.warning("the scrub is incomplete and will be repeated", {{"why", round.unchecked}});
+  if (is_sound) parts_.log.info("scrub done", {{"bytes", status_.read_bytes}, {"mended", pass.mended}});
   pass_.reset();
   publish();
 }

@@ -68,6 +68,7 @@ class Scrubber final : public engine::Scrub {
     std::uint64_t found = 0;
     std::uint64_t mended = 0;
     std::string problem{};
+    std::string unchecked{};  // why some files could not be checked, which says nothing of their bytes
     Clock::time_point cut_deadline{};
   };
   struct Pass {
@@ -100,6 +101,7 @@ class Scrubber final : public engine::Scrub {
   std::optional<Pass> pass_;
   Revision lost_until_;  // as of the last pass
   bool hurried_for_compaction_ = false;
+  bool incomplete_ = false;  // the last pass left files unchecked, so it does not count and is repeated
   std::uint64_t token_;
   std::uint64_t memory_token_ = 0;
   Clock::time_point suspended_until_;

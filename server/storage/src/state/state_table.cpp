@@ -52,7 +52,7 @@ Result<StateTable> StateTable::open(WtConnection& connection, std::uint64_t gene
   auto session = connection.session();
   if (!session.has_value()) return fail(session.error());
   const auto uri = uri_of(generation);
-  if (auto done = session->create(uri, table_config); !done.has_value()) return fail(done.error());
+  if (auto done = create_state_table(*session, generation); !done.has_value()) return fail(done.error());
   if (auto done = session->alter(uri, steady_writes); !done.has_value()) return fail(done.error());
   auto cursor = session->open(uri);
   if (!cursor.has_value()) return fail(cursor.error());
@@ -399,6 +399,8 @@ Result<std::optional<mvcc::MetaRow>> StateTable::meta() {
   if (meta == nullptr) return fail(Errc::corruption, uri_of(generation_) + ": the meta row has the wrong type");
   return std::optional(*meta);
 }
+
+Result<void> create_state_table(WtSession& session, std::uint64_t generation) { return session.create(uri_of(generation), table_config); }
 
 Result<void> drop_state_table(WtConnection& connection, WtSession& session, std::uint64_t generation) {
   if (auto done = session.drop(uri_of(generation)); !done.has_value()) return done;

@@ -115,6 +115,8 @@ class StateTable {
 
 /// Removes the table of a generation, which is closed, and its files.
 [[nodiscard]] Result<void> drop_state_table(WtConnection& connection, WtSession& session, std::uint64_t generation);
+/// Does nothing if the table exists.
+[[nodiscard]] Result<void> create_state_table(WtSession& session, std::uint64_t generation);
 /// Removes the files beside the tables of all generations but this one.
 [[nodiscard]] Result<void> keep_state_files(WtConnection& connection, std::uint64_t generation);
 /// The generations there are.

@@ -1,9 +1,11 @@
 #include "wt_handle.hpp"
 
+#include <cerrno>
 #include <utility>
 
 #include "conclave/base/assert.hpp"
 #include "conclave/base/text.hpp"
+#include "file.hpp"
 
 namespace conclave::storage {
 
@@ -25,6 +27,17 @@ std::string printable_message(std::string_view message) {
     message.remove_prefix(character.bytes);
   }
   return text;
+}
+
+/// Whether a complaint is about stored bytes. Its message names the function that failed, and those that call the system begin with
+/// "__posix_".
+bool tells_of_damage(int code, std::string_view message) {
+  const auto names = [&](std::string_view function) { return message.find(function) != std::string_view::npos; };
+  // Zero comes with a wrong checksum, and WT_ERROR with a file that is too short, among others.
+  if (code == 0 || code == WT_ERROR || code == WT_TRY_SALVAGE || code == WT_NOTFOUND || code == ENOENT) return true;
+  // WiredTiger.turtle has no checksum, so damage to it shows as an invalid offset, setting or version.
+  if (names("__posix_file_read")) return is_unreadable(code) || code == EINVAL;
+  return !names("__posix_") && !names("__wt_block_checkpoint_resolve") && (code == EINVAL || code == ENOTSUP);
 }
 
 }  // namespace
@@ -52,38 +65,37 @@ struct WtConnection::Handler : WT_EVENT_HANDLER {
     if (log != nullptr) log->error("storage engine error", {{"code", code}, {"message", message}});
     panicked = panicked || code == WT_PANIC;
     if (panicked) return;  // what follows is of no other cause
-    if (code > 0) {
-      refused = what_happened(message);
-      refused_with = code;
-      damaged.clear();
-    } else if (damaged.empty()) {
-      damaged = what_happened(message);
-    }
+    // The callers of a read that has met a bad sector repeat its errno.
+    if (!damaged.empty() && is_unreadable(code) && message.find("__posix_") == std::string::npos) return;
+    std::string& first = tells_of_damage(code, message) ? damaged : refused;
+    if (first.empty()) first = what_happened(message);
   }
 
-  [[nodiscard]] Error explain(int code, std::string_view what) const {
+  /// After a refusal by the system, further complaints prove nothing: a failed write ends in EINVAL, and a failed read in
+  /// WT_TRY_SALVAGE. If there is damage as well, the next start or scrub finds it with a new connection.
+  [[nodiscard]] Error explain(int code, std::string_view what) {
     const std::scoped_lock lock(mutex);
-    const bool unclear = code == WT_TRY_SALVAGE || code == WT_ERROR || code == WT_PANIC;
-    const bool system = unclear ? refused_with != 0 && damaged.empty() : refused_with == code;
-    const std::string_view why = system ? refused : unclear ? damaged : std::string_view();
-    std::string text(what);
-    text.append(": ").append(why.empty() ? wiredtiger_strerror(code) : why);
-    // A file is missing, or WiredTiger.turtle, which has no checksum, makes no sense.
-    const int cause = unclear ? refused_with : code;
-    const bool is_damage = cause == ENOENT || cause == EINVAL || cause == ENOTSUP || cause == WT_NOTFOUND;
-    return Error{is_damage || (unclear && !system) ? Errc::corruption : Errc::io_error, std::move(text)};
+    const bool is_unclear = code == WT_PANIC || is_unreadable(code);
+    const bool is_damage = refused.empty() && (is_unclear ? !damaged.empty() : tells_of_damage(code, {}));
+    const std::string& why = is_damage ? damaged : refused;
+    Error error{is_damage ? Errc::corruption : Errc::io_error, std::string(what) + ": " + (why.empty() ? wiredtiger_strerror(code) : why)};
+    if (!panicked) {
+      refused.clear();
+      damaged.clear();
+    }
+    return error;
   }
 
-  mutable std::mutex mutex;
-  LogSink* log;          // null once nobody listens any more
-  std::string refused;   // the newest complaint that has an errno
-  int refused_with = 0;  // that
-  std::string damaged;   // the first one without, since then
+  std::mutex mutex;
+  LogSink* log;  // null once nobody listens any more
+  // The first complaint of each kind that no error has reported yet.
+  std::string refused;
+  std::string damaged;
   bool panicked = false;
 };
 
 Error wt_error(int code, std::string_view what, const WT_SESSION* session) {
-  return static_cast<const WtConnection::Handler*>(session->app_private)->explain(code, what);
+  return static_cast<WtConnection::Handler*>(session->app_private)->explain(code, what);
 }
 
 Result<void> wt_check(int code, std::string_view what, const WT_SESSION* session) {
