@@ -73,7 +73,6 @@ void Engine::Parts::handle(Event& event) {
                  [&](SnapshotChunkRead& read) {
                    if (client_snapshots.on_chunk_read(read)) return;
                    checkpoints.on_chunk_read(read);
-                   if (read.chunk) context.peers.on_snapshot_sent(read.peer, read.chunk->meta.last.index);
                    context.core.on_snapshot_read(read.peer, std::move(read.chunk));
                  },
                  [&](SnapshotStored& stored) {

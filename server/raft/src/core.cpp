@@ -275,7 +275,8 @@ Status Core::status() const {
                          .next = peer.next(),
                          .snapshotting = peer.state() == Progress::State::snapshot,
                          .active = p.ticks - peer.heard_tick <= p.config.election_timeout_ticks,
-                         .inflight_messages = peer.inflight().messages()});
+                         .inflight_messages = peer.inflight().messages(),
+                         .has_appended = peer.has_appended()});
   }
   return out;
 }

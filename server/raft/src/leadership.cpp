@@ -40,7 +40,15 @@ void append_entry(Parts& p, const EntryPtr& entry) {
   if (found == p.lead->peers.end()) return false;
   const Progress& peer = found->second;
   if (peer.state() != Progress::State::stream || p.ticks - peer.heard_tick > p.config.election_timeout_ticks) return false;
-  return peer.match().plus(promotion_distance_max) >= p.log.last() && !peer.match().is_zero();
+  return peer.match().plus(promotion_distance_max) >= p.log.last() && peer.has_appended();
+}
+
+/// In an idle cluster a snapshot may cover the whole log. A learner then needs one more entry to show that it can append.
+[[nodiscard]] bool learner_needs_entry(const Parts& p) {
+  return std::ranges::any_of(p.membership().learners, [&](MemberId id) {
+    const auto peer = p.lead->peers.find(id);
+    return peer != p.lead->peers.end() && peer->second.match() == p.log.last() && !peer->second.has_appended();
+  });
 }
 
 void promote_learners(Parts& p) {
@@ -160,6 +168,8 @@ void settle_membership(Parts& p) {
   } else if (!is_voter(p.membership(), p.self())) {
     hand_over(p);
     become_follower(p, p.hard.term, std::nullopt);
+  } else if (learner_needs_entry(p)) {
+    append_own(p, NoOp{});
   } else if (!p.lead->promote.empty()) {
     promote_learners(p);
   }

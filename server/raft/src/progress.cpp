@@ -9,6 +9,7 @@ namespace conclave::raft {
 Progress::Progress(const Config& config, Index next, std::uint64_t tick)
     : heard_tick(tick), next_(next), inflight_(config.inflight_messages_max, config.inflight_bytes_max) {
   CONCLAVE_ASSERT(!next.is_zero());
+  snapshot_bound_ = next.prev();
 }
 
 bool Progress::may_send() const {
@@ -70,6 +71,8 @@ void Progress::start_snapshot(std::uint64_t tick) {
   transfer.emplace();
   transfer->since_tick = tick;
 }
+
+void Progress::on_chunk_sent(Index last) { snapshot_bound_ = std::max(snapshot_bound_, last); }
 
 void Progress::end_snapshot(Index match) {
   CONCLAVE_ASSERT(state_ == State::snapshot);

@@ -91,6 +91,7 @@ void on_snapshot_read(Parts& p, MemberId id, std::optional<SnapshotChunk> chunk)
   chunk->term = p.hard.term;
   chunk->done = chunk->offset + chunk->bytes.size() == chunk->meta.total_bytes;
   peer.transfer->meta = chunk->meta;
+  peer.on_chunk_sent(chunk->meta.last.index);
   peer.transfer->ends.push_back(chunk->offset + chunk->bytes.size());
   send(p, id, std::move(*chunk));
   send_more_or_wait(p, *peer.transfer);

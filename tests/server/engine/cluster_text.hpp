@@ -31,6 +31,8 @@ inline MemberSeen member_of(const std::string& line, std::uint64_t number) {
       member.unfit_to_lead = true;
     } else if (what == "unconfirmed") {
       member.unconfirmed = true;
+    } else if (what == "lags") {
+      member.lags = true;
     } else if (what == "votes") {
       member.votes = true;
     } else if (what == "spare") {

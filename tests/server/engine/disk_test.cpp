@@ -93,6 +93,39 @@ TEST_CASE("a write that a leader with a stalled disk needs its own disk for is n
   CHECK(bench.response(leader, put) != nullptr);
 }
 
+TEST_CASE("a leader that is short of space waits until its only successor keeps up, and then hands over under load") {
+  Bench bench(3);
+  const std::size_t leader = bench.elect();
+  const std::size_t successor = (leader + 1) % 3;
+  const raft::Core& core = bench[leader].engine->core();
+  bench.run(milliseconds(500));
+  bench[successor].disk_stopped = true;
+  bench[(leader + 2) % 3].engine->deliver(DiskSpace{.low = true});
+  bench.write(leader, "put a 1");
+  bench.run(seconds(2));
+  bench[leader].engine->deliver(DiskSpace{.low = true});
+  for (int tick = 0; tick < 300; ++tick) {
+    bench.run(milliseconds(10));
+    REQUIRE_FALSE(core.status().transferring);
+  }
+
+  // The successor's disk works in bursts, and a write follows each burst, so no tick finds it with all that is committed.
+  for (int burst = 0; !core.status().transferring; ++burst) {
+    REQUIRE(burst < 20);
+    bench[successor].disk_stopped = false;
+    bench.settle();
+    bench[successor].disk_stopped = true;
+    const Index before = core.status().committed;
+    bench.write(leader, "del a");
+    bench.settle();
+    REQUIRE(core.status().committed > before);
+    bench.run(milliseconds(50));
+  }
+  bench[successor].disk_stopped = false;
+  bench.run(milliseconds(100));
+  CHECK(bench.leader() == successor);
+}
+
 TEST_CASE("a leader stays when the disks of all members stall together") {
   Bench bench(3);
   const std::size_t leader = bench.elect();

@@ -1,5 +1,6 @@
 /// A snapshot that takes the place of the state while watches read what they missed.
 #include "bench.hpp"
+#include "conclave/raft/membership_change.hpp"
 #include "conclave/test/catch.hpp"
 
 using namespace conclave;
@@ -186,4 +187,51 @@ TEST_CASE("a large state is dropped before a snapshot is loaded, and the member 
   behind.deliver(MachineLoaded{meta, std::move(machine)});
   CHECK(behind.engine().machine().key_count() == 1);
   CHECK(behind.engine().revision_with_log() == revision);
+}
+
+TEST_CASE("a learner votes only when it has stored an entry after its snapshot, and an idle leader sends it one") {
+  Bench bench(3);
+  const MemberId learner(4);  // the test responds in its place
+  raft::Membership membership = bench[0].engine->core().membership();
+  membership.learners = {learner};
+  membership.members.push_back({learner, Incarnation(103), "n4", "", ""});
+  membership.settings.voters = GENERATE(0U, 5U);  // Raft promotes by itself, or the reconciler does
+  CAPTURE(membership.settings.voters);
+  for (std::size_t node = 0; node < 3; ++node) {
+    Recovered recovered;
+    recovered.machine = machine_after({"put a 1"});
+    recovered.checkpoint = {Term(1), Index(1)};
+    recovered.raft.hard_state.term = Term(1);
+    recovered.raft.snapshot = raft::SnapshotMeta{*recovered.checkpoint, membership, 0};
+    recovered.raft.membership = membership;
+    recovered.raft.applied = Index(1);
+    bench.restart(node, std::move(recovered));
+    for (const raft::Member& peer : membership.members)
+      if (peer.id != MemberId(node + 1)) bench[node].engine->deliver(PeerConnected{peer.id, peer.incarnation});
+  }
+  Engine& leader = *bench[bench.elect()].engine;
+  const raft::Core& core = leader.core();
+  const auto respond = [&](const raft::Message& message, int times) {
+    for (int time = 0; time < times; ++time) {
+      leader.deliver(PeerSaid{learner, message});
+      bench.run(milliseconds(100));
+    }
+  };
+  raft::AppendReply reply{};
+  reply.term = core.term();
+  reply.last = Index(1);
+  respond(reply, 5);
+  REQUIRE(core.status().peers.back().snapshotting);
+
+  const raft::SnapshotMeta meta{{core.term(), core.status().last}, core.membership(), 1};
+  leader.deliver(SnapshotChunkRead{learner, raft::SnapshotChunk{.term = core.term(), .meta = meta, .bytes = Bytes(std::string("x"))}});
+  respond(raft::SnapshotReply{.term = core.term(), .last = meta.last, .next_offset = 1, .installed = true}, 50);
+  REQUIRE(core.status().peers.back().match == meta.last.index);
+  REQUIRE_FALSE(raft::is_voter(core.membership(), learner));
+  CHECK(core.status().last == meta.last.index.next());
+
+  reply.accepted = true;
+  reply.last = core.status().last;
+  respond(reply, 5);
+  CHECK(raft::is_voter(core.membership(), learner));
 }

@@ -43,6 +43,14 @@ constexpr auto policy_rows = std::to_array<PolicyRow>({
   {"short-of-space tried=1", "", "", "", "n2, with a warning: disk space is low"},
   {"damaged", "", "", "", "n2, with a warning: the database is damaged"},
 
+  // Only a leader that stops tries a successor that lags. Time decides that, and not the number of entries.
+  {"short-of-space", "disk-low", "lags behind=5", "", "stay: disk space is low; n3 takes over when it has caught up"},
+  {"short-of-space", "disk-low", "behind=9000", "", "n3, with a warning: disk space is low"},
+  {"short-of-space", "lags", "never-leads", "", "n3, with a warning: disk space is low"},
+  {"slow", "disk-low", "lags", "", "stay, with a warning"},
+  {"never-leads", "disk-low", "lags", "", "stay: n1 was started with --never-lead, but no other voter can take over"},
+  {"stopping", "disk-low", "lags", "", "n3: this member is shutting down"},
+
   // A stalled disk ends a leadership only when it is far behind, and the others have shown that they commit without it.
   {"stalled far-behind others-ahead all-committed", "", "", "", "n2, with a warning: a write of the log is taking too long"},
   {"stalled others-ahead all-committed", "", "", "", "stay"},

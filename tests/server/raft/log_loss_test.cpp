@@ -39,6 +39,21 @@ TEST_CASE("a member that lacks what it acknowledged neither votes, campaigns, ap
   CHECK(bench.applied.empty());
 }
 
+TEST_CASE("a member helps to elect only a log that reaches the end of its backup") {
+  const std::uint64_t backup_end = GENERATE(2U, 3U, 4U);
+  CAPTURE(backup_end);
+  Bench bench({.log_terms = {1, 2}, .term = 2, .backup_end = backup_end});
+  bench.tick(100);
+  bench.settle();
+  CHECK(bench.sent<VoteRequest>().empty() == (backup_end > 2));
+  for (const bool pre_vote : {true, false}) {
+    bench.forget_sent();
+    bench.step(3, VoteRequest{Term(3), at(2, 3), pre_vote, false});
+    bench.settle();
+    CHECK(bench.sent<VoteReply>().at(0).second.granted == (backup_end <= 3));
+  }
+}
+
 TEST_CASE("a member with a lost log is replaceable only if a leader outlasts its silence") {
   Bench bench({.log_terms = {1}, .term = 1});
   bench.step(2, heartbeat_with_commit(1, 5));

@@ -62,10 +62,20 @@ void PeerTable::update_liveness(Duration passed) {
       peer.liveness.stalled += passed;
     }
     if (!progress.active || stores_nothing(peer)) inactive.insert(progress.id);
+    PeerHealth::Pace& pace = peer.pace;
+    if (progress.match >= pace.awaited) {
+      pace = {.awaited = status.committed, .keeps_up = !pace.awaited.is_zero() && pace.waited < config_.election_timeout};
+    } else {
+      pace.waited += passed;
+      pace.keeps_up = pace.keeps_up && pace.waited < config_.election_timeout;
+    }
   }
   const raft::Membership& membership = core_.membership();
   for (auto& [id, peer] : peers_) {
-    if (!core_.is_leader()) peer.liveness.stalled = {};
+    if (!core_.is_leader()) {
+      peer.liveness.stalled = {};
+      peer.pace = {};
+    }
     if (!peer.connected && !is_member(membership, id)) peer.liveness = {};
   }
   for (const raft::Member& member : membership.members) {
@@ -107,7 +117,9 @@ ClusterSeen PeerTable::seen_as_leader(Duration leading) const {
     one.silent = peer.liveness.silent;
     one.steady = peer.liveness.steady;
     one.behind = status.last.minus(is_tracked ? std::min(progress->match, status.last) : Index());
-    one.unconfirmed = one.behind == status.last.value() && !mutants::presume_alive;
+    one.lags = !is_tracked || (progress->match < status.committed && !peer.pace.keeps_up);
+    const bool is_confirmed = is_tracked && (one.votes ? !progress->match.is_zero() : progress->has_appended);
+    one.unconfirmed = !is_confirmed && !mutants::presume_alive;
   }
   return cluster;
 }

@@ -22,7 +22,12 @@ struct PeerHealth {
     Duration steady{};
     Index stored{};      ///< the last entry that it has acknowledged to this member
     Duration stalled{};  ///< how long it has responded without storing any of the entries that it lacks
-    Index snapshot{};    ///< the last entry of the newest snapshot that this member has begun to send it
+  };
+  /// Whether it stores committed entries within an election timeout. The leader times one entry after the other.
+  struct Pace {
+    Index awaited{};  ///< zero: none yet
+    Duration waited{};
+    bool keeps_up = false;
   };
 
   Incarnation incarnation;
@@ -34,6 +39,7 @@ struct PeerHealth {
   bool disk_exhausted = false;
   Instant disk_report_expires{};
   Liveness liveness;
+  Pace pace;
 
   /// As Health::is_unfit_to_lead(). The field on the wire is named after the first of its causes, and does not say which applies.
   [[nodiscard]] bool is_unfit_to_lead() const { return report.disk_low; }
@@ -50,7 +56,6 @@ class PeerTable {
   void on_connected(MemberId id, Incarnation incarnation);
   void on_closed(MemberId id, bool by_other_side);
   void on_report(MemberId id, const MemberNews& report, Instant now);
-  void on_snapshot_sent(MemberId id, Index last) { peers_[id].liveness.snapshot = std::max(peers_[id].liveness.snapshot, last); }
   void expire_disk_reports(Instant now);
   /// `passed` is the time since the last call.
   void update_liveness(Duration passed);

@@ -55,7 +55,8 @@ LeaderDecision decide_placement(const LeaderFacts& facts, const MemberSeen& lead
                           : never_leads ? leader.name + " was started with --never-lead"
                                         : "the leader should be in zone " + cluster.wanted.leader_zone;
   const MemberSeen* const successor = best_successor(cluster, urgent ? Duration{} : settle_time);
-  if (successor == nullptr || !is_caught_up(*successor) || rank_of(cluster, *successor) >= rank_of(cluster, leader))
+  if (successor == nullptr || successor->lags || !is_caught_up(*successor) ||
+      rank_of(cluster, *successor) >= rank_of(cluster, leader))
     return Stay{why + (urgent ? ", but no other voter can take over" : ", but no voter there is ready to lead")};
   if (!urgent && cluster.leading < settle_time) return Stay{why + "; " + successor->name + " takes over in a few seconds"};
   if (std::string waits = why_new_leader_waits(cluster); !waits.empty()) return Stay{std::move(waits)};
@@ -67,6 +68,10 @@ LeaderDecision decide_as_leader(const LeaderFacts& facts) {
   const auto leader = std::ranges::find(cluster.members, cluster.leader, &MemberSeen::id);
   const MemberSeen* const successor = best_successor(cluster);
   if (const char* const why = why_leader_must_go(facts); why != nullptr && successor != nullptr) {
+    // A transfer holds writes up until the successor has the whole log, and fails after an election timeout. The number of entries
+    // that it lacks does not say how long they take. A member that is shutting down takes no writes anyway.
+    if (successor->lags && !facts.health.shutting_down)
+      return Stay{std::string(why) + "; " + successor->name + " takes over when it has caught up"};
     if (facts.since_last_attempt < facts.election_timeout) return Stay{};
     return Transfer{successor->id, why, !facts.health.shutting_down};
   }
@@ -74,7 +79,7 @@ LeaderDecision decide_as_leader(const LeaderFacts& facts) {
     return Stay{};  // Raft ends a leadership once its removal commits
 
   // The leadership would come straight back from a member that the operator has ranked lower.
-  if (is_slow_alone(facts) && successor != nullptr && rank_of(cluster, *successor) <= rank_of(cluster, *leader)) {
+  if (is_slow_alone(facts) && successor != nullptr && !successor->lags && rank_of(cluster, *successor) <= rank_of(cluster, *leader)) {
     if (facts.since_last_attempt < facts.election_timeout) return Stay{};
     return Transfer{successor->id, "the followers reach each other much faster than this member", true};
   }
@@ -106,7 +111,7 @@ LeaderDecision decide_leadership(const LeaderFacts& facts) {
 const MemberSeen* best_successor(const ClusterSeen& cluster, Duration steady_min) {
   const auto order = [&](const MemberSeen& member) {
     const bool is_spare = declared_as(cluster.wanted, member.name) == Declared::spare;
-    return std::tuple(!is_caught_up(member), rank_of(cluster, member), is_spare, member.behind);
+    return std::tuple(member.lags, !is_caught_up(member), rank_of(cluster, member), is_spare, member.behind);
   };
   const MemberSeen* best = nullptr;
   for (const MemberSeen& member : cluster.members) {

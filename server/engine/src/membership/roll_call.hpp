@@ -32,7 +32,7 @@ class RollCall {
     const auto peer = std::ranges::find(status.peers, member, &raft::PeerStatus::id);
     if (peer == status.peers.end()) return false;
     // An entry that came in a snapshot does not prove that the member can write its log.
-    return mutants::skip_roll_call ? peer->active : peer->match > std::max(asked_at_, context_->peers[member].liveness.snapshot);
+    return mutants::skip_roll_call ? peer->active : peer->has_appended && peer->match > asked_at_;
   }
   [[nodiscard]] bool has_quorum_of(std::span<const raft::Member> voters) const {
     return std::ranges::count_if(voters, [&](const raft::Member& voter) { return has_answered(voter.id); }) >

@@ -27,9 +27,11 @@ struct MemberSeen {
   bool replica = false;
   bool never_leads = false;
   bool unfit_to_lead = false;  ///< it is stopping, or its disk is nearly full, damaged or has stalled lately
-  bool unconfirmed = false;    ///< it has acknowledged no entry to this leader, so `answers` may only mean that it is connected
-  std::string zone{};          ///< empty: unknown
-  bool stalled = false;        ///< it is connected, but counts as silent because it stores no entries
+  /// It has acknowledged no entry to this leader, so `answers` may only mean that it is connected. A learner's snapshot does not count.
+  bool unconfirmed = false;
+  std::string zone{};    ///< empty: unknown
+  bool stalled = false;  ///< it is connected, but counts as silent because it stores no entries
+  bool lags = false;     ///< it lacks committed entries, and has not lately stored such entries within an election timeout
 };
 
 struct ClusterSeen {

@@ -34,6 +34,7 @@ struct PeerStatus {
   bool snapshotting = false;
   bool active = false;  ///< heard from within an election timeout
   std::size_t inflight_messages = 0;
+  bool has_appended = false;  ///< the entry at `match` came from this leader, and not in a snapshot
   bool operator==(const PeerStatus&) const = default;
 };
 

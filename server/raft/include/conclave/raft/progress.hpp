@@ -49,6 +49,8 @@ class Progress {
   [[nodiscard]] bool may_send() const;
   /// The commit index the follower can know from appends sent.
   [[nodiscard]] Index sent_commit() const { return sent_commit_; }
+  /// Whether the follower has shown that it takes entries. One whose disk is full refuses them, but may still install a snapshot.
+  [[nodiscard]] bool has_appended() const { return match_ > snapshot_bound_; }
 
   /// An append after next() - 1 with entries up to `last` (next() - 1 if it had none) was sent.
   void on_sent(Index last, std::size_t bytes, Index commit);
@@ -62,6 +64,8 @@ class Progress {
   void on_heartbeat_reply(std::uint64_t round);
 
   void start_snapshot(std::uint64_t tick);
+  /// A chunk of the snapshot that ends at `last` was sent.
+  void on_chunk_sent(Index last);
   /// The follower has everything up to `match` now, or needs no snapshot any more.
   void end_snapshot(Index match);
   void give_up_snapshot();
@@ -82,6 +86,7 @@ class Progress {
   Index next_;
   Index sent_commit_;
   Index match_at_heartbeat_;
+  Index snapshot_bound_;  // entries up to here may have come in a snapshot, from this leader or an earlier one
   bool probe_sent_ = false;
   Inflight inflight_;
 };
