@@ -23,6 +23,7 @@ class Liveness:
         # A call may time out at the broken member, and a dead holder's lease must end. The rest is for an election and a busy machine.
         self.limit = world.timeout + 3 * world.ttl
         self._stalled: dict[Client, float] = {}  # since when; these are reported, and not waited for again
+        self._excused: set[Client] = set()
         self._split_since: float | None = None
 
     def look(self) -> None:
@@ -75,9 +76,11 @@ class Liveness:
         def own_behind(client: Client) -> list[str]:
             return [name for name in client.behind(began) if name not in SHARED_ACTIVITIES]
 
+        def is_excused(client: Client) -> bool:
+            return verdicts.excuse_for(self.journal.finding("stalled", client.name, "")) is not None
+
         def is_due(client: Client) -> bool:
-            excused = verdicts.excuse_for(self.journal.finding("stalled", client.name, ""))
-            return self.world.is_served(client) and client not in self._stalled and not excused
+            return self.world.is_served(client) and client not in self._stalled and not is_excused(client)
 
         def late() -> dict[Client, list[str]]:
             due = list(filter(is_due, clients))
@@ -99,6 +102,9 @@ class Liveness:
             self.journal.begin("stalled", client.name)
             self._stalled[client] = time.monotonic()
         for client in clients:
+            if client not in self._excused and is_excused(client) and own_behind(client):  # so that the summary counts the excuse
+                self._excused.add(client)
+                self.journal.report("stalled", client.name, "it has made no progress, and was not waited for")
             if client in self._stalled and not client.behind(self._stalled[client]):
                 del self._stalled[client]
                 self.journal.end("stalled", host=client.name)
