@@ -147,7 +147,7 @@ class LostQuorum(Disasters):
         self.recover_alone_and_stop()
         self.group.launch(self.n2, self.n3)
         for member in (self.n2, self.n3):
-            member.await_output("a recovery has replaced the timeline")
+            member.await_output("another history has replaced the timeline")
         self.await_problem("if you can start n1 with the old data, do that first")
         self.n1.launch()
         self.follow_the_doctor()
@@ -163,7 +163,7 @@ class LostQuorum(Disasters):
         self.await_problem("as its successor")
         self.n1.launch()
         for member in (self.n2, self.n3):
-            member.await_output("a recovery has replaced the timeline")
+            member.await_output("another history has replaced the timeline")
         self.assertRegex(self.follow_the_doctor()[0]["loses"], "the writes after revision .* of n2")
 
     def test_all_disks_and_a_file_of_the_backup(self):

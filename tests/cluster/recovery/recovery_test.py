@@ -174,7 +174,7 @@ class RecoveryTest(TestCase):
         n1.launch()
         wait_for("the alarm", lambda: "split-cluster" in self.group.ctl("status", endpoints=n1.endpoint, code=None).stdout)
         for member in (n2, n3):
-            self.await_waiting(member, "a recovery has replaced the timeline")
+            self.await_waiting(member, "another history has replaced the timeline")
         self.assertIn("Done: n1 leads", self.group.recover())
         for member in (n2, n3):
             member.await_output("setting the data aside")

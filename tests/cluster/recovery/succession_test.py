@@ -61,7 +61,7 @@ class Timelines(TestCase):
 
     def await_replaced(self, *members):
         for member in members:
-            wait_for(f"{member.name} refuses", lambda: "a recovery has replaced the timeline" in self.read(member).stderr)
+            wait_for(f"{member.name} refuses", lambda: "another history has replaced the timeline" in self.read(member).stderr)
 
 
 class Split(Timelines):

@@ -17,7 +17,7 @@ from stage import ETCD, THIN, Scenario, report_missing_etcd_client
 from start_modes import FromSetup
 
 ENDLESS_TTL = 3600  # seconds; only the recovery can end a hold
-REPLACED = "a recovery has replaced the timeline|was replaced by cluster"
+REPLACED = "another history has replaced the timeline|was replaced by cluster"
 
 
 class Drill(Scenario):
