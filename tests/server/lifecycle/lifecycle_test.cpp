@@ -105,7 +105,7 @@ TEST_CASE("a first member founds a cluster at once, but not over a backup") {
     member.finish<action::Pause>({});
     member.finish<action::Probe>({});
     member.finish<action::Pause>({});
-    CHECK(member.lifecycle().waiting().value().report.waits_for == "in use");
+    CHECK(member.lifecycle().waiting().value().report.waits_for.starts_with("in use;"));
   }
 }
 

@@ -133,6 +133,30 @@ TEST_CASE("no drill and no unrelated cluster stops a quorum") {
   }
 }
 
+TEST_CASE("a restored cluster that has run on this machine stops its earlier disk, but not a later one") {
+  OwnView own = member_among(founded_copy(1), "123");
+  const PeerAnswer caller = answer_to(own, member_among(branched_copy(founded_copy(1), 2, Claim::restore), "415"));
+  const bool has_joined_since = GENERATE(false, true);
+  own.membership_index = Index(has_joined_since ? 10 : 9);
+  CHECK(visitor_counts(own, caller) != has_joined_since);
+  CHECK(fate_by(own, {std::vector{caller}}) == (has_joined_since ? Fate::alarm : Fate::stops));
+}
+
+TEST_CASE("only the sole voter learns of a rollback from another leader, and not from one that it has removed") {
+  OwnView own = member_among(founded_copy(1), "1");
+  own.membership_index = Index(5);
+  own.membership.timeline.id = founded_copy(1).timeline;
+  PeerAnswer leader = answer_to(own, member_among(founded_copy(1), "415"));
+  leader.report->leads = true;
+  leader.membership_index = Index(6);
+  CHECK(shows_rollback(own, leader));
+  OwnView one_of_three = member_among(founded_copy(1), "123");
+  one_of_three.membership.timeline = own.membership.timeline;
+  CHECK_FALSE(shows_rollback(one_of_three, leader));
+  leader.membership_index = Index(4);
+  CHECK_FALSE(shows_rollback(own, leader));
+}
+
 TEST_CASE("what only a backup has shown does not count beside a leader, and any member's copy confirms it") {
   const OwnView own = member_among(founded_copy(1), "123");
   const StateCopy recovered = branched_copy(founded_copy(1), 2, Claim::recovery);
@@ -151,6 +175,10 @@ TEST_CASE("what only a backup has shown does not count beside a leader, and any 
   informed.successor_revision = Revision(2000);
   CHECK(fate_beside(own, peer) == Fate::stops);
   CHECK(fate_beside(member_among({.cluster = informed.cluster}, "123"), peer) == Fate::serves);
+  // The peer has missed that n3 was replaced, and then also its own removal.
+  CHECK(fate_beside(member_among(founded_copy(1), "124"), peer) == Fate::serves);
+  CHECK(fate_beside(leaderless(member_among(founded_copy(1), "124")), peer) == Fate::waits);
+  CHECK(fate_beside(leaderless(member_among(founded_copy(1), "145")), peer) == Fate::serves);
   informed.successor_is_unconfirmed = true;
   CHECK(fate_beside(own, peer) == Fate::serves);
   CHECK(fate_beside(leaderless(own), peer) == Fate::waits);

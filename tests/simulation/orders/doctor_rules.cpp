@@ -32,7 +32,10 @@ void admit_members(MachineRoom& room, const Machines& production, const advice::
   for (ListedMachine* machine : room.all()) {
     const ListedMachine* leader = chosen_leader(room, production);
     if (leader == nullptr || room.is_stopped(*machine) || serves(*machine)) continue;
-    const bool is_named = report.step == advice::Step::admit && std::ranges::count(report.targets, machine->listed().name) != 0;
+    const std::string& name = machine->listed().name;
+    const bool is_named =
+        (report.step == advice::Step::admit && std::ranges::count(report.targets, name) != 0) ||
+        (report.problem.starts_with(name + " ") && report.problem.find("`conclavectl member ") != std::string::npos);
     const bool says_so =
         machine->driver().failures() >= 2 || machine->driver().last_words().find("member replace") != std::string::npos;
     // Only the operator knows what a retired machine without data is for.

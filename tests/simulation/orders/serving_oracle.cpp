@@ -33,6 +33,8 @@ void ServingOracle::check_first_election(const ListedMachine& machine, const Pro
   const std::string who = machine.listed().name + " leads " + describe(own);
   for (const auto& served : process.served_by_peers) {
     const ListedMachine& peer = *site_.machines.at(served.first - 1);
+    // A drill on retired machines must not keep production from restarting.
+    if (!served.second->recovered && !has_member_at(machine, peer) && served_together_.contains({&own, served.second})) continue;
     require(!serves(peer) || life_of(peer) != served.second || !are_connected(site_, machine, peer) ||
                 !descends_from(*served.second, own),
             [&] {
@@ -61,6 +63,7 @@ void ServingOracle::saw_settled(const Machines& leaders) {
   }
   for (const Side& side : now) {
     check_founder(side);
+    for (const Side& other : now) served_together_.emplace(side.life, other.life);
     for (const Side& other : now)
       require(&side == &other || !are_related(*side.life, *other.life) || !meet(side, other),
               [&] { return "two related sides meet and both serve: " + describe(*side.life) + " and " + describe(*other.life); });
@@ -105,22 +108,26 @@ void ServingOracle::check_may_wait(const ListedMachine& machine) const {
   const bool is_restored_alone = before_recoveries(own).parent != nullptr && side.membership.voters.size() == 1;
   if (is_second_founding(own) || is_restored_alone || (site_.backup && rolled_back_.contains(&own))) return;
   for (const auto& [other, hosts] : hosts_) {
-    if (other == &own || !are_related(own, *other) || descends_from(own, *other)) continue;
+    // etcd's flags give a second founding the same cluster id, so a restore of it looks like one of the first.
+    const bool has_same_id = other->parent != nullptr && root_of(*other).cluster == root_of(own).cluster;
+    if (other == &own || !(are_related(own, *other) || has_same_id) || descends_from(own, *other)) continue;
     if (other->recovered) return;
     for (const Endpoint host : hosts)
       for (const ListedMachine* member : side.machines)
-        if (knows_address(*member, *site_.machines.at(host - 1))) return;
+        if (knows_address(*member, *site_.machines.at(host - 1)) || (own.recovered && hosts_.at(own.parent).contains(host))) return;
   }
   throw Violation("a quorum waits without evidence against its history: " + describe(own));
 }
 
-/// Whether one side sits at the address of a member of the other.
+/// Whether one side sits at the address of a member of the other. A learner that was added and never came is none.
 bool ServingOracle::meet(const Side& one, const Side& other) const {
+  const auto has = [](const Side& side, const ListedMachine& machine) {
+    const raft::Member* record = record_at(side.membership, machine);
+    return record != nullptr && (!record->incarnation.is_zero() || raft::is_voter(side.membership, record->id));
+  };
   for (const ListedMachine* here : one.machines)
     for (const ListedMachine* there : other.machines)
-      if (here != there && are_connected(site_, *here, *there) &&
-          (record_at(one.membership, *there) != nullptr || record_at(other.membership, *here) != nullptr))
-        return true;
+      if (here != there && are_connected(site_, *here, *there) && (has(one, *there) || has(other, *here))) return true;
   return false;
 }
 

@@ -49,6 +49,7 @@ class ServingOracle {
   std::set<const ClusterLife*> rolled_back_;
   const ClusterLife* original_ = nullptr;
   std::vector<Side> sides_;
+  std::set<std::pair<const ClusterLife*, const ClusterLife*>> served_together_;
   Instant settled_{};
 };
 

@@ -123,7 +123,8 @@ class Consultation {
     for (const std::string& endpoint : evidence_.endpoints) {
       const Result<PeerReport>& peer = evidence_.described.at(endpoint);
       const auto is_it = [&](const Report::Member& member) { return describes(*peer, member); };
-      if (report_.step != Step::none || !peer || std::ranges::any_of(report_.members, is_it)) continue;
+      const bool keeps_own = report_.step == Step::none || (report_.step == Step::evict && !report_.leader.empty());
+      if (!keeps_own || !peer || std::ranges::any_of(report_.members, is_it)) continue;
       const Result<Report>* const other = diagnosis_at(endpoint);
       if (other == nullptr) return Diagnose{endpoint};
       if (*other && responds_in(**other, report_.seen_by)) report_ = **other;
@@ -226,7 +227,13 @@ class Consultation {
     Descriptions endpoints;
     for (const std::string& endpoint : evidence_.endpoints) endpoints.emplace(endpoint, evidence_.described.at(endpoint));
     const std::string split = split_among(endpoints);
-    if (report_.step != Step::none || split.empty()) return {};
+    // Or they compete for a third member, which then cannot choose between them.
+    const auto serves_unseen = [&](const auto& entry) {
+      return entry.second && std::ranges::any_of(entry.second->copies, &StateCopy::serves) &&
+             report_.member(name_in(*entry.second)) == nullptr;
+    };
+    if (split.empty() || (report_.step != Step::none && (report_.leader.empty() || std::ranges::none_of(endpoints, serves_unseen))))
+      return {};
     withhold(split + "; stop the members of the obsolete one, or check that --endpoints names only one cluster");
     report_.step = Step::configure;
     return {};

@@ -5,6 +5,7 @@
 
 #include "conclave/lifecycle_core/backup_choice.hpp"
 #include "conclave/lifecycle_core/identity.hpp"
+#include "conclave/lifecycle_core/who_serves.hpp"
 #include "mutants.hpp"
 
 namespace conclave::lifecycle {
@@ -230,7 +231,22 @@ std::string Examination::why_not_serving(const PeerAnswer& answer) const {
   if (state == MemberState::not_admitted && has_name(survey_.vacant, answer.name))
     return " was admitted, and joins within a minute";
   if (answer.report && answer.report->starting) return " is starting";
+  if (const StateCopy* const told = data_in(answer);
+      told != nullptr && !told->successor_revision.is_zero() && !told->successor_is_unconfirmed)
+    return " has stopped for another cluster on retired machines; stop it, empty its data directory, and if it is a member, run "
+           "`conclavectl member replace " +
+           answer.name + "` and start it";
   if (!runs_engine(state)) return " is waiting to start: " + answer.report->waits_for;
+  const bool is_outsider = knows_members() ? !is_expected(answer.name)
+                                           : &answer == &survey_.answers.back() && !answer_of(result_.leader)->report->asker_listed;
+  if ((data == nullptr || !data->serves) && is_outsider)
+    return " runs, but is no member; stop it, or empty its data directory and run `conclavectl member add` for it";
+  const bool has_other_directory = std::ranges::any_of(voters(), [&](const PeerReport::Voter& voter) {
+    return voter.name == answer.name && !voter.incarnation.is_zero() && voter.incarnation != answer.incarnation;
+  });
+  if (data == nullptr && has_other_directory)
+    return " has lost its data, and cannot join by itself; stop it, empty its data directory, run `conclavectl member replace " +
+           answer.name + "`, and start it with the present members in its options";
   if (data == nullptr) return " has joined, but has not received the state from the leader " + result_.leader + " yet";
   return data->serves ? "" : " runs, but does not hear from the leader " + result_.leader;
 }
@@ -433,7 +449,8 @@ void Examination::protect_restore() {
   if (result_.step != Step::evict && result_.step != Step::recover) return;
   const StateCopy& newest = *result_.newest;
   const auto restored = std::ranges::find_if(result_.copies, [&](const StateCopy& copy) {
-    if (copy.kind != StateCopy::Kind::member || copy.parent.is_zero() || shows_replaced(newest, copy)) return false;
+    if (copy.kind != StateCopy::Kind::member || copy.parent.is_zero()) return false;
+    if (shows_replaced(newest, copy) && (copy.recovered || is_same_family(copy.timeline, newest.timeline))) return false;
     const Relation relation = relate(copy, newest);
     return relation == Relation::descendant || relation == Relation::rival;
   });
@@ -463,6 +480,12 @@ void Examination::offer_choices() {
 Diagnosis Examination::run() && {
   for (StateCopy& copy : copies_in(survey_.answers))
     if (std::ranges::count(result_.copies, copy) == 0) result_.copies.push_back(std::move(copy));
+  for (const PeerAnswer& leader : survey_.answers) {
+    if (data_in(leader) == nullptr || !leader.report->leads) continue;
+    std::vector<ListedMember> members;
+    for (const PeerReport::Voter& voter : leader.report->voters) members.push_back({voter.name, voter.peer_address});
+    for (const PeerAnswer& peer : survey_.answers) discount_hearsay(result_.copies, peer, *data_in(leader), members);
+  }
   if (result_.copies.empty() || !mutants::ignore_backup)
     result_.copies.insert(result_.copies.end(), survey_.stored.begin(), survey_.stored.end());
   const StateCopy* newest = survey_.keep.cluster.is_zero() ? newest_copy(result_.copies) : newest_of(survey_.keep);

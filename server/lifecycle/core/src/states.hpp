@@ -120,15 +120,15 @@ class Serving {
   std::optional<DamagedDirectory> damaged_;           // as of the last probe
   DamagePlan damage_plan_;
   std::optional<rejoin::Step> verdict_;  // why it stops
-  bool is_behind_backup_ = false;
+  bool is_rolled_back_ = false;
   RecoveryTimer timer_;
 };
 
-/// Keeps its data closed, because a peer has rejected it, its timeline was replaced, or its quorum is behind the backup.
+/// Keeps its data closed, because a peer has rejected it, its timeline was replaced, or its disk was rolled back.
 class Excluded {
  public:
-  Excluded(OwnView view, Error why, bool is_behind_backup = false)
-      : view_(std::move(view)), why_(std::move(why)), is_behind_backup_(is_behind_backup) {}
+  Excluded(OwnView view, Error why, bool is_rolled_back = false)
+      : view_(std::move(view)), why_(std::move(why)), is_rolled_back_(is_rolled_back) {}
   Step on(Context& member, const Begin& event);
   Step on(Context& member, const Done<action::Probe>& event);
   Step on(Context& member, const Done<action::Remember>& event);
@@ -141,7 +141,8 @@ class Excluded {
 
   OwnView view_;
   Error why_;
-  bool is_behind_backup_;
+  bool is_rolled_back_;
+  std::string later_leader_;  // that has shown the rollback; its silence changes nothing
   std::vector<PeerAnswer> answers_;
   bool resumes_ = false;
   RecoveryTimer timer_;

@@ -16,11 +16,24 @@ const StateCopy* other_history_in(const PeerAnswer& answer, const StateCopy& own
   return counts ? data : nullptr;
 }
 
-/// Whether the peer votes in its own cluster with a name and an address that `membership` has too.
-bool is_in_place_of_member(const PeerAnswer& answer, const raft::Membership& membership) {
-  const auto voter = std::ranges::find(answer.report->voters, answer.name, &PeerReport::Voter::name);
-  return voter != answer.report->voters.end() &&
+/// Whether the peer's cluster has had a voter under `name`, at the address that this name has in `membership`.
+bool has_taken_place_of(const std::string& name, const PeerAnswer& answer, const raft::Membership& membership) {
+  const auto voter = std::ranges::find(answer.report->voters, name, &PeerReport::Voter::name);
+  return voter != answer.report->voters.end() && (name == answer.name || !voter->incarnation.is_zero()) &&
          std::ranges::count(addresses_in(membership), ListedMember{voter->name, voter->peer_address}) != 0;
+}
+
+bool is_only_voter(const OwnView& own) { return directory_in(own).voters == std::vector{own.self.name}; }
+
+/// Whether a later cluster has run on this very machine, whose earlier disk is back. A machine may also have joined after a drill
+/// had used it, but then the membership has changed since the drill's branch point.
+bool is_earlier_disk(const PeerAnswer& answer, const OwnView& own) {
+  const StateCopy& mine = own.report.copies.front();
+  const StateCopy* const data = other_history_in(answer, mine);
+  if (data == nullptr || claim_of(*data, mine) == Claim::none || !has_taken_place_of(own.self.name, answer, own.membership))
+    return false;
+  return is_only_voter(own) ||
+         (is_child_of(*data, mine) && !own.membership_index.is_zero() && own.membership_index <= data->branch.index);
 }
 
 /// A recovery, or a member of the same timeline that knows of a successor.
@@ -39,7 +52,8 @@ std::optional<Rival> restored_successor_in(const PeerAnswer& answer, const OwnVi
   const StateCopy* const data = other_history_in(answer, mine);
   if (data == nullptr || data->parent.is_zero() || shows_replaced(*data, mine) || shows_replaced(mine, *data)) return std::nullopt;
   const Relation relation = relate(*data, mine);
-  const bool has_taken_machine = data->serves && is_in_place_of_member(answer, own.membership);
+  const bool has_taken_machine =
+      data->serves && (has_taken_place_of(answer.name, answer, own.membership) || is_earlier_disk(answer, own));
   // Revisions do not order two restores, because conclave-restore has no clock. They decide only if each side lists the other.
   const bool is_later_rival =
       relation == Relation::rival && has_taken_machine && (!answer.report->asker_listed || claim_of(*data, mine) != Claim::none);
@@ -56,27 +70,27 @@ std::optional<Rival> earlier_cluster_in(const PeerAnswer& answer, const OwnView&
   if (data == nullptr || answer.report->asker_connected || shows_replaced(mine, *data)) return std::nullopt;
   const Relation relation = relate(*data, mine);
   const bool serves_beside = data->serves && (relation == Relation::ancestor || relation == Relation::rival);
-  const bool is_only_voter = directory_in(own).voters == std::vector{own.self.name};
+  const bool is_alone = is_only_voter(own);
   const bool knows_other_directory = !answer.known_incarnation.is_zero();
   const auto stop = [&](const char* what) {
     return Rival{answer.name, revision_for_note(*data), false,
                  "it was " + std::string(what) + " beside the earlier cluster of " + answer.name};
   };
   if (!mine.restored_from.is_zero())
-    return is_only_voter && serves_beside && knows_other_directory ? std::optional(stop("restored")) : std::nullopt;
+    return is_alone && serves_beside && knows_other_directory ? std::optional(stop("restored")) : std::nullopt;
 
   // The later of two clusters was founded without the peer, and so has never met a directory of it.
   const auto record = std::ranges::find(own.membership.members, answer.name, &raft::Member::name);
   const bool has_met_peer = record != own.membership.members.end() && !record->incarnation.is_zero();
   if (has_met_peer || relation == Relation::descendant || mine.timeline.is_zero()) return std::nullopt;
   // A recovery forgets the directories of the silent members.
-  const bool is_earlier =
-      knows_other_directory ? is_only_voter || serves_beside : is_only_voter && serves_beside && data->recovered;
+  const bool is_earlier = knows_other_directory ? is_alone || serves_beside : is_alone && serves_beside && data->recovered;
   return is_earlier ? std::optional(stop("founded")) : std::nullopt;
 }
 
-/// A restored cluster beside which this member has served is a drill, and must not hinder its next start.
-bool has_served_beside(const PeerAnswer& answer, const Sightings& seen) {
+/// A restored cluster on other machines, beside which this member has served, is a drill and must not hinder its next start.
+bool has_served_beside(const PeerAnswer& answer, const OwnView& own, const Sightings& seen) {
+  if (has_taken_place_of(answer.name, answer, own.membership)) return false;
   return seen.known && !seen.known->replaces() && std::ranges::any_of(seen.answers, [&](const PeerAnswer& other) {
            return other.name == seen.known->witness && data_in(other) != nullptr &&
                   is_same_history(*data_in(other), *data_in(answer));
@@ -85,9 +99,21 @@ bool has_served_beside(const PeerAnswer& answer, const Sightings& seen) {
 
 }  // namespace
 
+void discount_hearsay(std::vector<StateCopy>& copies, const PeerAnswer& peer, const StateCopy& own,
+                      const std::vector<ListedMember>& members) {
+  const auto is_member = [&](const std::string& name) { return std::ranges::count(members, name, &ListedMember::name) != 0; };
+  if (!peer.report || std::ranges::all_of(peer.report->voters, is_member, &PeerReport::Voter::name)) return;
+  for (StateCopy& copy : copies) {
+    if (copy.holder != peer.name || !is_same_history(copy, own) || copy.successor_revision.is_zero()) continue;
+    copy.successor_is_unconfirmed = true;
+    if (own.serves || !is_member(peer.name)) copy.successor_revision = {};
+  }
+}
+
 std::optional<Rival> find_rival(const OwnView& own, const Sightings& seen) {
   const StateCopy& mine = own.report.copies.at(0);
   std::vector<StateCopy> copies = copies_in(seen.answers);
+  for (const PeerAnswer& answer : seen.answers) discount_hearsay(copies, answer, mine, addresses_in(own.membership));
   copies.insert(copies.end(), seen.backup.begin(), seen.backup.end());
   const bool has_leader =
       mine.serves || std::ranges::any_of(copies, [&](const StateCopy& copy) { return copy.serves && is_same_history(copy, mine); });
@@ -101,7 +127,7 @@ std::optional<Rival> find_rival(const OwnView& own, const Sightings& seen) {
   for (const StateCopy& copy : copies) weigh(successor_shown_by(copy, mine));
   for (const PeerAnswer& answer : seen.answers) {
     const std::optional<Rival> restored = restored_successor_in(answer, own);
-    if (restored && !(restored->is_unconfirmed && has_served_beside(answer, seen))) weigh(restored);
+    if (restored && !(restored->is_unconfirmed && has_served_beside(answer, own, seen))) weigh(restored);
     weigh(earlier_cluster_in(answer, own));
   }
   if (has_successor || mine.timeline.is_zero()) return rival;
@@ -116,8 +142,14 @@ bool visitor_counts(const OwnView& own, const PeerAnswer& visitor) {
   if (data == nullptr) return false;
   const StateCopy& mine = own.report.copies.at(0);
   const Relation relation = relate(*data, mine);
-  return earlier_cluster_in(visitor, own) || relation == Relation::ancestor ||
-         (relation == Relation::rival && !shows_replaced(*data, mine));
+  return earlier_cluster_in(visitor, own) || is_earlier_disk(visitor, own) || shows_rollback(own, visitor) ||
+         relation == Relation::ancestor || (relation == Relation::rival && !shows_replaced(*data, mine));
+}
+
+bool shows_rollback(const OwnView& own, const PeerAnswer& answer) {
+  const StateCopy* const data = data_in(answer);
+  return data != nullptr && answer.report->leads && !data->timeline.is_zero() && data->timeline == own.membership.timeline.id &&
+         is_only_voter(own) && answer.membership_index > own.membership_index;
 }
 
 bool is_quorum_behind(const OwnView& own, std::span<const PeerAnswer> answers, Index backup_end) {
@@ -127,8 +159,13 @@ bool is_quorum_behind(const OwnView& own, std::span<const PeerAnswer> answers, I
   std::erase_if(copies, [&](const StateCopy& copy) {
     return copy.kind != StateCopy::Kind::member || !is_same_history(copy, directory.copy);
   });
+  // A peer with a longer log knows better whether it votes.
   const auto can_lead = [&](const StateCopy& copy) {
-    return copy.serves || (copy.index >= backup_end && std::ranges::count(directory.voters, copy.holder) != 0);
+    const auto votes = [&](const PeerAnswer& peer) {
+      return peer.name == copy.holder && peer.report &&
+             std::ranges::count(peer.report->voters, peer.name, &PeerReport::Voter::name) != 0;
+    };
+    return copy.serves || (copy.index >= backup_end && std::ranges::any_of(answers, votes));
   };
   const auto is_there = [&](const std::string& voter) { return std::ranges::count(copies, voter, &StateCopy::holder) != 0; };
   return directory.copy.index < backup_end && std::ranges::none_of(copies, can_lead) &&

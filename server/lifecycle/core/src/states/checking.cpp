@@ -34,8 +34,10 @@ Step Checking::on(Context& member, const Done<action::Load>& event) {
 Step Checking::on(Context& member, const Done<action::Probe>& event) {
   if (event.outcome) answers_ = *event.outcome;  // else opening the ports reports the certificate error
   // An ordinary restart beside a leader does not wait for the backup.
-  const auto serves = [&](const StateCopy& copy) { return copy.serves && is_same_history(copy, view_.report.copies.front()); };
-  if (std::ranges::any_of(copies_in(answers_), serves)) return decide(member);
+  const auto leads = [&](const PeerAnswer& answer) {
+    return data_in(answer) != nullptr && answer.report->leads && is_same_history(*data_in(answer), view_.report.copies.front());
+  };
+  if (std::ranges::any_of(answers_, leads)) return decide(member);
   return action::FindSuccessors{view_.membership, true};
 }
 

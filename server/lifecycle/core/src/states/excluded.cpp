@@ -17,6 +17,7 @@ Step Excluded::probe(Context& member) const {
     return obey(member, view_.report.copies.front());
   }
   std::vector<ListedMember> known = member.contacts();
+  known.insert(known.end(), member.left_behind.begin(), member.left_behind.end());
   for (ListedMember& caller : member.caller_addresses()) known.push_back(std::move(caller));
   return member.probe(peers_to_ask(directory_in(view_), known, answers_));
 }
@@ -46,9 +47,16 @@ Step Excluded::on(Context& member, const Done<action::Remember>& event) {
 
 Step Excluded::judge(Context& member) {
   OwnDirectory own = directory_in(view_);
-  if (is_behind_backup_ && !member.is_replaced()) {
-    resumes_ = !is_quorum_behind(view_, answers_, member.backup_end);
-    if (!resumes_)
+  if (is_rolled_back_ && !member.is_replaced()) {
+    for (const PeerAnswer& answer : answers_)
+      if (shows_rollback(view_, answer)) later_leader_ = answer.name;
+    resumes_ = later_leader_.empty() && !is_quorum_behind(view_, answers_, member.backup_end);
+    if (!later_leader_.empty())
+      member.announce(later_leader_ +
+                      " leads this cluster with voters that this data does not know, as after a rollback of the disk; stop " +
+                      own.name + ", move its data directory away, run `conclavectl member replace " + own.name + "` against " +
+                      later_leader_ + ", and start " + own.name + " with the present members in its options");
+    else if (!resumes_)
       member.announce("the backup reaches log entry " + to_string(member.backup_end) + ", but this member only " +
                       to_string(own.copy.index) +
                       ", and no voter that responds has it, as after a rollback of the disks; start all members, and run "

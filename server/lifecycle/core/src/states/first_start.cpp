@@ -97,7 +97,10 @@ Step Empty::follow_options(Context& member) {
 Step Empty::found_as_listed(Context& member) {
   const bool is_alone = member.config.mode == StartMode::alone;
   // A first member that starts late finds the backup that the others have begun.
-  const bool only_joins = member.config.mode == StartMode::join_added || std::ranges::any_of(copies_in(answers_), &StateCopy::open);
+  const auto has_begun = [id = cluster_id(member.config, member.self)](const StateCopy& copy) {
+    return copy.open && copy.cluster == id;
+  };
+  const bool only_joins = member.config.mode == StartMode::join_added || std::ranges::any_of(copies_in(answers_), has_begun);
   // Once the location has shown a backup, its silence must not count as consent.
   if (!only_joins && is_backup_check_due(member)) return action::CheckBackup{backup_ && !backup_->obstacle.empty()};
   const std::string objection = only_joins ? "" : backup_->obstacle;
@@ -107,7 +110,8 @@ Step Empty::found_as_listed(Context& member) {
     return Serving();
   }
   if (!member.waiting) member.wait_as({.report = {.state = MemberState::blocked}}, objection);
-  announce(member, objection);
+  announce(member, objection + "; if that cluster serves without this member, run `conclavectl member add " + member.self.name +
+                       "=" + member.config.peer_address + "` there");
   return action::Pause{addition_retry};
 }
 

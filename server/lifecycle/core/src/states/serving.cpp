@@ -99,8 +99,9 @@ Step Serving::judge(Context& member) {
   if (!verdict_ && !own.copy.serves) {
     if (rejoin::Step step = judge_directory(own, answers_); gives_up(step)) verdict_ = std::move(step);
   }
-  is_behind_backup_ = !verdict_ && is_quorum_behind(view_, answers_, member.backup_end);
-  if (member.has_order() || member.is_replaced() || is_behind_backup_) verdict_ = rejoin::Resume{};
+  const auto shows = [this](const PeerAnswer& answer) { return shows_rollback(view_, answer); };
+  is_rolled_back_ = !verdict_ && (is_quorum_behind(view_, answers_, member.backup_end) || std::ranges::any_of(answers_, shows));
+  if (member.has_order() || member.is_replaced() || is_rolled_back_) verdict_ = rejoin::Resume{};
   if (verdict_) return action::Stop{Error{Errc::wrong_member, "the cluster has gone on without this member"}};
   if (view_.scrub.needs_rejoin && damaged_ && gives_up(damage_plan_.next(*damaged_, answers_)))
     return action::Stop{Error{Errc::corruption, view_.scrub.problem.substr(0, view_.scrub.problem.rfind(';'))}};
@@ -141,7 +142,11 @@ Step Serving::probe(const Context& member) {
   if (own.copy.serves && !damaged_) return probe_with_visitors(member, unheard_peers(member));
   if (backup_due_ && member.now >= *backup_due_) return action::FindSuccessors{view_.membership};
   if (!own.copy.serves && timer_.wants_survey(member)) return member.survey(view_);
-  return probe_with_visitors(member, member.contacts(answers_));
+  std::vector<ListedMember> peers = member.contacts(answers_);
+  // After a rollback, only their calls have shown the members that joined later.
+  for (ListedMember& caller : own.copy.index < member.backup_end ? member.caller_addresses() : std::vector<ListedMember>())
+    if (std::ranges::count(peers, caller) == 0) peers.push_back(std::move(caller));
+  return probe_with_visitors(member, std::move(peers));
 }
 
 /// A recovered cluster has forgotten its old members, and only their calls show that they are back.
@@ -194,7 +199,7 @@ Step Serving::on(Context& member, const Done<action::Stop>& event) {
   if (member.has_order()) return obey(member, own);
   if (member.is_replaced()) return Inspecting();
   if (verdict_ && gives_up(*verdict_)) return GivingUp{*verdict_, own};
-  return Excluded(end.view, why, is_behind_backup_);
+  return Excluded(end.view, why, is_rolled_back_);
 }
 
 }  // namespace conclave::lifecycle
