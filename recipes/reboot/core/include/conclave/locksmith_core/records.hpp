@@ -60,6 +60,9 @@ struct Presence {
   bool on_probation = false;    ///< it has not regressed, but will have if it stops reporting
   ClusterId cluster{};          ///< in which it is on probation
   bool accepts = false;         ///< its daemon knows `locksmithctl accept`
+  /// Whether the obstacle ends with another machine's reboot. Nothing: a daemon of 0.5.0 or earlier, which says so only in `detail`.
+  std::optional<bool> awaits_reboot{};
+  std::string suspect{};  ///< a failure since the reboot that is no regression yet; the next reboot waits for the outcome
   bool operator==(const Presence&) const = default;
 };
 /// The regression of a machine whose presence has expired on probation.
