@@ -6,65 +6,69 @@
 /// The two ways on for a machine whose checks or post-reboot hooks keep failing: another reboot, and an operator's acceptance.
 namespace conclave::locksmith {
 
-bool Life::is_recovering() const { return stage_ == Stage::checking || stage_ == Stage::restoring || stage_ == Stage::verifying; }
+bool Life::is_recovering() const {
+  return stage() == Stage::checking || stage() == Stage::restoring || stage() == Stage::verifying;
+}
 
 /// The machine keeps its slot for that reboot, because otherwise the next machine would get the update that broke this one.
 bool Life::reboot_again(const Now& now, Effects& out) {
-  CONCLAVE_ASSERT(stalled_since_.has_value());
+  auto& current = part<stages::Rebootable>();
+  CONCLAVE_ASSERT(current.stalled_since.has_value());
   const bool is_new = need_.wish > journal_.wish;
   const bool is_pending = is_recovering() && !need_.wish.is_zero() && journal_.boot == boot_;
-  const bool may_be_starting = !needs_operator_ && now.time - *stalled_since_ < options_.health_hold;
+  const bool may_be_starting = !obstacle_.needs_operator && now.time - *current.stalled_since < options_.health_hold;
   if (!(is_new || is_pending) || may_be_starting || options_.strategy == Strategy::off) return false;
   if (is_new && is_recovering()) {  // from now on any reboot fulfils the request, also one by hand
     journal_.boot = boot_;
     journal_.wish = need_.wish;
     out.emplace_back(todo::Save{journal_});
   }
-  if (not_before_ && now.time < *not_before_) return false;
+  if (backoff_.not_before && now.time < *backoff_.not_before) return false;
   // These obstacles can last for days, and are known without running any gate.
   if (now.group == GroupState::paused)
-    readmission_obstacle_ = now.group_detail;
+    current.readmission_obstacle = now.group_detail;
   else if (!now.window_open)
-    readmission_obstacle_ = "the reboot window is closed";
-  else if (is_requeued_)
-    readmission_obstacle_ = "it is in the queue for a slot";
+    current.readmission_obstacle = "the reboot window is closed";
+  else if (slot_.is_requeued)
+    current.readmission_obstacle = "it is in the queue for a slot";
   else
-    is_readmitting_ = true;
-  if (!readmission_obstacle_.empty()) detail_ += "; the requested reboot waits: " + readmission_obstacle_;
-  if (is_readmitting_) out.emplace_back(todo::Look{});
-  return is_readmitting_;
+    current.is_readmitting = true;
+  if (!current.readmission_obstacle.empty()) obstacle_.detail += "; the requested reboot waits: " + current.readmission_obstacle;
+  if (current.is_readmitting) out.emplace_back(todo::Look{});
+  return current.is_readmitting;
 }
 
 void Life::readmit(const happened::Looked& looked, const Now& now, Effects& out) {
   need_ = looked.need;
   if (looked.goes_down) return refuse_readmission("a shutdown is in progress", now);
-  slot_ = looked.token;
-  if (slot_.is_zero() && need_.needed && needs_slot(options_.strategy, now.cluster)) {
+  slot_.token = looked.token;
+  if (slot_.token.is_zero() && need_.needed && needs_slot(options_.strategy, now.cluster)) {
     // An evicted machine queues from where it is, because undoing its drain would send traffic to a broken machine.
     if (auto obstacle = why_not_queue(now)) return refuse_readmission(std::move(obstacle->detail), now);
-    is_requeued_ = true;
+    slot_.is_requeued = true;
     out.emplace_back(todo::Queue{need_.reason, need_.priority});
     return refuse_readmission({}, now);
   }
   if (auto why = why_not(looked, now))
     return refuse_readmission(why->detail + (looked.moved ? "; reboot the machine by hand" : ""), now);
   if (!looked.missing_report.empty()) return refuse_readmission(looked.missing_report, now);
-  failed_ = false;
+  attempt_.failed = false;
   begin_drain(now, out);
 }
 
 void Life::refuse_readmission(std::string why, const Now& now) {
-  is_readmitting_ = false;
-  readmission_obstacle_ = std::move(why);
+  auto& current = part<stages::Rebootable>();
+  current.is_readmitting = false;
+  current.readmission_obstacle = std::move(why);
   wake_in(options_.retry_pause, now);
 }
 
 void Life::on(const happened::Accepted&, const Now&, Effects&) {
-  if (!is_recovering() || cause_ != Cause::health) return;
-  cause_ = Cause::none;
-  detail_ = "accepted by an operator";
-  needs_operator_ = has_passed_ = false;
-  stalled_since_.reset();
+  if (!is_recovering() || obstacle_.cause != Cause::health) return;
+  auto& current = part<stages::HealthHold>();
+  obstacle_ = {Cause::none, "accepted by an operator"};
+  current.has_passed = false;
+  current.stalled_since.reset();
 }
 
 }  // namespace conclave::locksmith

@@ -108,33 +108,4 @@ std::optional<Check> first_regression(const Safeguards& state, const Checks& che
   return summary_of(problems);
 }
 
-Safeguards Probation::begin(Safeguards state) {
-  began_.reset();
-  state.on_probation = !mutants::ignore_late_failure;
-  return state;
-}
-
-Safeguards Probation::record(Safeguards state, const Checks& checks, bool connected, Instant now) {
-  if (!began_) began_ = now;
-  if (state.regression.empty() && now - *began_ >= probation_time) state.on_probation = false;
-  if (!state.on_probation) state.crashes = 0;
-  if (state.regression.empty() && !state.on_probation) return state;
-  if (!state.regression.empty()) began_ = now;  // a whole probation follows an acceptance too
-  if (state.crashes > 1) return state;
-  const std::optional<Check> problem = first_regression(state, checks);
-  const bool is_unknown = problem && problem->outcome == Check::Outcome::unknown;
-  unknown_since_ = is_unknown && connected ? std::optional(unknown_since_.value_or(now)) : std::nullopt;
-  if (problem) {
-    passing_since_.reset();
-    if (!is_unknown || now - unknown_since_.value_or(now) >= unknown_time_max)
-      state.regression = problem->detail.empty() ? problem->name : problem->detail;
-  }
-  if (problem || state.regression.empty()) return state;
-  if (!passing_since_) passing_since_ = now;
-  if (now - *passing_since_ < hold_) return state;
-  passing_since_.reset();
-  state.regression.clear();
-  return begin(std::move(state));
-}
-
 }  // namespace conclave::locksmith

@@ -1,6 +1,7 @@
 #include "conclave/locksmith_core/window_fit.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include "conclave/locksmith_core/duration_text.hpp"
 
@@ -26,6 +27,14 @@ void WindowFit::call_off(WallMillis now, Revision wish) {
 bool WindowFit::allows(WallMillis now, WallMillis closes, Revision wish) const {
   if (too_little_ == 0 || wish != wish_ || closes == 0 || opened_ > to_skip_) return true;
   return closes - now > too_little_ + too_little_ / 10;  // the same window opens a moment earlier or later each time
+}
+
+bool WindowFit::try_open(WallMillis now, WallMillis closes, Revision wish) {
+  const bool has_just_opened = std::exchange(was_closed_, false);
+  if (has_just_opened) ++opened_;
+  const bool fits = allows(now, closes, wish);
+  needs_longer_ = !fits && (needs_longer_ || has_just_opened);
+  return fits;
 }
 
 std::string WindowFit::why_not() const {

@@ -21,7 +21,7 @@ Agent::~Agent() { stop(); }
 
 void Agent::start(std::optional<Journal> journal) {
   if (auto zone = host_.zone(options_.zone))
-    own_zone_ = std::move(*zone);
+    calendar_.own_zone = std::move(*zone);
   else
     return host_.give_up(zone.error());
   set_safeguards(record_boot(safeguards_, options_.machine.boot));
@@ -41,7 +41,7 @@ void Agent::stop() {
   if (leave_queue_) leave_queue_->raise();
   registrar_->stop();
   stop_->raise();
-  if (const auto wait = end_report_wait_) wait->raise();
+  if (const auto wait = reports_.end_wait) wait->raise();
 }
 
 void Agent::look_now() { poll_now_.tell(); }
@@ -57,8 +57,8 @@ void Agent::handle(const Event& event) {
   arm();
   tell();
   // No report is worth waiting for if the machine will not go down anyway.
-  const auto wait = end_report_wait_;
-  if (wait && (interrupts_drain(now()) || (local_need_ && !whole_need().needed) || (uses_slot() && life_.slot().is_zero())))
+  const auto wait = reports_.end_wait;
+  if (wait && (interrupts_drain(now()) || (needs_.local && !needs_.whole().needed) || (uses_slot() && life_.slot().is_zero())))
     wait->raise();
 }
 
@@ -94,7 +94,7 @@ void Agent::act(const todo::LeaveQueue&) {
 }
 
 void Agent::act(const todo::PreHooks&) {
-  progress_.clear();
+  activity_.progress.clear();
   is_drain_stopped_ = false;
   ++epoch_;
   host_.check_health(HealthScope::baseline, if_running<Checks>([](Agent& self, const Checks& checks) { self.drain(checks); }));
@@ -151,23 +151,24 @@ Detached Agent::queue(Self self, Claim claim, Call call) {
   const auto on_wait = [weak = self->weak_from_this(), stop = call.stop](const std::string& why, bool frozen) {
     const auto agent = weak.lock();
     if (!agent || stop->raised()) return;
-    if (frozen && why != agent->waits_for_ && why.find(stopped_reporting) != std::string::npos) notify_silence(agent, why);
-    agent->waits_for_ = why;
-    agent->queue_is_frozen_ = frozen;
+    if (frozen && why != agent->activity_.waits_for && why.find(stopped_reporting) != std::string::npos) notify_silence(agent, why);
+    agent->activity_.waits_for = why;
+    agent->activity_.queue_is_frozen = frozen;
     agent->tell();
   };
   auto taking = self->group_.take(std::move(claim), true, on_wait, call);
   Result<Taken> taken = co_await std::move(taking);
-  self->waits_for_.clear();
-  self->queue_is_frozen_ = false;
-  if (taken && taken->slot && !self->is_own(*taken->slot)) {
+  self->activity_.waits_for.clear();
+  self->activity_.queue_is_frozen = false;
+  if (taken && taken->slot && !self->slots_.is_own(*taken->slot, self->life_.journal().token)) {
     if (!call.stop->raised()) self->handle(happened::QueueFailed{"another machine has a slot under this machine's id"});
     co_return;
   }
   if (taken && taken->slot) {
     // Also when the queue was left meanwhile: what is held is used or given back.
     const SlotView& slot = *taken->slot;
-    if (slot.token > self->released_) self->handle(happened::SlotSeen{slot.token, slot.claim.boot, true, slot.claim.reason});
+    if (!self->slots_.was_released(slot.token))
+      self->handle(happened::SlotSeen{slot.token, slot.claim.boot, true, slot.claim.reason});
     co_return;
   }
   if (call.stop->raised()) co_return;
@@ -186,8 +187,8 @@ Task<Result<bool>> Agent::await_registration(Self self, Call call) {
 }
 
 Detached Agent::fulfil(Self self, Revision wish) {
-  self->fulfilled_ = std::max(self->fulfilled_, wish);
-  self->wish_ = {};
+  self->needs_.fulfilled = std::max(self->needs_.fulfilled, wish);
+  self->needs_.wish = {};
   while (!self->stop_->raised()) {
     Call call{self->group_.store().now() + seconds(10), self->stop_};
     auto removing = self->group_.fulfil(self->options_.machine.machine, wish, call);
@@ -204,10 +205,10 @@ Detached Agent::poll(Self self) {
   const Call call{Instant::max(), self->stop_};
   while (!self->stop_->raised() && !store.is_closed()) {
     self->host_.check_need(self->if_running<Need>([](Agent& agent, const Need& local) {
-      agent.local_need_ = local;
+      agent.needs_.local = local;
       agent.check_while_waiting();
     }));
-    if (self->is_at_rest()) {
+    if (self->life_.is_at_rest()) {
       self->act(todo::CheckHealth{});
       self->poll_instances();
       self->poll_probation();
@@ -239,7 +240,7 @@ Detached Agent::follow(Self self) {
     if (self->stop_->raised()) co_return;
     if (!looked_behind) view = fail(std::move(looked_behind.error()));
     if (!view) {
-      self->trouble_ = view.error().message();
+      self->last_read_.trouble = view.error().message();
       self->tell();
       auto resting = pause(store, self->options_.life.retry_pause, call);
       (void)co_await std::move(resting);
@@ -273,60 +274,27 @@ Task<Result<bool>> Agent::await_change(Self self, GroupView view, bool with_heal
 // --- What it knows
 // ------------------------------------------------------------------------------------------------------------------
 
-Need Agent::need_of(const GroupView& view, const Need& local) const {
-  for (const WishView& wish : view.wishes) {
-    if (wish.machine != options_.machine.machine || wish.revision <= fulfilled_) continue;
-    if (!local.needed) return {true, wish.wish.reason, wish.wish.priority, wish.revision, wish.wish.at};
-    Need both = local;  // one reboot does for both
-    both.wish = wish.revision;
-    return both;
-  }
-  return local;
-}
-
-/// One reboot does for both, the machine's own need and somebody's wish.
-Need Agent::whole_need() const {
-  if (!local_need_ || (!local_need_->needed && wish_.needed)) return wish_;
-  Need both = *local_need_;
-  both.wish = wish_.wish;
-  return both;
-}
-
 void Agent::seen(const GroupView& view) {
-  trouble_ = view.broken ? "the group's policy cannot be read: " + *view.broken : "";
+  last_read_.trouble = view.broken ? "the group's policy cannot be read: " + *view.broken : "";
   use_policy(view);
-  const Need wish = need_of(view, {});
-  const bool wish_changed = wish != wish_;
-  wish_ = wish;
-  const SlotView* const slot = own_slot(view);
-  const SlotView* const any = slot_of(view, options_.machine.machine);
-  other_slot_ = any == nullptr || is_own(*any)
-                    ? ""
-                    : "a slot was taken under this machine's id by host '" + any->claim.host + "' (boot " + any->claim.boot +
-                          "); if that is this machine's previous name, release the slot with `locksmithctl unlock`";
-  const Revision token = slot == nullptr ? Revision{} : slot->token;
-  const Revision before = std::exchange(slot_seen_, token);
-  slot_members_ = slot == nullptr ? std::vector<std::string>() : slot->claim.members;
-  if (slot != nullptr && (token > released_ || (left_behind_ && slot == &left_behind_->slot))) {
-    handle(happened::SlotSeen{token, slot->claim.boot, slot->claim.by == "locksmithd", slot->claim.reason});
-  } else if (slot == nullptr && !life_.slot().is_zero() && view.revision >= life_.slot()) {
-    handle(happened::SlotGone{});
-  }
-  if (local_need_ && (wish_changed || before != token)) handle(happened::NeedKnown{whole_need()});
-  if (local_need_ && wish_changed) check_while_waiting();
+  const bool wish_changed = needs_.read_wish(view, options_.machine.machine);
+  const Revision before = slots_.seen().token;
+  if (const auto news = slots_.read(view, life_)) handle(*news);
+  if (needs_.local && (wish_changed || before != slots_.seen().token)) handle(happened::NeedKnown{needs_.whole()});
+  if (needs_.local && wish_changed) check_while_waiting();
   handle(happened::Woken{});  // the window may be another
 }
 
 void Agent::use_policy(const GroupView& view) {
-  policy_is_known_ = true;
+  last_read_.is_known = true;
   check_cluster_id(view);
   set_group(conditions_, view, host_.wall(), options_.machine.machine);
-  has_old_spacing_ = view.policy.spacing.count() > 0 && !view.rests_after_release;
-  group_windows_ = view.policy.windows;
+  last_read_.has_old_spacing = view.policy.spacing.count() > 0 && !view.rests_after_release;
+  calendar_.group = view.policy.windows;
   if (auto zone = host_.zone(view.policy.zone)) {
-    group_zone_ = std::move(*zone);
+    calendar_.group_zone = std::move(*zone);
   } else {
-    conditions_.policy_error = trouble_ = zone.error().message();
+    conditions_.policy_error = last_read_.trouble = zone.error().message();
   }
 }
 
@@ -339,32 +307,15 @@ void Agent::arm() {
 
 void Agent::tell() {
   const Now at = now();
-  Presence presence;
+  auto [status, presence] = own_report(life_, at, safeguards_, activity_);
   presence.host = options_.machine.host;
   presence.boot = options_.machine.boot;
-  presence.state =
-      std::string(life_.stage() == Stage::idle && options_.life.strategy == Strategy::off ? "off" : name_of(life_.stage()));
-  // What is wrong, but not how long it has been right: that would be a write for each look.
-  Obstacle status = life_.status(at);
-  if (life_.stage() == Stage::queueing && status.cause == Cause::queue && queue_is_frozen_)
-    status = {Cause::frozen, "the group is frozen: " + waits_for_};
-  if (life_.stage() == Stage::draining && !progress_.empty()) status.detail = progress_;
-  if (!slow_report_.empty() && !status.needs_operator) status = {Cause::queue, slow_report_};
-  if (!status.detail.starts_with("healthy for ")) presence.detail = status.detail;
-  presence.blocked_by = name_of(status.cause);
-  presence.needed_since = life_.need().needed ? life_.need().since : 0;
-  presence.healthy = life_.is_healthy();
-  presence.needs_person = life_.needs_person();
-  presence.regressed = !safeguards_.regression.empty();
-  presence.failing = presence.regressed ? safeguards_.regression : failing_;
-  presence.on_probation = is_observed() && !presence.regressed && !is_leaving_;
-  if (presence.on_probation) presence.cluster = cluster_seen_.is_zero() ? safeguards_.cluster : cluster_seen_;
-  presence.accepts = true;
-  presence.since = at.wall;
-  registrar_->tell(presence, answered_);
+  if (is_leaving_) presence.on_probation = false;
+  if (presence.on_probation) presence.cluster = last_read_.cluster.is_zero() ? safeguards_.cluster : last_read_.cluster;
+  registrar_->tell(presence, reports_.answered);
   std::string trouble;
-  const std::string in_queue = status.cause == Cause::queue ? waits_for_ : "";
-  for (const std::string& one : {trouble_, at.connection, at.identity, in_queue, doubtful_slot_, presence.failing})
+  const std::string in_queue = status.cause == Cause::queue ? activity_.waits_for : "";
+  for (const std::string& one : {last_read_.trouble, at.connection, at.identity, in_queue, slots_.doubtful_slot(), presence.failing})
     if (trouble.empty()) trouble = one;
   if (status.detail.ends_with(trouble)) trouble.clear();
   Shown shown{life_.stage(),     status.detail,      life_.need(),         life_.is_healthy(), life_.slot(), at.window_open,

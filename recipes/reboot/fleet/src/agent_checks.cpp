@@ -11,24 +11,7 @@ using namespace recipes::core;
 namespace {
 constexpr Duration check_timeout = seconds(10);
 constexpr const char* not_connected = "not yet connected to the cluster";
-
-/// An evicted machine has no slot to hold the others back while it finds out whether its reboot did harm.
-std::string awaited_verdict(const GroupView& view) {
-  for (const MachineView& machine : view.machines) {
-    const auto& report = machine.presence;
-    if (!report || !report->accepts || report->regressed || report->needs_person) continue;
-    const bool is_back = report->state == "checking" || report->state == "restoring" || report->state == "verifying";
-    const bool is_checking = is_back && (report->blocked_by.empty() || report->blocked_by == name_of(Cause::health));
-    if (is_checking && slot_of(view, machine.id) == nullptr)
-      return "waiting for the health checks of " + report->host + ", which has rebooted";
-  }
-  return {};
-}
 }  // namespace
-
-bool Agent::is_at_rest() const {
-  return life_.stage() == Stage::idle || life_.stage() == Stage::waiting || life_.stage() == Stage::queueing;
-}
 
 Task<Result<bool>> Agent::store_checks(Self self, MachineChecks machine, MemberChecks cluster, Call call) {
   std::vector<SlotView> others;
@@ -46,13 +29,13 @@ Task<Result<bool>> Agent::store_checks(Self self, MachineChecks machine, MemberC
 }
 
 void Agent::check_while_waiting() {
-  const bool is_wanted = whole_need().needed && options_.life.strategy != Strategy::off;
-  if (!is_wanted && is_at_rest()) {
+  const bool is_wanted = needs_.whole().needed && options_.life.strategy != Strategy::off;
+  if (!is_wanted && life_.is_at_rest()) {
     conditions_.checked = false;
     conditions_.machine = {};
   }
-  if (!is_wanted || !is_at_rest()) return handle(happened::NeedKnown{whole_need()});
-  if (std::exchange(is_checking_, true)) return;
+  if (!is_wanted || !life_.is_at_rest()) return handle(happened::NeedKnown{needs_.whole()});
+  if (std::exchange(running_.conditions, true)) return;
   host_.check_machine(if_running<MachineChecks>([](Agent& self, const MachineChecks& machine) {
     self.host_.check_members({}, self.if_running<MemberChecks>([machine](Agent& agent, MemberChecks cluster) {
       finish_check(agent.shared_from_this(), machine, std::move(cluster));
@@ -69,8 +52,8 @@ Detached Agent::finish_check(Self self, MachineChecks machine, MemberChecks clus
     self->conditions_.checked = true;
     self->conditions_.cluster = std::move(cluster);
   }
-  self->is_checking_ = false;
-  self->handle(happened::NeedKnown{self->whole_need()});
+  self->running_.conditions = false;
+  self->handle(happened::NeedKnown{self->needs_.whole()});
 }
 
 /// The slow checks come first, so that the quick ones are fresh when the machine acts on them.
@@ -83,13 +66,13 @@ void Agent::act(const todo::Look&) {
     gather_reports(shared_from_this());
     return;
   }
-  missing_report_.clear();
+  reports_.missing.clear();
   check_conditions();
 }
 
 void Agent::check_conditions() {
   host_.check_need(if_running<Need>([](Agent& self, const Need& local) {
-    self.local_need_ = local;
+    self.needs_.local = local;
     self.host_.check_machine(self.if_running<MachineChecks>([](Agent& agent, const MachineChecks& machine) {
       agent.host_.check_members({}, agent.if_running<MemberChecks>([machine](Agent& same, const MemberChecks& cluster) {
         same.host_.check_shutdown(same.life_.stage() == Stage::rebooting,
@@ -104,7 +87,7 @@ void Agent::check_conditions() {
 Detached Agent::look(Self self, bool goes_down, MachineChecks machine, MemberChecks cluster) {
   const Call call{self->group_.store().now() + check_timeout, self->stop_};
   const bool with_slot = needs_slot(self->options_.life.strategy, cluster);
-  const std::string missing_report = self->missing_report_;
+  const std::string missing_report = self->reports_.missing;
   Result<bool> asked = true;
   if (with_slot) {
     auto asking = await_registration(self, call);
@@ -126,7 +109,7 @@ Detached Agent::look(Self self, bool goes_down, MachineChecks machine, MemberChe
     if (group) self->use_policy(*group);
   }
   if (!with_slot)
-    co_return self->handle(happened::Looked{self->whole_need(), self->life_.slot(), goes_down, false, {}, missing_report});
+    co_return self->handle(happened::Looked{self->needs_.whole(), self->life_.slot(), goes_down, false, {}, missing_report});
   // A check that began while the machine waited may end during the read, and its results are older than the slot.
   const Conditions fresh = self->conditions_;
   auto looking = self->group_.look(call);
@@ -134,11 +117,11 @@ Detached Agent::look(Self self, bool goes_down, MachineChecks machine, MemberChe
   if (!view) co_return self->handle(happened::LookFailed{view.error().message()});
   self->conditions_ = fresh;
   self->use_policy(*view);
-  self->wish_ = self->need_of(*view, {});
-  happened::Looked looked{self->need_of(*view, *self->local_need_), {}, goes_down};
-  if (const SlotView* const slot = self->own_slot(*view)) {
+  self->needs_.read_wish(*view, self->options_.machine.machine);
+  happened::Looked looked{self->needs_.whole(), {}, goes_down};
+  if (const SlotView* const slot = self->slots_.own_slot(*view, self->life_.journal().token)) {
     looked.token = slot->token;
-    looked.moved = self->left_behind_ && slot == &self->left_behind_->slot;
+    looked.moved = self->slots_.left_behind(slot->token) != nullptr;
     looked.members = slot->claim.members;
   }
   looked.missing_report = missing_report.empty() && !self->life_.has_used_slot() ? awaited_verdict(*view) : missing_report;
@@ -146,10 +129,10 @@ Detached Agent::look(Self self, bool goes_down, MachineChecks machine, MemberChe
 }
 
 void Agent::act(const todo::CheckHealth& what) {
-  if (std::exchange(checking_health_, true)) return;
+  if (std::exchange(running_.health, true)) return;
   host_.check_health(what.undrained ? HealthScope::all : HealthScope::commands,
                      if_running<Checks>([what, epoch = epoch_](Agent& self, const Checks& checks) {
-                       self.checking_health_ = false;
+                       self.running_.health = false;
                        if (epoch != self.epoch_ && self.life_.is_recovering()) return self.act(what);
                        self.judge_health(checks, what.undrained);
                      }));
@@ -158,13 +141,11 @@ void Agent::act(const todo::CheckHealth& what) {
 void Agent::judge_health(const Checks& checks, bool undrained) {
   // Between reboots, `healthy` says whether the commands pass, whatever was recorded or accepted.
   const std::optional<Check> problem = first_problem(life_.is_recovering() ? safeguards_ : Safeguards{}, checks);
-  const bool has_regressed = !safeguards_.regression.empty();
   if (problem) handle(happened::Health{false, problem->detail, Cause::health, problem->outcome == Check::Outcome::failed});
-  // Until the machine is stuck its services may be starting, and while it is drained its steps cannot show a repair.
   const bool is_evicted = life_.is_recovering() && life_.slot().is_zero() && uses_slot();
-  const bool counts = life_.is_stuck() || is_evicted;
-  if (counts && !has_regressed) set_safeguards(probation_.begin(safeguards_));
-  if (has_regressed ? undrained : counts) record_checks(checks);
+  const Probation::Recovery recovery{life_.is_stuck() || is_evicted, undrained, registrar_->is_connected()};
+  if (auto verdict = probation_.record(safeguards_, checks, recovery, group_.store().now()); verdict != safeguards_)
+    record_verdict(std::move(verdict));
   if (problem || stop_->raised()) return;
   if (undrained) return check_members_are_back();
   handle(happened::Health{});
@@ -172,10 +153,10 @@ void Agent::judge_health(const Checks& checks, bool undrained) {
 
 void Agent::check_members_are_back() {
   const bool has_slot = !life_.slot().is_zero();
-  if (has_slot && !policy_is_known_) return handle(happened::Health{false, not_connected, Cause::connection});
-  host_.check_members(slot_members_, if_running<MemberChecks>([has_slot](Agent& self, const MemberChecks& cluster) {
+  if (has_slot && !last_read_.is_known) return handle(happened::Health{false, not_connected, Cause::connection});
+  host_.check_members(slots_.seen().claim.members, if_running<MemberChecks>([has_slot](Agent& self, const MemberChecks& cluster) {
                         // A slot of 0.2.0, or one taken by hand, names no members, so only the list tells whether there are any.
-                        std::string why = member_not_back(cluster, self.slot_members_);
+                        std::string why = member_not_back(cluster, self.slots_.seen().claim.members);
                         if (why.empty() && has_slot) why = cluster.error;
                         self.handle(happened::Health{why.empty(), why, Cause::cluster});
                       }));
@@ -188,26 +169,18 @@ Now Agent::now() const {
   // A second reboot with the same slot takes the update to no further machine, and may be what ends the freeze.
   if (at.group == GroupState::frozen && life_.has_used_slot()) at.group = GroupState::full;
   if (uses_slot() && options_.life.strategy != Strategy::off) {
-    if (!registrar_->is_settled() || !policy_is_known_) at.connection = not_connected;
-    at.identity = registrar_->hindrance().empty() ? other_slot_ : registrar_->hindrance();
+    if (!registrar_->is_settled() || !last_read_.is_known) at.connection = not_connected;
+    at.identity = registrar_->hindrance().empty() ? slots_.other_slot() : registrar_->hindrance();
   }
-  const bool own = is_open(options_.windows, own_zone_, at.wall);
-  const bool group = is_open(group_windows_, group_zone_, at.wall);
-  at.window_open = own && group && (!uses_slot() || (policy_is_known_ && at.policy_error.empty()));
-  at.windows_meet = (own && group) || windows_meet(options_.windows, own_zone_, group_windows_, group_zone_, at.wall);
-  const auto change = [&](const std::vector<Window>& windows, const OffsetAt& zone, bool open) -> WallMillis {
-    if (!open) return next_opening(windows, zone, at.wall);
-    return closing(windows, zone, at.wall).value_or(0);
-  };
-  for (const WallMillis next : {change(options_.windows, own_zone_, own), change(group_windows_, group_zone_, group)})
-    if (next > at.wall && (at.window_changes == 0 || next < at.window_changes)) at.window_changes = next;
+  calendar_.fill(at);
+  if (uses_slot() && (!last_read_.is_known || !at.policy_error.empty())) at.window_open = false;
   return at;
 }
 
 std::vector<std::string> Agent::warnings() const {
   std::vector<std::string> all;
   if (std::string outage = outage_warning(conditions_.cluster); !outage.empty()) all.push_back(std::move(outage));
-  if (has_old_spacing_)
+  if (last_read_.has_old_spacing)
     all.emplace_back(
         "the group's spacing was set by locksmith 0.2.0 and counts only from the grant of a slot; set it again with "
         "`locksmithctl group set spacing=...` to make it count from the release too");

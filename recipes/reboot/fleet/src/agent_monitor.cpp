@@ -21,13 +21,13 @@ Detached Agent::monitor(Self self) {
     if (self->life_.is_preparing()) {
       self->poll_service_gate();
       if (is_slow_due) self->poll_need();
-      self->progress_ = self->host_.drain_progress();
+      self->activity_.progress = self->host_.drain_progress();
       self->tell();
-    } else if (is_slow_due && self->is_at_rest()) {
+    } else if (is_slow_due && self->life_.is_at_rest()) {
       if (!self->conditions_.machine.service.empty()) self->poll_service_gate();
-      if (self->safeguards_.on_probation || !self->failing_.empty()) self->poll_instances();
+      if (self->safeguards_.on_probation || !self->activity_.failing.empty()) self->poll_instances();
     }
-    if (is_slow_due && (self->is_at_rest() || self->life_.is_recovering())) self->review_retry();
+    if (is_slow_due && (self->life_.is_at_rest() || self->life_.is_recovering())) self->review_retry();
     if (is_slow_due) self->poll_probation();
     auto resting = recipes::core::pause(store, interval, Call{Instant::max(), self->stop_});
     (void)co_await std::move(resting);
@@ -35,20 +35,20 @@ Detached Agent::monitor(Self self) {
 }
 
 void Agent::poll_need() {
-  if (std::exchange(is_polling_need_, true)) return;
+  if (std::exchange(running_.need, true)) return;
   host_.check_need(if_running<Need>([](Agent& self, const Need& local) {
-    self.is_polling_need_ = false;
-    self.local_need_ = local;
+    self.running_.need = false;
+    self.needs_.local = local;
     self.check_while_waiting();
   }));
 }
 
 void Agent::poll_service_gate() {
-  if (std::exchange(is_polling_gate_, true)) return;
+  if (std::exchange(running_.gate, true)) return;
   host_.check_services(ServiceCheck::gate, if_running<Done>([](Agent& self, const Done& done) {
-                         self.is_polling_gate_ = false;
+                         self.running_.gate = false;
                          // The other gates have not been asked since this one closed.
-                         if (!done.service_objects && self.is_at_rest()) return self.check_while_waiting();
+                         if (!done.service_objects && self.life_.is_at_rest()) return self.check_while_waiting();
                          if (!done.service_objects) return;
                          self.conditions_.machine.service = done.detail;
                          self.handle(happened::Woken{});
@@ -56,22 +56,22 @@ void Agent::poll_service_gate() {
 }
 
 void Agent::poll_instances() {
-  if (std::exchange(is_polling_instances_, true)) return;
+  if (std::exchange(running_.instances, true)) return;
   host_.check_services(ServiceCheck::check, if_running<Done>([](Agent& self, const Done& check) {
-                         self.is_polling_instances_ = false;
-                         if (!self.is_at_rest()) return;  // the drain may have stopped the services
-                         self.failing_ = check.ok ? "" : check.detail;
+                         self.running_.instances = false;
+                         if (!self.life_.is_at_rest()) return;  // the drain may have stopped the services
+                         self.activity_.failing = check.ok ? "" : check.detail;
                          self.tell();
                        }));
 }
 
 void Agent::review_retry() {
-  if (!safeguards_.retries_drain || !local_need_ || (uses_slot() && !policy_is_known_)) return;
-  const bool is_held_back = conditions_.group == GroupState::paused || queue_is_frozen_ || !conditions_.restore.empty();
-  if (whole_need().needed && options_.life.strategy != Strategy::off && !is_held_back) return;
-  if (std::exchange(is_ending_retry_, true)) return;
+  if (!safeguards_.retries_drain || !needs_.local || (uses_slot() && !last_read_.is_known)) return;
+  const bool is_held_back = conditions_.group == GroupState::paused || activity_.queue_is_frozen || !conditions_.restore.empty();
+  if (needs_.whole().needed && options_.life.strategy != Strategy::off && !is_held_back) return;
+  if (std::exchange(running_.undrain, true)) return;
   host_.check_services(ServiceCheck::undrain, if_running<Done>([epoch = epoch_](Agent& self, const Done& done) {
-                         self.is_ending_retry_ = false;
+                         self.running_.undrain = false;
                          if (done.ok && epoch == self.epoch_) self.set_retries_drain(false);
                        }));
 }
@@ -93,10 +93,9 @@ void Agent::set_safeguards(Safeguards safeguards) {
 
 /// A cluster that has replaced the known one may lack a pause or a slot, so no machine reboots until an operator has looked.
 void Agent::check_cluster_id(const GroupView& view) {
-  // A restored cluster may have slots that were released since, and an empty one counts its revisions from the start.
-  const ClusterId before = std::exchange(cluster_seen_, view.cluster);
-  if ((!before.is_zero() && before != view.cluster) || released_ > view.revision) released_ = {};
-  if (fulfilled_ > view.revision) fulfilled_ = {};
+  const ClusterId before = std::exchange(last_read_.cluster, view.cluster);
+  slots_.on_revision(view.revision, !before.is_zero() && before != view.cluster);
+  if (needs_.fulfilled > view.revision) needs_.fulfilled = {};
   if (safeguards_.cluster.is_zero() || view.resumed_in == view.cluster) {
     Safeguards trusting = safeguards_;
     trusting.cluster = view.cluster;

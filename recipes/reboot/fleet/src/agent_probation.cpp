@@ -18,16 +18,6 @@ constexpr Duration probation_request_timeout = seconds(10);
 constexpr Duration report_timeout = std::chrono::minutes(2);
 constexpr Duration sign_off_timeout = seconds(2);
 
-bool may_fail_for_a_drain(const Check& check) { return check.broken_by_drain && check.outcome == Check::Outcome::failed; }
-
-bool is_another_drained(const GroupView& view, const std::string& own) {
-  return std::ranges::any_of(view.slots, [&](const SlotView& slot) {
-    const MachineView* const holder = machine_of(view, slot.claim.machine);
-    const std::string stage = holder != nullptr && holder->presence ? holder->presence->state : "";
-    return slot.claim.machine != own && stage != name_of(Stage::queueing) && stage != name_of(Stage::admitting);
-  });
-}
-
 /// Waits for the answer to a call of the host, which never comes if the daemon stops.
 template <class T>
 Task<Result<T>> host_answer(Store& store, std::shared_ptr<Signal> stop, std::function<void(std::function<void(T)>)> begin) {
@@ -45,23 +35,12 @@ Task<Result<T>> host_answer(Store& store, std::shared_ptr<Signal> stop, std::fun
 
 }  // namespace
 
-bool Agent::is_observed() const {
-  const Stage stage = life_.stage();
-  return safeguards_.on_probation && (is_at_rest() || stage == Stage::releasing || stage == Stage::returning ||
-                                      (stage == Stage::admitting && !life_.is_preparing()));
-}
-
-void Agent::update_safeguards() {
-  Safeguards next = safeguards_;
-  next.watched_boot = is_observed() && !is_leaving_ ? options_.machine.boot : "";
-  if (is_at_rest() && !next.on_probation) next.baseline.reset();
-  if (life_.stage() == Stage::rebooting) next.crashes = 0;  // this reboot may bring the fix
-  set_safeguards(std::move(next));
-}
+void Agent::update_safeguards() { set_safeguards(follow_stage(safeguards_, life_, is_leaving_ ? "" : options_.machine.boot)); }
 
 void Agent::poll_probation() {
-  if (stop_->raised() || !is_observed() || std::exchange(is_polling_probation_, true)) return;
-  host_.check_health(HealthScope::monitored, if_running<Checks>([asked = asked_, epoch = epoch_](Agent& self, Checks checks) {
+  if (stop_->raised() || !is_observed(safeguards_, life_) || std::exchange(running_.probation, true)) return;
+  host_.check_health(HealthScope::monitored,
+                     if_running<Checks>([asked = reports_.asked, epoch = epoch_](Agent& self, Checks checks) {
                        judge_probation(self.shared_from_this(), std::move(checks), asked, epoch);
                      }));
 }
@@ -69,16 +48,12 @@ void Agent::poll_probation() {
 Detached Agent::judge_probation(Self self, Checks checks, Revision asked, std::uint64_t epoch) {
   Store& store = self->group_.store();
   const bool has_regressed = !self->safeguards_.regression.empty();
-  // A command such as `ceph health` fails on every machine while one is drained, and would interrupt each drain.
-  Checks own = checks;
-  for (Check& check : own)
-    if (may_fail_for_a_drain(check)) check.outcome = Check::Outcome::skipped;
   bool is_valid = true;
-  if (!has_regressed && first_regression(self->safeguards_, checks) && std::ranges::any_of(checks, may_fail_for_a_drain)) {
+  if (may_fail_for_drains(self->safeguards_, checks)) {
     auto looking = self->group_.look(Call{store.now() + probation_request_timeout, self->stop_});
     Result<GroupView> view = co_await std::move(looking);
     is_valid = view.has_value();
-    if (view && is_another_drained(*view, self->options_.machine.machine)) checks = std::move(own);
+    if (view) checks = excuse_drains(std::move(checks), *view, self->options_.machine.machine);
   }
   const bool passes = !first_regression(self->safeguards_, checks);
   if (is_valid && !has_regressed && !passes) {  // a shutdown may stop the services before it stops the daemon
@@ -86,18 +61,18 @@ Detached Agent::judge_probation(Self self, Checks checks, Revision asked, std::u
     const Result<bool> goes_down = co_await std::move(asking);
     is_valid = goes_down && !*goes_down;
   }
-  self->is_polling_probation_ = false;
+  self->running_.probation = false;
   if (self->stop_->raised()) co_return;
-  if (is_valid && epoch == self->epoch_ && self->is_observed() && !self->is_leaving_) {
-    if (passes) self->answered_ = asked;
-    self->record_checks(checks);
+  if (is_valid && epoch == self->epoch_ && is_observed(self->safeguards_, self->life_) && !self->is_leaving_) {
+    if (passes) self->reports_.answered = asked;
+    self->record_verdict(self->probation_.record(self->safeguards_, checks, self->registrar_->is_connected(), store.now()));
   }
-  if (asked != self->asked_ && !self->asked_.is_zero()) self->poll_probation();
+  if (asked != self->reports_.asked && !self->reports_.asked.is_zero()) self->poll_probation();
 }
 
-void Agent::record_checks(const Checks& checks) {
+void Agent::record_verdict(Safeguards verdict) {
   const bool had_regressed = !safeguards_.regression.empty();
-  set_safeguards(probation_.record(safeguards_, checks, registrar_->is_connected(), group_.store().now()));
+  set_safeguards(std::move(verdict));
   update_safeguards();
   if (stop_->raised()) return;
   // A machine that is stuck after its boot has sent its notice already.
@@ -115,9 +90,10 @@ Detached Agent::follow_requests(Self self) {
     Result<Ranges> read = co_await std::move(reading);
     Result<bool> served = read.has_value();
     if (read) {
-      self->asked_ = read->parts[0].kvs.empty() ? Revision{} : read->parts[0].kvs.front().mod_revision;
-      if (self->answered_ > self->asked_) self->answered_ = {};  // a restore may have set the revisions back
-      if (self->asked_ != self->answered_) self->poll_probation();
+      self->reports_.asked = read->parts[0].kvs.empty() ? Revision{} : read->parts[0].kvs.front().mod_revision;
+      if (self->reports_.answered > self->reports_.asked)
+        self->reports_.answered = {};  // a restore may have set the revisions back
+      if (self->reports_.asked != self->reports_.answered) self->poll_probation();
     }
     if (read && first_value(read->parts[1]) == self->options_.machine.boot) {
       auto accepting = accept(self, read->parts[1].kvs.front());
@@ -139,7 +115,7 @@ Detached Agent::follow_requests(Self self) {
 /// False if it has to be tried again. What a drain has stopped must not be accepted.
 Task<Result<bool>> Agent::accept(Self self, KeyValue request) {
   Store& store = self->group_.store();
-  if (!self->is_at_rest() && !self->life_.is_recovering()) co_return false;
+  if (!self->life_.is_at_rest() && !self->life_.is_recovering()) co_return false;
   const std::uint64_t epoch = self->epoch_;
   // A step that cannot narrow what it expects still fails below, and is then accepted as a whole.
   auto telling = host_answer<Done>(store, self->stop_,
@@ -172,26 +148,27 @@ Task<Result<bool>> Agent::accept(Self self, KeyValue request) {
 
 Detached Agent::gather_reports(Self self) {
   const Call call{self->group_.store().now() + report_timeout};
-  if (const auto earlier = std::exchange(self->end_report_wait_, call.stop)) earlier->raise();
-  self->missing_report_ = "waiting for fresh reports from the machines that have rebooted recently";
+  if (const auto earlier = std::exchange(self->reports_.end_wait, call.stop)) earlier->raise();
+  self->reports_.missing = "waiting for fresh reports from the machines that have rebooted recently";
   const auto on_wait = self->if_running<std::string>([](Agent& agent, const std::string& name) {
-    agent.slow_report_ = agent.missing_report_ = "waiting for a fresh report from " + name + ", which has rebooted recently";
+    agent.activity_.slow_report = agent.reports_.missing =
+        "waiting for a fresh report from " + name + ", which has rebooted recently";
     agent.tell();
   });
   auto waiting = await_reports(self->group_, self->options_.machine.machine, on_wait, call);
   Result<bool> reported = co_await std::move(waiting);
-  if (reported.value_or(false) && !self->slow_report_.empty()) {  // the other answers have aged during that wait
+  if (reported.value_or(false) && !self->activity_.slow_report.empty()) {  // the other answers have aged during that wait
     auto repeating = await_reports(self->group_, self->options_.machine.machine, on_wait,
                                    Call{self->group_.store().now() + report_timeout, call.stop});
     reported = co_await std::move(repeating);
   }
-  if (self->stop_->raised() || self->end_report_wait_ != call.stop) co_return;
-  self->end_report_wait_.reset();
-  self->slow_report_.clear();
+  if (self->stop_->raised() || self->reports_.end_wait != call.stop) co_return;
+  self->reports_.end_wait.reset();
+  self->activity_.slow_report.clear();
   const bool has_failed = !reported && !call.stop->raised();
   if (has_failed && self->uses_slot()) co_return self->handle(happened::LookFailed{reported.error().message()});
   // Without a slot the machine does not depend on the cluster.
-  if (has_failed || reported.value_or(false)) self->missing_report_.clear();
+  if (has_failed || reported.value_or(false)) self->reports_.missing.clear();
   self->check_conditions();
 }
 

@@ -1,5 +1,6 @@
 #include "conclave/locksmith_core/safeguards.hpp"
 
+#include "conclave/locksmith_core/probation.hpp"
 #include "conclave/test/catch.hpp"
 
 namespace conclave::locksmith::test {

@@ -5,9 +5,12 @@
 #include <variant>
 #include <vector>
 
+#include "conclave/base/assert.hpp"
 #include "conclave/base/time.hpp"
 #include "conclave/locksmith_core/clearance.hpp"
 #include "conclave/locksmith_core/journal.hpp"
+#include "conclave/locksmith_core/life_state.hpp"
+#include "conclave/locksmith_core/need.hpp"
 #include "conclave/locksmith_core/records.hpp"
 #include "conclave/locksmith_core/window_fit.hpp"
 
@@ -38,18 +41,6 @@ struct LifeOptions {
   int refusals_max = 3;                                ///< of the reboot in a row; then the slot goes to others meanwhile
   int requests_max = 3;                                ///< reboot requests that were accepted without effect; then no more are made
   int failed_attempts_max = 3;                         ///< in a row; then the machine needs an operator, but keeps trying
-};
-
-/// Why a reboot is needed, if it is.
-struct Need {
-  bool needed = false;
-  std::string reason;
-  std::int64_t priority = 0;
-  Revision wish;  ///< if it is somebody's wish
-  WallMillis since = 0;   ///< when the need arose
-  bool renewed = false;   ///< it arose after the last drain, although it may have the same reason as the need before
-  std::string problem{};  ///< why it cannot be determined whether a reboot is needed
-  bool operator==(const Need&) const = default;
 };
 
 /// The moment at which something happens, with the conditions as they were last checked. With Looked they are fresh.
@@ -168,28 +159,33 @@ class Life {
 
   [[nodiscard]] std::vector<Effect> step(const Event& event, const Now& now);
 
-  [[nodiscard]] Stage stage() const { return stage_; }
+  [[nodiscard]] Stage stage() const { return static_cast<Stage>(state_.index()); }
+  [[nodiscard]] Strategy strategy() const { return options_.strategy; }
+  /// Idle, waiting or queueing.
+  [[nodiscard]] bool is_at_rest() const { return stage() <= Stage::queueing; }
+  /// After the boot, its last health check has passed, and it waits for the rest of the hold.
+  [[nodiscard]] bool is_passing_checks() const;
   /// For people: what it waits for, or what went wrong last.
-  [[nodiscard]] const std::string& detail() const { return detail_; }
+  [[nodiscard]] const std::string& detail() const { return obstacle_.detail; }
   [[nodiscard]] const Need& need() const { return need_; }
   [[nodiscard]] bool is_healthy() const;
   /// Whether the machine will not get through its reboot unless an operator acts.
-  [[nodiscard]] bool needs_person() const { return needs_operator_ || is_stopped_ || keeps_failing(); }
+  [[nodiscard]] bool needs_person() const { return obstacle_.needs_operator || is_stopped_ || keeps_failing(); }
   /// What holds the machine up, for its group. The cause is none while it is idle or makes progress.
   [[nodiscard]] Obstacle status(const Now& now) const;
   /// When it wants to be woken.
   [[nodiscard]] std::optional<Instant> wake_at() const { return wake_at_; }
   [[nodiscard]] const Journal& journal() const { return journal_; }
-  [[nodiscard]] Revision slot() const { return slot_; }
+  [[nodiscard]] Revision slot() const { return slot_.token; }
   /// The machine is drained, at least in part, and no reboot is under way. Its driver must then keep the need and the conditions
   /// of interrupts_drain() fresh.
   [[nodiscard]] bool is_preparing() const;
   /// The machine has rebooted and has not yet passed its checks.
   [[nodiscard]] bool is_recovering() const;
   /// It has been so for too long, or has failed under traffic, so its services are not just slow to start.
-  [[nodiscard]] bool is_stuck() const { return is_recovering() && needs_operator_; }
+  [[nodiscard]] bool is_stuck() const { return is_recovering() && obstacle_.needs_operator; }
   /// The machine has rebooted since it took the slot that it holds.
-  [[nodiscard]] bool has_used_slot() const { return !slot_.is_zero() && slot_ == used_slot_; }
+  [[nodiscard]] bool has_used_slot() const { return !slot_.token.is_zero() && slot_.token == slot_.used; }
 
  private:
   using Effects = std::vector<Effect>;
@@ -209,10 +205,10 @@ class Life {
   void on(const happened::Woken& woken, const Now& now, Effects& out);
   void on(const happened::Accepted& accepted, const Now& now, Effects& out);
 
-  void enter(Stage stage, std::string detail = {});
-  void enter(Stage stage, Obstacle obstacle);
+  void enter(stages::Any next, std::string detail = {});
+  void enter(stages::Any next, Obstacle obstacle);
   /// The same, and it is on the disk before what follows.
-  void enter_for_good(Stage stage, Effects& out, std::string detail = {});
+  void enter_for_good(stages::Any next, Effects& out, std::string detail = {});
   void be_idle(const Now& now, Effects& out);
   /// Idle or waiting: begins a reboot if it may.
   void consider(const Now& now, Effects& out);
@@ -246,10 +242,19 @@ class Life {
   /// Ends an attempt that did not lead to a reboot, once its drain is undone.
   void end_attempt(const Now& now, Effects& out);
   void release(Stage stage, std::string detail, Effects& out);
-  [[nodiscard]] bool keeps_failing() const { return failed_attempts_ >= options_.failed_attempts_max; }
+  [[nodiscard]] bool keeps_failing() const { return backoff_.failed_attempts >= options_.failed_attempts_max; }
   [[nodiscard]] bool may_still_reboot() const;
-  /// Whether the machine needs again, or still, what it rebooted for, and nobody wishes that it tries once more.
-  [[nodiscard]] bool was_in_vain() const;
+  /// Nothing unless the machine needs again, or still, what it rebooted for.
+  [[nodiscard]] std::optional<Obstacle> in_vain() const;
+  [[nodiscard]] bool is_readmitting() const;
+  void check_invariants() const;
+  /// The present stage must have this part.
+  template <class Part>
+  [[nodiscard]] Part& part() {
+    Part* const found = stages::part_of<Part>(state_);
+    CONCLAVE_ASSERT(found != nullptr);
+    return *found;
+  }
   [[nodiscard]] std::optional<Obstacle> why_not(const happened::Looked& looked, const Now& now) const;
   /// The obstacle that keeps the machine out of the queue, if any.
   [[nodiscard]] std::optional<Obstacle> why_not_queue(const Now& now) const;
@@ -263,40 +268,18 @@ class Life {
 
   LifeOptions options_;
   std::string boot_;
-  Stage stage_ = Stage::idle;
-  std::string detail_;
-  Cause cause_ = Cause::none;
-  bool needs_operator_ = false;  ///< in this stage
-  Need need_;
-  Revision slot_;
-  Revision used_slot_;        ///< the last slot that was seen to be from an earlier boot
-  Journal journal_;           ///< as it is on the disk
-  std::string rebooted_for_;  ///< the reason of the last reboot, until the need was seen gone; then empty
-  bool healthy_ = true;
-  bool drained_ = false;  ///< pre-reboot hooks have run, or begun
-  bool failed_ = false;   ///< the try that is being undone failed, rather than being called off
-  int refusals_ = 0;      ///< of the reboot, in this try
-  int asked_ = 0;         ///< how often a reboot was asked for in this try and not refused
-  int failed_attempts_ = 0;    ///< in a row, for this need
-  bool saw_shutdown_ = false;  ///< at the last Look
-  bool restarted_ = false;     ///< the daemon has restarted since the last reboot request, under the same boot id
-  bool holding_ = false;       ///< see hold()
-  bool is_stopping_drain_ = false;  ///< `detail_` says why
-  bool is_stopped_ = false;         ///< by a restore of the cluster
-  bool is_readmitting_ = false;     ///< reboot_again() waits for its Look
-  bool is_requeued_ = false;        ///< it waits for a new slot for that reboot, without leaving its stage
-  bool has_passed_ = false;         ///< a health check, in this stage
-  std::string readmission_obstacle_;
-  std::string release_detail_;
-  std::optional<Instant> stalled_since_;  ///< the first failure in this stage
-  WindowFit window_fit_;
-  bool was_closed_ = false;           ///< the window, when it was looked at last
-  bool needs_longer_window_ = false;  ///< not even all of a window is enough
-  std::optional<Instant> healthy_since_;
-  std::optional<Instant> not_before_;  ///< no new try
-  Obstacle failure_;                   ///< of the last attempt that failed
-  Obstacle queue_failure_;             ///< if `not_before_` is due to the queue or a service, and not to `failure_`
+  stages::Any state_;
+  Obstacle obstacle_;  ///< in this stage
   std::optional<Instant> wake_at_;
+  Journal journal_;  ///< as it is on the disk
+  Need need_;
+  SlotTenure slot_;
+  RebootAttempt attempt_;
+  RebootBackoff backoff_;
+  LastReboot last_reboot_;
+  WindowFit window_fit_;
+  bool healthy_ = true;
+  bool is_stopped_ = false;  ///< by a restore of the cluster
 };
 
 }  // namespace conclave::locksmith

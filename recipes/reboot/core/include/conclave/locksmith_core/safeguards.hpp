@@ -46,11 +46,6 @@ struct Safeguards {
 /// Errors: corruption.
 [[nodiscard]] Result<Safeguards> decode_safeguards(std::string_view text);
 
-/// It begins anew with each start of the daemon, so no clock that can be set shortens it.
-inline constexpr Duration probation_time = std::chrono::hours(1);
-/// A step that cannot tell for this long, although the cluster is reachable, has failed.
-inline constexpr Duration unknown_time_max = std::chrono::minutes(1);
-
 /// Records what works before a drain. `keep`: the last reboot has not proved itself, so what worked before it still counts.
 [[nodiscard]] Safeguards record_baseline(Safeguards state, const Checks& checks, bool keep);
 /// At the start of the daemon. A crash on probation is a regression, and passing checks do not end that of a second one.
@@ -61,23 +56,5 @@ inline constexpr Duration unknown_time_max = std::chrono::minutes(1);
 [[nodiscard]] std::optional<Check> first_problem(const Safeguards& state, const Checks& checks);
 /// The same among the checks of the baseline.
 [[nodiscard]] std::optional<Check> first_regression(const Safeguards& state, const Checks& checks);
-
-/// Decides when a regression begins and ends, and when the probation is over.
-class Probation {
- public:
-  /// A regression ends when the baseline has passed for `hold`: a service that fails under traffic often passes without it.
-  explicit Probation(Duration hold) : hold_(hold) {}
-
-  /// The machine is back from a reboot.
-  [[nodiscard]] Safeguards begin(Safeguards state);
-  /// `connected`: the daemon reaches the cluster, so an outage does not explain a check whose result is unknown.
-  [[nodiscard]] Safeguards record(Safeguards state, const Checks& checks, bool connected, Instant now);
-
- private:
-  Duration hold_;
-  std::optional<Instant> began_;
-  std::optional<Instant> passing_since_;
-  std::optional<Instant> unknown_since_;
-};
 
 }  // namespace conclave::locksmith

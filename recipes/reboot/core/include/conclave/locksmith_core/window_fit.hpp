@@ -17,8 +17,12 @@ class WindowFit {
   /// Records that the attempt was cancelled while the window is closed. `wish` is the reboot request that it served, if any.
   void call_off(WallMillis now, Revision wish);
   [[nodiscard]] bool allows(WallMillis now, WallMillis closes, Revision wish) const;
-  /// Records that a window has opened.
-  void open() { ++opened_; }
+  /// Records that the window is closed.
+  void close() { was_closed_ = true; }
+  /// Records that it is open, and returns allows().
+  bool try_open(WallMillis now, WallMillis closes, Revision wish);
+  /// Not even all of a window is enough.
+  [[nodiscard]] bool needs_longer() const { return needs_longer_; }
   /// The status text for a machine that allows() holds back.
   [[nodiscard]] std::string why_not() const;
 
@@ -29,6 +33,8 @@ class WindowFit {
   Revision wish_;
   int to_skip_ = 0;  ///< windows to skip
   int opened_ = 0;   ///< windows opened since the cancelled attempt
+  bool was_closed_ = false;
+  bool needs_longer_ = false;
 };
 
 }  // namespace conclave::locksmith

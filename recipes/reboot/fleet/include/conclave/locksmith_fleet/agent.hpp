@@ -7,7 +7,10 @@
 #include <vector>
 
 #include "conclave/locksmith_core/life.hpp"
-#include "conclave/locksmith_core/safeguards.hpp"
+#include "conclave/locksmith_core/own_report.hpp"
+#include "conclave/locksmith_core/probation.hpp"
+#include "conclave/locksmith_core/reboot_calendar.hpp"
+#include "conclave/locksmith_core/slot_ownership.hpp"
 #include "conclave/locksmith_fleet/group.hpp"
 #include "conclave/locksmith_fleet/registrar.hpp"
 
@@ -160,7 +163,6 @@ class Agent : public std::enable_shared_from_this<Agent> {
   void check_while_waiting();
   static Detached finish_check(Self self, MachineChecks machine, MemberChecks cluster);
   void check_members_are_back();
-  [[nodiscard]] bool is_at_rest() const;
   [[nodiscard]] bool uses_slot() const { return needs_slot(options_.life.strategy, conditions_.cluster); }
   [[nodiscard]] std::vector<std::string> warnings() const;
 
@@ -176,14 +178,13 @@ class Agent : public std::enable_shared_from_this<Agent> {
   void set_safeguards(Safeguards safeguards);
   void check_cluster_id(const GroupView& view);
 
-  /// Whether a failure now counts as a regression: the machine is on probation, and no drain has stopped its services.
-  [[nodiscard]] bool is_observed() const;
   /// Runs the checks of the probation, and answers the requests that came before.
   void poll_probation();
   static Detached judge_probation(Self self, Checks checks, Revision asked, std::uint64_t epoch);
   /// Brings the stored safeguards in line with the stage.
   void update_safeguards();
-  void record_checks(const Checks& checks);
+  /// Stores what Probation has decided, and reports it.
+  void record_verdict(Safeguards verdict);
   static Detached follow_requests(Self self);
   static Task<Result<bool>> accept(Self self, KeyValue request);
   static Detached gather_reports(Self self);
@@ -205,69 +206,65 @@ class Agent : public std::enable_shared_from_this<Agent> {
   static Detached fulfil(Self self, Revision wish);
   void seen(const GroupView& view);
   void use_policy(const GroupView& view);
-  [[nodiscard]] Need need_of(const GroupView& view, const Need& local) const;
-  [[nodiscard]] Need whole_need() const;
-  /// The machine's slot, in this group or left behind; not one that another machine took under the same id.
-  [[nodiscard]] const SlotView* own_slot(const GroupView& view) const;
-  [[nodiscard]] bool is_own(const SlotView& slot) const;
-  /// Whether a slot of another group or id is this machine's, for certain. If it may be, people are told.
-  [[nodiscard]] bool is_left_behind(const Group& group, const SlotView& slot);
-  [[nodiscard]] bool is_noted(const SlotView& slot) const;  ///< in the journal
-  [[nodiscard]] bool is_here(const Claim& claim) const;     ///< by the host's name
   [[nodiscard]] Now now() const;
   void arm();
   void tell();
 
+  /// The calls of the host that are under way, and must not be made twice at once.
+  struct Running {
+    bool need = false;
+    bool conditions = false;
+    bool gate = false;
+    bool instances = false;
+    bool health = false;
+    bool probation = false;
+    bool undrain = false;
+  };
+  /// Fresh reports, in both directions.
+  struct Reports {
+    Revision asked;       ///< the last request to this machine
+    Revision answered;    ///< the last one before checks that had a result
+    std::string missing;  ///< see happened::Looked
+    std::shared_ptr<recipes::core::Signal> end_wait;  ///< set while this machine waits for reports
+  };
+  /// Of the group.
+  struct LastRead {
+    bool is_known = false;
+    ClusterId cluster;
+    bool has_old_spacing = false;  ///< see GroupView::rests_after_release
+    std::string trouble;           ///< with the store or the policy
+  };
+
   Group group_;
   Host& host_;
   AgentOptions options_;
+
+  // The pure parts, which decide.
   Life life_;
   Probation probation_{options_.life.health_hold};
   Safeguards safeguards_ = options_.safeguards;
-  std::string failing_;   ///< the instance that failed the last check
-  std::string progress_;  ///< of the drain
-  ClusterId cluster_seen_;
-  bool is_polling_need_ = false;
-  bool is_polling_gate_ = false;
-  bool is_polling_instances_ = false;
-  bool is_polling_probation_ = false;
-  bool is_ending_retry_ = false;
+  SlotOwnership slots_{group_.name(), options_.machine, options_.system_host};
+  Needs needs_;
+  RebootCalendar calendar_{options_.windows};
+
+  // The results of calls.
+  Conditions conditions_{.checked = false};  ///< as last checked; now() adds the windows and the registration
+  LastRead last_read_;
+  Activity activity_;
+  std::optional<Shown> shown_;  ///< nothing: what stands there is from before
+
+  // The calls themselves.
+  Running running_;
+  Reports reports_;
+  std::uint64_t epoch_ = 0;  ///< grows with each drain and acceptance, which outdate the checks that are running
   bool is_drain_stopped_ = false;
   bool is_leaving_ = false;
-  std::uint64_t epoch_ = 0;     ///< grows with each drain and acceptance, which outdate the checks that are running
-  Revision asked_;              ///< the last request for a report
-  Revision answered_;           ///< the last one before checks that had a result
-  std::string missing_report_;  ///< see happened::Looked
-  std::string slow_report_;     ///< the same while the wait goes on, once it is worth showing
-  std::shared_ptr<recipes::core::Signal> end_report_wait_;  ///< set during that wait
   std::shared_ptr<Registrar> registrar_;
   std::shared_ptr<recipes::core::Signal> stop_ = std::make_shared<recipes::core::Signal>();
   std::shared_ptr<recipes::core::Signal> leave_queue_;
   std::unique_ptr<recipes::core::Timer> timer_;
   recipes::core::Subscription on_registered_;
   recipes::core::Listeners<> poll_now_;
-  std::optional<Need> local_need_;  ///< nothing: it was not looked at yet
-  Need wish_;
-  std::vector<Window> group_windows_;
-  OffsetAt group_zone_ = fixed_offset(0);
-  OffsetAt own_zone_ = fixed_offset(0);
-  bool policy_is_known_ = false;
-  bool has_old_spacing_ = false;  ///< see GroupView::rests_after_release
-  Conditions conditions_{.checked = false};  ///< as last checked; now() adds the windows and the registration
-  bool is_checking_ = false;                 ///< check_while_waiting() is under way
-  std::vector<std::string> slot_members_;    ///< that the machine's slot names
-  Revision released_;   ///< slots up to this one were given back
-  Revision fulfilled_;  ///< and wishes up to this one
-  Revision slot_seen_;
-  bool checking_health_ = false;
-  std::optional<Shown> shown_;  ///< nothing: what stands there is from before
-  std::string trouble_;         ///< with the store or the policy
-  std::string waits_for_;       ///< in the queue
-  bool queue_is_frozen_ = false;  ///< that is a freeze
-  std::string other_slot_;      ///< who has a slot under this machine's id
-  std::optional<GroupSlot> left_behind_;  ///< a slot that the machine acquired before its group or id changed
-  bool looked_behind_ = false;
-  std::string doubtful_slot_;  ///< that may have been left behind
 };
 
 }  // namespace conclave::locksmith::fleet

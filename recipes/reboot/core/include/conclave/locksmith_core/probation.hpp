@@ -1,0 +1,56 @@
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "conclave/locksmith_core/life.hpp"
+#include "conclave/locksmith_core/safeguards.hpp"
+
+/// When a machine's checks count against its last reboot, and what that means for the next machine (decision 0312).
+namespace conclave::locksmith {
+
+/// It begins anew with each start of the daemon, so no clock that can be set shortens it.
+inline constexpr Duration probation_time = std::chrono::hours(1);
+/// A step that cannot tell for this long, although the cluster is reachable, has failed.
+inline constexpr Duration unknown_time_max = std::chrono::minutes(1);
+
+/// Whether a failure counts now: the machine is on probation, and no drain has stopped its services.
+[[nodiscard]] bool is_observed(const Safeguards& state, const Life& life);
+/// Brings the safeguards in line with the stage. `boot` is empty if the daemon stops on purpose.
+[[nodiscard]] Safeguards follow_stage(Safeguards state, const Life& life, const std::string& boot);
+
+/// A command such as `ceph health` fails on every machine while one is drained. If such a command fails, the caller must read the
+/// group and call excuse_drains().
+[[nodiscard]] bool may_fail_for_drains(const Safeguards& state, const Checks& checks);
+[[nodiscard]] Checks excuse_drains(Checks checks, const GroupView& view, const std::string& machine);
+
+/// Names a machine that is still finding out whether its reboot did harm, and has no slot to hold the others back. Empty: none.
+[[nodiscard]] std::string awaited_verdict(const GroupView& view);
+
+/// Decides when a regression begins and ends, and when the probation is over.
+class Probation {
+ public:
+  /// A regression ends when the baseline has passed for `hold`: a service that fails under traffic often passes without it.
+  explicit Probation(Duration hold) : hold_(hold) {}
+
+  /// The machine is back from a reboot.
+  [[nodiscard]] Safeguards begin(Safeguards state);
+  /// `connected`: the daemon reaches the cluster, so an outage does not explain a check whose result is unknown.
+  [[nodiscard]] Safeguards record(Safeguards state, const Checks& checks, bool connected, Instant now);
+
+  struct Recovery {
+    bool is_late = false;  ///< the machine is stuck or was evicted; until then its services may be starting
+    bool undrained = false;
+    bool connected = false;
+  };
+  /// The same for the checks before the slot's release.
+  [[nodiscard]] Safeguards record(Safeguards state, const Checks& checks, const Recovery& recovery, Instant now);
+
+ private:
+  Duration hold_;
+  std::optional<Instant> began_;
+  std::optional<Instant> passing_since_;
+  std::optional<Instant> unknown_since_;
+};
+
+}  // namespace conclave::locksmith

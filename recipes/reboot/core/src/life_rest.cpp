@@ -1,0 +1,96 @@
+#include <algorithm>
+#include <utility>
+
+#include "conclave/locksmith_core/life.hpp"
+
+/// A machine at rest: when it queues for a slot.
+namespace conclave::locksmith {
+
+namespace {
+/// The wall clock can jump, so the window is checked at least this often, however far away it is.
+constexpr Duration window_look_max = std::chrono::minutes(1);
+}  // namespace
+
+std::optional<Obstacle> Life::in_vain() const {
+  if (!last_reboot_.was_in_vain(need_)) return std::nullopt;
+  return Obstacle{Cause::need, need_.reason + ", even after a reboot; remove the cause, or retry with `locksmithctl need-reboot`",
+                  true};
+}
+
+void Life::wake_at_window(const Now& now) {
+  if (now.window_changes == 0) return;
+  const Duration until = milliseconds(std::max<WallMillis>(1, now.window_changes - now.wall));
+  wake_in(std::min(until, window_look_max), now);
+}
+
+bool Life::is_window_right(const Now& now) {
+  if (!now.window_open) {
+    window_fit_.close();
+    enter(stages::Waiting{},
+          window_fit_.needs_longer() ? Obstacle{Cause::window, window_fit_.why_not(), true} : *why_not_queue(now));
+    return false;
+  }
+  const bool fits = window_fit_.try_open(now.wall, now.window_changes, need_.wish);
+  if (!fits) enter(stages::Waiting{}, Obstacle{Cause::window, window_fit_.why_not(), window_fit_.needs_longer()});
+  return fits;
+}
+
+std::optional<Obstacle> Life::why_not_queue(const Now& now) const {
+  const bool queues = needs_slot(options_.strategy, now.cluster);
+  const auto obstacle = may_go_down(now, {.required = queues});
+  return obstacle && queues && is_enforced_by_queue(obstacle->cause) ? std::nullopt : obstacle;
+}
+
+void Life::consider(const Now& now, Effects& out) {
+  if (options_.strategy == Strategy::off || !need_.needed) {
+    backoff_.failed_attempts = 0;
+    if (!need_.problem.empty()) return enter(stages::Idle{}, Obstacle{Cause::need, need_.problem, true});
+    return enter(stages::Idle{}, need_.needed ? "a reboot is needed: " + need_.reason : "");
+  }
+  if (auto obstacle = in_vain()) return enter(stages::Waiting{}, std::move(*obstacle));
+  if (backoff_.not_before && now.time < *backoff_.not_before) {
+    enter(stages::Waiting{}, backoff_.queue_failure.cause == Cause::none ? backoff_.failure : backoff_.queue_failure);
+    wake_at_ = *backoff_.not_before;
+    return;
+  }
+  // A closed window is left to is_window_right(), which counts the windows that pass.
+  if (auto obstacle = why_not_queue(now); obstacle && (now.window_open || !now.windows_meet || obstacle->cause != Cause::window)) {
+    enter(stages::Waiting{}, std::move(*obstacle));
+    return wake_at_window(now);
+  }
+  if (!is_window_right(now)) return wake_at_window(now);
+  if (!needs_slot(options_.strategy, now.cluster)) {
+    enter(stages::Admitting{}, need_.reason);
+    out.emplace_back(todo::Look{});
+    return;
+  }
+  enter(stages::Queueing{}, need_.reason);
+  wake_at_window(now);
+  out.emplace_back(todo::Queue{need_.reason, need_.priority});
+}
+
+void Life::on(const happened::NeedKnown& known, const Now& now, Effects& out) {
+  const Need before = std::exchange(need_, known.need);
+  if (need_.wish > before.wish) backoff_.not_before.reset();
+  if (!is_at_rest()) return;  // it is looked at where it matters
+  if (!last_reboot_.journal_reason().empty() && last_reboot_.count_for(need_) == 0 && need_.problem.empty()) {
+    last_reboot_ = {};
+    journal_.reason.clear();
+    out.emplace_back(todo::Save{journal_});
+  }
+  if (stage() != Stage::queueing) return consider(now, out);
+  if (need_.needed && need_.priority == before.priority && !why_not_queue(now)) return;
+  out.emplace_back(todo::LeaveQueue{});
+  if (!need_.needed) return be_idle(now, out);
+  consider(now, out);
+}
+
+void Life::on(const happened::QueueFailed& failed, const Now& now, Effects&) {
+  slot_.is_requeued = false;
+  if (stage() != Stage::queueing) return;
+  defer({Cause::connection, failed.detail}, now);
+  enter(stages::Waiting{}, backoff_.queue_failure);
+  wake_at_ = backoff_.not_before;
+}
+
+}  // namespace conclave::locksmith

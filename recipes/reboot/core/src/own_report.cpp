@@ -1,0 +1,29 @@
+#include "conclave/locksmith_core/own_report.hpp"
+
+#include "conclave/locksmith_core/probation.hpp"
+
+namespace conclave::locksmith {
+
+OwnReport own_report(const Life& life, const Now& now, const Safeguards& safeguards, const Activity& activity) {
+  OwnReport report{life.status(now), {}};
+  auto& [status, presence] = report;
+  if (life.stage() == Stage::queueing && status.cause == Cause::queue && activity.queue_is_frozen)
+    status = {Cause::frozen, "the group is frozen: " + activity.waits_for};
+  if (life.stage() == Stage::draining && !activity.progress.empty()) status.detail = activity.progress;
+  if (!activity.slow_report.empty() && !status.needs_operator) status = {Cause::queue, activity.slow_report};
+  presence.state = life.stage() == Stage::idle && life.strategy() == Strategy::off ? "off" : name_of(life.stage());
+  // How long it has been healthy would cost a write for each check.
+  if (!life.is_passing_checks() || status.detail != life.detail()) presence.detail = status.detail;
+  presence.blocked_by = name_of(status.cause);
+  presence.needed_since = life.need().needed ? life.need().since : 0;
+  presence.healthy = life.is_healthy();
+  presence.needs_person = life.needs_person();
+  presence.regressed = !safeguards.regression.empty();
+  presence.failing = presence.regressed ? safeguards.regression : activity.failing;
+  presence.on_probation = is_observed(safeguards, life) && !presence.regressed;
+  presence.accepts = true;
+  presence.since = now.wall;
+  return report;
+}
+
+}  // namespace conclave::locksmith

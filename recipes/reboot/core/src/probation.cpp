@@ -1,0 +1,96 @@
+#include <algorithm>
+#include <utility>
+
+#include "conclave/locksmith_core/probation.hpp"
+#include "mutants.hpp"
+
+namespace conclave::locksmith {
+
+namespace {
+
+bool may_fail_for_a_drain(const Check& check) { return check.broken_by_drain && check.outcome == Check::Outcome::failed; }
+
+bool is_another_drained(const GroupView& view, const std::string& own) {
+  return std::ranges::any_of(view.slots, [&](const SlotView& slot) {
+    const MachineView* const holder = machine_of(view, slot.claim.machine);
+    const std::string stage = holder != nullptr && holder->presence ? holder->presence->state : "";
+    return slot.claim.machine != own && stage != name_of(Stage::queueing) && stage != name_of(Stage::admitting);
+  });
+}
+
+}  // namespace
+
+bool is_observed(const Safeguards& state, const Life& life) {
+  const Stage stage = life.stage();
+  return state.on_probation && (life.is_at_rest() || stage == Stage::releasing || stage == Stage::returning ||
+                                (stage == Stage::admitting && !life.is_preparing()));
+}
+
+Safeguards follow_stage(Safeguards state, const Life& life, const std::string& boot) {
+  state.watched_boot = is_observed(state, life) ? boot : "";
+  if (life.is_at_rest() && !state.on_probation) state.baseline.reset();
+  if (life.stage() == Stage::rebooting) state.crashes = 0;  // this reboot may bring the fix
+  return state;
+}
+
+bool may_fail_for_drains(const Safeguards& state, const Checks& checks) {
+  return state.regression.empty() && first_regression(state, checks) && std::ranges::any_of(checks, may_fail_for_a_drain);
+}
+
+Checks excuse_drains(Checks checks, const GroupView& view, const std::string& machine) {
+  if (!is_another_drained(view, machine)) return checks;
+  for (Check& check : checks)
+    if (may_fail_for_a_drain(check)) check.outcome = Check::Outcome::skipped;
+  return checks;
+}
+
+std::string awaited_verdict(const GroupView& view) {
+  for (const MachineView& machine : view.machines) {
+    const auto& report = machine.presence;
+    if (!report || !report->accepts || report->regressed || report->needs_person) continue;
+    const bool is_back = report->state == name_of(Stage::checking) || report->state == name_of(Stage::restoring) ||
+                         report->state == name_of(Stage::verifying);
+    const bool is_checking = is_back && (report->blocked_by.empty() || report->blocked_by == name_of(Cause::health));
+    if (is_checking && slot_of(view, machine.id) == nullptr)
+      return "waiting for the health checks of " + report->host + ", which has rebooted";
+  }
+  return {};
+}
+
+Safeguards Probation::begin(Safeguards state) {
+  began_.reset();
+  state.on_probation = !mutants::ignore_late_failure;
+  return state;
+}
+
+Safeguards Probation::record(Safeguards state, const Checks& checks, bool connected, Instant now) {
+  if (!began_) began_ = now;
+  if (state.regression.empty() && now - *began_ >= probation_time) state.on_probation = false;
+  if (!state.on_probation) state.crashes = 0;
+  if (state.regression.empty() && !state.on_probation) return state;
+  if (!state.regression.empty()) began_ = now;  // a whole probation follows an acceptance too
+  if (state.crashes > 1) return state;
+  const std::optional<Check> problem = first_regression(state, checks);
+  const bool is_unknown = problem && problem->outcome == Check::Outcome::unknown;
+  unknown_since_ = is_unknown && connected ? std::optional(unknown_since_.value_or(now)) : std::nullopt;
+  if (problem) {
+    passing_since_.reset();
+    if (!is_unknown || now - unknown_since_.value_or(now) >= unknown_time_max)
+      state.regression = problem->detail.empty() ? problem->name : problem->detail;
+  }
+  if (problem || state.regression.empty()) return state;
+  if (!passing_since_) passing_since_ = now;
+  if (now - *passing_since_ < hold_) return state;
+  passing_since_.reset();
+  state.regression.clear();
+  return begin(std::move(state));
+}
+
+Safeguards Probation::record(Safeguards state, const Checks& checks, const Recovery& recovery, Instant now) {
+  // While the machine is drained, its steps cannot show a repair.
+  if (!(state.regression.empty() ? recovery.is_late : recovery.undrained)) return state;
+  if (state.regression.empty()) state = begin(std::move(state));
+  return record(std::move(state), checks, recovery.connected, now);
+}
+
+}  // namespace conclave::locksmith
