@@ -64,6 +64,7 @@ std::map<std::string, std::string> SystemHost::variables() const {
           {"LOCKSMITH_MACHINE", options_.agent.machine.machine},
           {"LOCKSMITH_HOST", options_.agent.machine.host},
           {"LOCKSMITH_BOOT", options_.agent.machine.boot},
+          {"LOCKSMITH_STEP_VERSION", "2"},
           {"LOCKSMITH_REASON", reason_}};
 }
 

@@ -94,6 +94,7 @@ MachineChecks MachineTasks::check_machine(const Variables& variables, const std:
   MachineChecks checks = check_logind(options_.reboot_command.empty(), options_.reboot_timeout, stop);
   (steps.service_objects ? checks.service : checks.gate) = std::move(gate);
   checks.gate_is_broken = is_broken;
+  checks.service_awaits_reboot = steps.awaits_reboot;
   return checks;
 }
 
@@ -182,11 +183,15 @@ fleet::Done MachineTasks::undrain(const Variables& variables, const std::stop_to
 Checks MachineTasks::health(fleet::HealthScope scope, const Variables& variables, const std::stop_token& stop) {
   const Notes known = notes_.get();
   const bool is_drained = known.passed_before_drain.has_value();
+  // If a command that the drain broke is gone, any new one may be its new wording.
+  const bool was_reworded = std::ranges::any_of(
+      known.broken_by_drain, [&](const std::string& command) { return !contains(options_.health_commands, command); });
   Checks checks;
   std::vector<std::string> passed;
   for (const std::string& command : options_.health_commands) {
-    Check& check = checks.emplace_back(Check{.name = "health command '" + command + "'"});
-    check.broken_by_drain = contains(known.broken_by_drain, command);
+    Check& check = checks.emplace_back(Check{.name = "health command '" + command + "'", .is_command = true});
+    check.broken_by_drain = was_reworded && !(is_drained && contains(*known.passed_before_drain, command));
+    if (contains(known.broken_by_drain, command)) check.broken_by_drain = true;
     if (scope == fleet::HealthScope::commands && is_drained && check.broken_by_drain) {
       check.outcome = Check::Outcome::skipped;
     } else if (const Ran ran = run_command(command, variables, options_.health_timeout, stop); !ran.ok()) {

@@ -13,6 +13,9 @@
 namespace conclave::locksmith::daemon {
 namespace {
 
+/// A monitor's exit code for a planned state: another machine's reboot at the gate, and an operator's maintenance in `health`.
+constexpr int exit_planned = 76;
+
 const char* argument_for(StepAction action) {
   switch (action) {
     case StepAction::gate: return "gate";
@@ -77,7 +80,8 @@ Checks check_steps(const std::vector<std::string>& directories, fleet::HealthSco
       continue;
     }
     const Ran ran = run_explained({step.string(), argument_for(StepAction::health)}, variables, timeout, stop, true);
-    if (ran.ok()) continue;
+    check.in_maintenance = ran.code == exit_planned && is_monitor(step);
+    if (ran.ok() || check.in_maintenance) continue;
     const bool is_answer = is_monitor(step) && (ran.code == 1 || ran.code == EX_TEMPFAIL);
     check.outcome = is_answer && ran.code == EX_TEMPFAIL ? Check::Outcome::unknown : Check::Outcome::failed;
     check.detail = is_answer && !ran.last_line.empty() ? ran.last_line : "step " + step.filename().string() + " " + ran.detail;
@@ -102,10 +106,10 @@ fleet::Done run_steps(const std::vector<std::string>& directories, const StepCal
     };
     const Ran ran = run_explained({step.string(), argument_for(call.action)}, variables, left, stop, is_check, on_line);
     if (ran.ok()) continue;
-    const bool service_objects = ran.code == EX_TEMPFAIL && is_monitor(step);
+    const bool service_objects = (ran.code == EX_TEMPFAIL || ran.code == exit_planned) && is_monitor(step);
     const bool is_answer = service_objects || (call.action == StepAction::check && ran.code == 1);
     return {false, is_answer && !ran.last_line.empty() ? ran.last_line : title + " " + ran.detail, service_objects,
-            !ran.ended && !stop.stop_requested()};
+            !ran.ended && !stop.stop_requested(), service_objects && ran.code == exit_planned};
   }
   return {};
 }

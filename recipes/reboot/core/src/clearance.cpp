@@ -107,7 +107,8 @@ std::optional<Obstacle> may_go_down(const Conditions& conditions, const OwnSlot&
 
 std::optional<Obstacle> interrupts_drain(const Conditions& conditions) {
   if (!conditions.restore.empty()) return Obstacle{Cause::restore, conditions.restore, true};
-  if (!conditions.machine.service.empty()) return Obstacle{Cause::service, conditions.machine.service};
+  if (!conditions.machine.service.empty())
+    return Obstacle{Cause::service, conditions.machine.service, false, conditions.machine.service_awaits_reboot};
   if (conditions.group == GroupState::paused) return Obstacle{Cause::paused, conditions.group_detail};
   if (conditions.group == GroupState::frozen) return Obstacle{Cause::frozen, "the group is frozen: " + conditions.group_detail};
   return std::nullopt;

@@ -225,6 +225,11 @@ void Life::on(const happened::Looked& looked, const Now& now, Effects& out) {
   need_ = looked.need;
   slot_.token = looked.token;
   if (auto why = why_not(looked, now)) return call_off(std::move(*why), now, out);
+  if (!looked.suspect.empty()) {  // that ends soon, with a freeze or without a trace, so the drain can stay
+    obstacle_.cause = Cause::queue;
+    obstacle_.detail = looked.suspect;
+    return wake_in(options_.retry_pause, now);
+  }
   if (!looked.missing_report.empty()) return look_again({Cause::queue, looked.missing_report}, now, out);
   if (attempt_.asked >= options_.requests_max) {
     if (need_.wish.is_zero() || need_.wish == journal_.wish)

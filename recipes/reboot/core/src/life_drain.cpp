@@ -39,7 +39,7 @@ void Life::end_drain(const happened::HooksDone& done, const Now& now, Effects& o
   CONCLAVE_ASSERT(stage() == Stage::draining);
   if (part<stages::Draining>().is_stopping) return undo(out, obstacle_.detail);
   if (done.service_objects) {
-    defer({Cause::service, done.detail}, now);
+    defer({.cause = Cause::service, .detail = done.detail, .awaits_reboot = done.awaits_reboot}, now);
     return undo(out, done.detail);
   }
   if (!done.ok) return fail_try(out, {Cause::drain, "pre-reboot hooks failed: " + done.detail});

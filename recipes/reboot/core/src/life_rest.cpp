@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "conclave/locksmith_core/life.hpp"
+#include "mutants.hpp"
 
 /// A machine at rest: when it queues for a slot.
 namespace conclave::locksmith {
@@ -39,6 +40,29 @@ std::optional<Obstacle> Life::why_not_queue(const Now& now) const {
   const bool queues = needs_slot(options_.strategy, now.cluster);
   const auto obstacle = may_go_down(now, {.required = queues});
   return obstacle && queues && is_enforced_by_queue(obstacle->cause) ? std::nullopt : obstacle;
+}
+
+bool Life::can_reboot_soon(const Now& now) const {
+  if (options_.strategy == Strategy::off) return false;
+  if (mutants::keep_refusing_jobs) return true;
+  if (obstacle_.cause == Cause::window) return false;  // which may be open, but too short
+  // What would hold it back once the other machines have rebooted.
+  Conditions later = now;
+  later.connection.clear();
+  later.checked = true;
+  later.cluster.error.clear();
+  if (!later.other_slots.empty()) later.cluster = {};
+  if (later.machine.service_awaits_reboot) later.machine.service.clear();
+  return !may_go_down(later, {.required = needs_slot(options_.strategy, now.cluster)});
+}
+
+void Life::record_health_at_rest(const happened::Health& health, const Now& now) {
+  if (health.ok) {
+    failures_at_rest_.record_pass(now.time, options_.health_hold);
+    healthy_ = true;
+  } else if (failures_at_rest_.record_failure(health.detail, now.time, options_.health_hold) || !failures_at_rest_.has_passed()) {
+    healthy_ = false;
+  }
 }
 
 void Life::consider(const Now& now, Effects& out) {

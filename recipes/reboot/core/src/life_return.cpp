@@ -12,6 +12,11 @@ bool Life::is_passing_checks() const {
   return current != nullptr && current->healthy_since.has_value();
 }
 
+std::string Life::suspect() const {
+  const auto* const current = std::get_if<stages::Verifying>(&state_);
+  return current == nullptr || obstacle_.needs_operator ? "" : current->failures.suspect();
+}
+
 void Life::stall(Cause cause, std::string detail, const Now& now) {
   obstacle_.cause = cause;
   obstacle_.detail = std::move(detail);
@@ -36,7 +41,7 @@ void Life::check_health(const Now&, Effects& out) {
 
 void Life::on(const happened::Health& health, const Now& now, Effects& out) {
   if (stage() != Stage::checking && stage() != Stage::verifying) {
-    if (is_at_rest()) healthy_ = health.ok;
+    if (is_at_rest()) record_health_at_rest(health, now);
     return;
   }
   auto& current = part<stages::HealthHold>();
@@ -44,7 +49,9 @@ void Life::on(const happened::Health& health, const Now& now, Effects& out) {
   if (!health.ok && !mutants::release_unhealthy) {
     const bool is_under_traffic = stage() == Stage::verifying && health.cause == Cause::health && health.is_certain;
     // A service that has passed under traffic is not just slow to start.
-    if (is_under_traffic && current.has_passed) obstacle_.needs_operator = true;
+    if (is_under_traffic && current.failures.has_passed() &&
+        current.failures.record_failure(health.detail, now.time, options_.health_hold))
+      obstacle_.needs_operator = true;
     current.healthy_since.reset();
     stall(health.cause, "unhealthy: " + health.detail, now);
     if (health.cause != Cause::connection && reboot_again(now, out)) return;
@@ -53,7 +60,7 @@ void Life::on(const happened::Health& health, const Now& now, Effects& out) {
   // The hold runs twice, because many faults show only under traffic.
   const Duration hold =
       mutants::short_hold_under_traffic && stage() == Stage::verifying ? options_.health_pause : options_.health_hold;
-  current.has_passed = true;
+  current.failures.record_pass(now.time, options_.health_hold);
   if (!current.healthy_since) current.healthy_since = now.time;
   const Duration held = now.time - *current.healthy_since;
   if (held < hold) {
@@ -62,6 +69,7 @@ void Life::on(const happened::Health& health, const Now& now, Effects& out) {
     return wake_in(std::min(options_.health_pause, hold - held), now);
   }
   healthy_ = true;
+  failures_at_rest_.record_pass(now.time, options_.health_hold);
   // A slot that was taken for a second reboot goes back unused if the machine recovers first.
   const bool is_unused = !slot_.token.is_zero() && journal_.boot == boot_ && !has_used_slot();
   if (stage() == Stage::verifying) return release(is_unused ? Stage::returning : Stage::releasing, "health checks passed", out);

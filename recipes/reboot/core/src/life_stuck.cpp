@@ -52,6 +52,7 @@ void Life::readmit(const happened::Looked& looked, const Now& now, Effects& out)
   if (auto why = why_not(looked, now))
     return refuse_readmission(why->detail + (looked.moved ? "; reboot the machine by hand" : ""), now);
   if (!looked.missing_report.empty()) return refuse_readmission(looked.missing_report, now);
+  if (!looked.suspect.empty()) return refuse_readmission(looked.suspect, now);
   attempt_.failed = false;
   begin_drain(now, out);
 }
@@ -67,7 +68,7 @@ void Life::on(const happened::Accepted&, const Now&, Effects&) {
   if (!is_recovering() || obstacle_.cause != Cause::health) return;
   auto& current = part<stages::HealthHold>();
   obstacle_ = {Cause::none, "accepted by an operator"};
-  current.has_passed = false;
+  current.failures = {};
   current.stalled_since.reset();
 }
 

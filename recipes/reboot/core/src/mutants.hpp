@@ -40,6 +40,12 @@ CONCLAVE_PLANTED_BUG(exempt_any_failing);
 /// A second drain on probation replaces the record of what worked before the first.
 CONCLAVE_PLANTED_BUG(forget_first_baseline);
 
+/// One failed run of a check is a regression.
+CONCLAVE_PLANTED_BUG(count_each_failure);
+
+/// A job agent refuses jobs although its reboot cannot follow.
+CONCLAVE_PLANTED_BUG(keep_refusing_jobs);
+
 /// A drain runs to its end although it cannot lead to a reboot.
 CONCLAVE_PLANTED_BUG(finish_hopeless_drain);
 

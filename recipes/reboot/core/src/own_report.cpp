@@ -1,10 +1,13 @@
 #include "conclave/locksmith_core/own_report.hpp"
 
-#include "conclave/locksmith_core/probation.hpp"
+#include <algorithm>
+
+#include "conclave/locksmith_core/machine_status.hpp"
 
 namespace conclave::locksmith {
 
-OwnReport own_report(const Life& life, const Now& now, const Safeguards& safeguards, const Activity& activity) {
+OwnReport own_report(const Life& life, const Now& now, const Safeguards& safeguards, const Probation& probation,
+                     const Activity& activity) {
   OwnReport report{life.status(now), {}};
   auto& [status, presence] = report;
   if (life.stage() == Stage::queueing && status.cause == Cause::queue && activity.queue_is_frozen)
@@ -21,9 +24,18 @@ OwnReport own_report(const Life& life, const Now& now, const Safeguards& safegua
   presence.regressed = !safeguards.regression.empty();
   presence.failing = presence.regressed ? safeguards.regression : activity.failing;
   presence.on_probation = is_observed(safeguards, life) && !presence.regressed;
+  if (!presence.regressed) presence.suspect = presence.on_probation ? probation.failures().suspect() : life.suspect();
+  presence.awaits_reboot = status.awaits_reboot;
   presence.accepts = true;
   presence.since = now.wall;
   return report;
+}
+
+bool gets_slot_in_turn(const GroupView& view, WallMillis now, const std::string& machine) {
+  if (slot_of(view, machine) != nullptr) return true;
+  if (is_frozen(view, now, machine)) return false;
+  const auto is_stuck = [](const MachineStatus& other) { return other.holds_slot && (other.is_overdue || other.needs_operator); };
+  return static_cast<std::uint64_t>(std::ranges::count_if(machine_statuses(view, now), is_stuck)) < effective_slots(view);
 }
 
 }  // namespace conclave::locksmith

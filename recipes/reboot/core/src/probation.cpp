@@ -57,15 +57,34 @@ std::string awaited_verdict(const GroupView& view) {
   return {};
 }
 
+std::string awaited_suspect(const GroupView& view) {
+  for (const MachineView& machine : view.machines)
+    if (machine.presence && !machine.presence->suspect.empty())
+      return "waiting to see whether a failure on " + machine.presence->host + " lasts: " + machine.presence->suspect;
+  return {};
+}
+
+Safeguards Probation::accept(Safeguards state, const Checks& checks) {
+  failures_ = {};
+  return accept_failures(std::move(state), checks);
+}
+
 Safeguards Probation::begin(Safeguards state) {
   began_.reset();
   state.on_probation = !mutants::ignore_late_failure;
   return state;
 }
 
-Safeguards Probation::record(Safeguards state, const Checks& checks, bool connected, Instant now) {
+Safeguards Probation::record(Safeguards state, Checks checks, bool connected, Instant now) {
+  // Taking a broken machine out of service must not let the update spread.
+  if (state.regression.empty() && !failures_.is_failing() && std::ranges::any_of(checks, &Check::in_maintenance))
+    std::erase_if(checks, [](const Check& check) { return check.is_command; });
+  return judge(std::move(state), checks, connected, false, now);
+}
+
+Safeguards Probation::judge(Safeguards state, const Checks& checks, bool connected, bool at_once, Instant now) {
   if (!began_) began_ = now;
-  if (state.regression.empty() && now - *began_ >= probation_time) state.on_probation = false;
+  if (state.regression.empty() && !failures_.is_in_doubt() && now - *began_ >= probation_time) state.on_probation = false;
   if (!state.on_probation) state.crashes = 0;
   if (state.regression.empty() && !state.on_probation) return state;
   if (!state.regression.empty()) began_ = now;  // a whole probation follows an acceptance too
@@ -73,10 +92,15 @@ Safeguards Probation::record(Safeguards state, const Checks& checks, bool connec
   const std::optional<Check> problem = first_regression(state, checks);
   const bool is_unknown = problem && problem->outcome == Check::Outcome::unknown;
   unknown_since_ = is_unknown && connected ? std::optional(unknown_since_.value_or(now)) : std::nullopt;
+  has_passed_ = !problem;
   if (problem) {
     passing_since_.reset();
-    if (!is_unknown || now - unknown_since_.value_or(now) >= unknown_time_max)
-      state.regression = problem->detail.empty() ? problem->name : problem->detail;
+    const std::string& detail = problem->detail.empty() ? problem->name : problem->detail;
+    const bool counts = is_unknown ? now - unknown_since_.value_or(now) >= unknown_time_max
+                                   : failures_.record_failure(detail, now, hold_) || at_once || !state.regression.empty();
+    if (counts) state.regression = detail;
+  } else {
+    failures_.record_pass(now, hold_);
   }
   if (problem || state.regression.empty()) return state;
   if (!passing_since_) passing_since_ = now;
@@ -90,7 +114,7 @@ Safeguards Probation::record(Safeguards state, const Checks& checks, const Recov
   // While the machine is drained, its steps cannot show a repair.
   if (!(state.regression.empty() ? recovery.is_late : recovery.undrained)) return state;
   if (state.regression.empty()) state = begin(std::move(state));
-  return record(std::move(state), checks, recovery.connected, now);
+  return judge(std::move(state), checks, recovery.connected, true, now);
 }
 
 }  // namespace conclave::locksmith

@@ -42,6 +42,7 @@ std::string encode(const Safeguards& safeguards) {
       {"cluster", safeguards.cluster.value()}, {"on_probation", safeguards.on_probation}, {"regression", safeguards.regression}};
   if (safeguards.baseline) json["baseline"] = *safeguards.baseline;
   if (!safeguards.accepted.empty()) json["accepted"] = safeguards.accepted;
+  if (!safeguards.failed_before.empty()) json["failed_before"] = safeguards.failed_before;
   if (safeguards.retries_drain) json["retries_drain"] = true;
   if (!safeguards.watched_boot.empty()) json["watched_boot"] = safeguards.watched_boot;
   if (safeguards.crashes != 0) json["crashes"] = safeguards.crashes;
@@ -55,7 +56,11 @@ Result<Safeguards> decode_safeguards(std::string_view text) {
     return fail(Errc::corruption, "it lacks cluster, on_probation or regression");
   auto baseline = check_names_in(json->value("baseline", Json::array()));
   auto accepted = check_names_in(json->value("accepted", Json::array()));
-  if (!baseline || !accepted) return fail(Errc::corruption, "baseline and accepted must be lists of strings");
+  auto failed_before = check_names_in(json->value("failed_before", Json::array()));
+  if (!baseline || !accepted || !failed_before)
+    return fail(Errc::corruption, "baseline, accepted and failed_before must be lists of strings");
+  // Version 0.5.0 lists the health commands too.
+  std::erase_if(*baseline, [](const std::string& name) { return name.starts_with("health command '"); });
   if (!json->contains("baseline")) baseline.reset();
   return Safeguards{.cluster = ClusterId((*json)["cluster"].get<std::uint64_t>()),
                     .on_probation = lenient::get<bool>(*json, "on_probation"),
@@ -64,16 +69,20 @@ Result<Safeguards> decode_safeguards(std::string_view text) {
                     .accepted = std::move(*accepted),
                     .retries_drain = lenient::get<bool>(*json, "retries_drain"),
                     .watched_boot = lenient::get<std::string>(*json, "watched_boot"),
-                    .crashes = lenient::get<std::int64_t>(*json, "crashes")};
+                    .crashes = lenient::get<std::int64_t>(*json, "crashes"),
+                    .failed_before = std::move(*failed_before)};
 }
 
 Safeguards record_baseline(Safeguards state, const Checks& checks, bool keep) {
   keep = keep && !mutants::forget_first_baseline;
   const bool all_count = keep && !state.baseline;
   if (!keep || !state.baseline) state.baseline.emplace();
+  const std::set<std::string> failed_earlier = std::exchange(state.failed_before, {});
   for (const Check& check : checks) {
-    if (check.outcome == Check::Outcome::passed) state.accepted.erase(check.name);
-    if (check.outcome == Check::Outcome::passed || all_count) state.baseline->insert(check.name);
+    const bool passes = check.outcome == Check::Outcome::passed;
+    if (passes) state.accepted.erase(check.name);
+    if (!check.is_command && (passes || all_count)) state.baseline->insert(check.name);
+    if (check.is_command && !passes && (!keep || failed_earlier.contains(check.name))) state.failed_before.insert(check.name);
   }
   return state;
 }
@@ -102,7 +111,7 @@ std::optional<Check> first_problem(const Safeguards& state, const Checks& checks
 std::optional<Check> first_regression(const Safeguards& state, const Checks& checks) {
   Checks problems = problems_of(state, checks);
   std::erase_if(problems, [&](const Check& problem) {
-    if (mutants::ignore_health_command && !problem.name.starts_with("step ")) return true;
+    if (problem.is_command) return state.failed_before.contains(problem.name) || mutants::ignore_health_command;
     return state.baseline && !state.baseline->contains(problem.name);
   });
   return summary_of(problems);

@@ -107,9 +107,9 @@ void Agent::drain(const Checks& before) {
   set_safeguards(record_baseline(safeguards_, before, call.on_probation || safeguards_.baseline.has_value()));
   if (stop_->raised()) return;
   host_.run_hooks(call, if_running<Done>([](Agent& self, const Done& done) {
-                    if (done.service_objects) self.conditions_.machine.service = done.detail;
+                    if (done.service_objects) self.note_objection(done);
                     self.set_retries_drain(done.timed_out && !self.is_drain_stopped_);
-                    self.handle(happened::HooksDone{done.ok, done.detail, done.service_objects});
+                    self.handle(happened::HooksDone{done.ok, done.detail, done.service_objects, done.awaits_reboot});
                   }));
 }
 
@@ -209,6 +209,7 @@ Detached Agent::poll(Self self) {
       agent.check_while_waiting();
     }));
     if (self->life_.is_at_rest()) {
+      if (self->safeguards_.retries_drain && self->uses_slot()) review_turn(self);
       self->act(todo::CheckHealth{});
       self->poll_instances();
       self->poll_probation();
@@ -307,15 +308,18 @@ void Agent::arm() {
 
 void Agent::tell() {
   const Now at = now();
-  auto [status, presence] = own_report(life_, at, safeguards_, activity_);
+  auto [status, presence] = own_report(life_, at, safeguards_, probation_, activity_);
   presence.host = options_.machine.host;
   presence.boot = options_.machine.boot;
-  if (is_leaving_) presence.on_probation = false;
+  if (is_leaving_) {
+    presence.on_probation = false;
+    presence.suspect.clear();
+  }
   if (presence.on_probation) presence.cluster = last_read_.cluster.is_zero() ? safeguards_.cluster : last_read_.cluster;
   registrar_->tell(presence, reports_.answered);
   std::string trouble;
   const std::string in_queue = status.cause == Cause::queue ? activity_.waits_for : "";
-  for (const std::string& one : {last_read_.trouble, at.connection, at.identity, in_queue, slots_.doubtful_slot(), presence.failing})
+  for (const std::string& one : {last_read_.trouble, at.connection, at.identity, in_queue, slots_.doubtful_slot(), presence.failing, presence.suspect})
     if (trouble.empty()) trouble = one;
   if (status.detail.ends_with(trouble)) trouble.clear();
   Shown shown{life_.stage(),     status.detail,      life_.need(),         life_.is_healthy(), life_.slot(), at.window_open,

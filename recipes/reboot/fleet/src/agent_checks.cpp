@@ -125,6 +125,7 @@ Detached Agent::look(Self self, bool goes_down, MachineChecks machine, MemberChe
     looked.members = slot->claim.members;
   }
   looked.missing_report = missing_report.empty() && !self->life_.has_used_slot() ? awaited_verdict(*view) : missing_report;
+  if (!self->life_.has_used_slot()) looked.suspect = awaited_suspect(*view);
   self->handle(looked);
 }
 

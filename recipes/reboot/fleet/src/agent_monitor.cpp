@@ -12,18 +12,22 @@ constexpr Duration drain_poll_interval = seconds(2);
 
 Detached Agent::monitor(Self self) {
   auto& store = self->group_.store();
-  const Duration slow_interval = self->options_.life.health_pause;
-  const Duration interval = std::min({drain_poll_interval, slow_interval, self->options_.check_pause});
-  Instant slow_due = store.now();
+  const LifeOptions& options = self->options_.life;
+  const Duration interval = std::min({drain_poll_interval, options.health_pause, self->options_.check_pause});
+  std::optional<Instant> last_slow;
   while (!self->stop_->raised() && !store.is_closed()) {
-    const bool is_slow_due = store.now() + interval > slow_due;
-    if (is_slow_due) slow_due = store.now() + slow_interval;
+    // Another machine may be drained while it waits for the outcome of a failure here.
+    const bool hurries = self->probation_.failures().is_in_doubt() && self->safeguards_.regression.empty();
+    const Duration slow_interval = hurries ? std::min(options.health_pause, options.retry_pause) : options.health_pause;
+    const bool is_slow_due = !last_slow || store.now() + interval > *last_slow + slow_interval;
+    if (is_slow_due) last_slow = store.now();
     if (self->life_.is_preparing()) {
       self->poll_service_gate();
       if (is_slow_due) self->poll_need();
       self->activity_.progress = self->host_.drain_progress();
       self->tell();
     } else if (is_slow_due && self->life_.is_at_rest()) {
+      if (self->life_.doubts_health()) self->act(todo::CheckHealth{});
       if (!self->conditions_.machine.service.empty()) self->poll_service_gate();
       if (self->safeguards_.on_probation || !self->activity_.failing.empty()) self->poll_instances();
     }
@@ -50,9 +54,14 @@ void Agent::poll_service_gate() {
                          // The other gates have not been asked since this one closed.
                          if (!done.service_objects && self.life_.is_at_rest()) return self.check_while_waiting();
                          if (!done.service_objects) return;
-                         self.conditions_.machine.service = done.detail;
+                         self.note_objection(done);
                          self.handle(happened::Woken{});
                        }));
+}
+
+void Agent::note_objection(const Done& done) {
+  conditions_.machine.service = done.detail;
+  conditions_.machine.service_awaits_reboot = done.awaits_reboot;
 }
 
 void Agent::poll_instances() {
@@ -67,8 +76,18 @@ void Agent::poll_instances() {
 
 void Agent::review_retry() {
   if (!safeguards_.retries_drain || !needs_.local || (uses_slot() && !last_read_.is_known)) return;
-  const bool is_held_back = conditions_.group == GroupState::paused || activity_.queue_is_frozen || !conditions_.restore.empty();
-  if (needs_.whole().needed && options_.life.strategy != Strategy::off && !is_held_back) return;
+  if (!needs_.whole().needed || activity_.queue_is_frozen || !life_.can_reboot_soon(now())) end_retry();
+}
+
+Detached Agent::review_turn(Self self) {
+  const std::uint64_t epoch = self->epoch_;
+  auto looking = self->group_.look(Call{self->group_.store().now() + self->options_.check_pause, self->stop_});
+  const Result<GroupView> view = co_await std::move(looking);
+  if (!view || self->stop_->raised() || epoch != self->epoch_ || !self->life_.is_at_rest()) co_return;
+  if (!gets_slot_in_turn(*view, self->host_.wall(), self->options_.machine.machine)) self->end_retry();
+}
+
+void Agent::end_retry() {
   if (std::exchange(running_.undrain, true)) return;
   host_.check_services(ServiceCheck::undrain, if_running<Done>([epoch = epoch_](Agent& self, const Done& done) {
                          self.running_.undrain = false;

@@ -64,8 +64,9 @@ Detached Agent::judge_probation(Self self, Checks checks, Revision asked, std::u
   self->running_.probation = false;
   if (self->stop_->raised()) co_return;
   if (is_valid && epoch == self->epoch_ && is_observed(self->safeguards_, self->life_) && !self->is_leaving_) {
-    if (passes) self->reports_.answered = asked;
-    self->record_verdict(self->probation_.record(self->safeguards_, checks, self->registrar_->is_connected(), store.now()));
+    Safeguards verdict = self->probation_.record(self->safeguards_, checks, self->registrar_->is_connected(), store.now());
+    if (self->probation_.can_vouch()) self->reports_.answered = asked;
+    self->record_verdict(std::move(verdict));
   }
   if (asked != self->reports_.asked && !self->reports_.asked.is_zero()) self->poll_probation();
 }
@@ -128,7 +129,7 @@ Task<Result<bool>> Agent::accept(Self self, KeyValue request) {
   Result<Checks> checks = co_await std::move(checking);
   if (!checks || epoch != self->epoch_) co_return false;
   ++self->epoch_;
-  self->set_safeguards(accept_failures(self->safeguards_, *checks));
+  self->set_safeguards(self->probation_.accept(self->safeguards_, *checks));
   self->handle(happened::Accepted{});
   // Only this part is repeated, so that nothing is accepted that begins to fail later.
   const Call call{Instant::max(), self->stop_};

@@ -85,14 +85,60 @@ TEST_CASE("a reboot by hand fulfils the request to a stuck machine") {
   CHECK(bench.recovers() == "fulfil, save idle");
 }
 
-TEST_CASE("a failure under traffic needs an operator at once, also if an unknown result came first") {
+TEST_CASE("a failure under traffic needs an operator once it has lasted") {
   Stuck bench(Stage::verifying);
   bench.happens(happened::NeedKnown{});
   bench.happens(happened::Health{});
   bench.happens(happened::Health{false, "one probe has failed", Cause::health, false});
   CHECK(!bench.life.is_stuck());
+  bench.notices.clear();
+  for (int run = 0; run < 6; ++run, bench.now.time += 5s) {
+    bench.happens(happened::Health{false, "web fails"});
+    CHECK(bench.life.suspect() == (run == 0 ? "" : "web fails"));
+    REQUIRE(bench.notices.empty());
+  }
   bench.fails();
   CHECK(bench.life.is_stuck());
+}
+
+TEST_CASE("a drained machine waits out a failure on another one, and undoes its drain only for a freeze") {
+  Bench bench;
+  bench.to_drain();
+  bench.happens(happened::HooksDone{});
+  bench.happens(happened::UsersWarned{});
+  for (int look = 0; look < 20; ++look) {
+    REQUIRE(bench.happens(happened::Looked{.need = bench.need, .token = Revision(7), .suspect = "web-2 fails"}).empty());
+    REQUIRE(bench.wakes() == "look");
+  }
+  const bool has_lasted = GENERATE(false, true);
+  if (has_lasted) bench.now.group = GroupState::frozen;
+  CHECK(bench.happens(happened::Looked{bench.need, Revision(7)}) ==
+        (has_lasted ? "save undoing, restore" : "save rebooting, reboot"));
+}
+
+TEST_CASE("an idle machine is unhealthy once its failure has lasted") {
+  Bench bench;
+  bench.happens(happened::Began{"boot-1", {}});
+  bench.happens(happened::Health{});
+  for (int run = 0; run <= 6; ++run, bench.now.time += 5s) {
+    bench.happens(happened::Health{false, "no network"});
+    CHECK(bench.life.is_healthy() == (run < 6));
+    CHECK(bench.life.doubts_health() == (run < 6));
+  }
+}
+
+TEST_CASE("between two attempts, a reboot can follow only if it waits for nothing but its turn") {
+  Bench bench;
+  bench.to_queue();
+  bench.now.group = GroupState::full;
+  bench.now.machine = {.service = "web needs it", .service_awaits_reboot = true};
+  CHECK(bench.life.can_reboot_soon(bench.now));
+  SECTION("a closed window") { bench.now.window_open = false; }
+  SECTION("a gate") { bench.now.machine.gate = "an alert fires"; }
+  SECTION("an inhibitor") { bench.now.machine.inhibitor = "a backup runs"; }
+  SECTION("a service that is sick elsewhere") { bench.now.machine.service_awaits_reboot = false; }
+  SECTION("a pause") { bench.now.group = GroupState::paused; }
+  CHECK_FALSE(bench.life.can_reboot_soon(bench.now));
 }
 
 TEST_CASE("a request ends the pause after a failed attempt") {

@@ -147,11 +147,18 @@ TEST_CASE_METHOD(TwoMachines, "a step whose drain has timed out may stay drained
   std::ofstream(steps / "10-busy") << "#!/bin/sh\n# locksmithd: monitor\n[ $1 != drain ] || exec sleep 600\n"
                                    << "[ $1 != undrain ] || echo retry=$LOCKSMITH_RETRY >" << path("first/undrained") << "\n";
   std::filesystem::permissions(steps / "10-busy", std::filesystem::perms::owner_all);
-  first.set_flags({"--steps-dir", steps.string(), "--hook-timeout", "1s", "--failure-pause", "10m"});
+  first.set_flags({"--steps-dir", steps.string(), "--hook-timeout", "1s", "--failure-pause", "10m", "--gate-command",
+                   "test ! -e " + path("first/closed")});
   first.touch("reboot-required");
   first.start();
   REQUIRE(await(20s, [&] { return first.read("undrained") == "retry=1\n" && !has_slot("first"); }));
   SECTION("by a pause") { REQUIRE(group.pause("test")); }
+  SECTION("by a gate") { first.touch("closed"); }
+  SECTION("by a holder that is stuck") {
+    next.touch("unwell");
+    start_next();
+    REQUIRE(await(20s, [&] { return next.reboot_if_asked(); }));
+  }
   SECTION("while the daemon is down") {
     first.go_down();
     first.start();

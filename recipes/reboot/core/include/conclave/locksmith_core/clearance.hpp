@@ -41,16 +41,18 @@ struct Obstacle {
   Cause cause = Cause::none;
   std::string detail{};
   bool needs_operator = false;  ///< it does not pass by itself
+  bool awaits_reboot = false;   ///< it ends with another machine's reboot
   bool operator==(const Obstacle&) const = default;
 };
 
 /// What the machine says about itself. Each text is a reason not to go down, or empty.
 struct MachineChecks {
-  std::string cannot_reboot{};  ///< there is no way to request a reboot
-  std::string inhibitor{};      ///< a program blocks shutdowns
-  std::string gate{};           ///< a gate command failed
-  bool gate_is_broken = false;  ///< it failed because it cannot be run
-  std::string service{};        ///< a service cannot spare this machine
+  std::string cannot_reboot{};         ///< there is no way to request a reboot
+  std::string inhibitor{};             ///< a program blocks shutdowns
+  std::string gate{};                  ///< a gate command failed
+  bool gate_is_broken = false;         ///< it failed because it cannot be run
+  std::string service{};               ///< a service cannot spare this machine
+  bool service_awaits_reboot = false;  ///< only because another machine is rebooting
 };
 
 /// conclave's own cluster, seen from one machine.

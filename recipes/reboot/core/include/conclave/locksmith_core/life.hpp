@@ -78,6 +78,7 @@ struct Looked {
   bool moved = false;      ///< the slot is from before the machine got another group or id
   std::vector<std::string> members{};  ///< that the slot's claim names
   std::string missing_report{};        ///< says which machine on probation has not confirmed that it still works
+  std::string suspect{};               ///< says which machine has a failure that may yet turn out to be a regression
 };
 struct LookFailed {
   std::string detail;
@@ -86,6 +87,7 @@ struct HooksDone {
   bool ok = true;
   std::string detail;
   bool service_objects = false;  ///< the drain was refused for the sake of a service, which is no failure
+  bool awaits_reboot = false;    ///< as in Obstacle
 };
 struct UsersWarned {
   bool anybody = false;
@@ -169,6 +171,12 @@ class Life {
   [[nodiscard]] const std::string& detail() const { return obstacle_.detail; }
   [[nodiscard]] const Need& need() const { return need_; }
   [[nodiscard]] bool is_healthy() const;
+  /// At rest, its health commands have begun to fail. Its driver must run them more often, until that counts or ends.
+  [[nodiscard]] bool doubts_health() const { return is_at_rest() && healthy_ && failures_at_rest_.is_failing(); }
+  /// As in Presence, before the slot is released.
+  [[nodiscard]] std::string suspect() const;
+  /// Whether a needed reboot waits for nothing but its turn, as far as the machine can tell without reading the whole group.
+  [[nodiscard]] bool can_reboot_soon(const Now& now) const;
   /// Whether the machine will not get through its reboot unless an operator acts.
   [[nodiscard]] bool needs_person() const { return obstacle_.needs_operator || is_stopped_ || keeps_failing(); }
   /// What holds the machine up, for its group. The cause is none while it is idle or makes progress.
@@ -213,6 +221,7 @@ class Life {
   /// Idle or waiting: begins a reboot if it may.
   void consider(const Now& now, Effects& out);
   void check_health(const Now& now, Effects& out);
+  void record_health_at_rest(const happened::Health& health, const Now& now);
   void await_shutdown(const Now& now, Effects& out);
   void undo(Effects& out, std::string why);
   /// Stops and undoes a drain that can no longer lead to a reboot.
@@ -278,6 +287,7 @@ class Life {
   RebootBackoff backoff_;
   LastReboot last_reboot_;
   WindowFit window_fit_;
+  FailureHistory failures_at_rest_;
   bool healthy_ = true;
   bool is_stopped_ = false;  ///< by a restore of the cluster
 };

@@ -6,6 +6,7 @@
 
 #include "conclave/base/time.hpp"
 #include "conclave/locksmith_core/clearance.hpp"
+#include "conclave/locksmith_core/failure_history.hpp"
 #include "conclave/locksmith_core/journal.hpp"
 
 /// The data of a Life, grouped by how long it lasts. Stage (journal.hpp) describes the stages.
@@ -25,7 +26,7 @@ struct Rebootable : Retrying {
 /// One that lasts until health has held.
 struct HealthHold : Rebootable {
   std::optional<Instant> healthy_since{};
-  bool has_passed = false;
+  FailureHistory failures{};  ///< under traffic, since the first pass
 };
 /// A stage that ends with an entry in the group's history.
 struct Explained {

@@ -3,7 +3,7 @@
 #include <string>
 
 #include "conclave/locksmith_core/life.hpp"
-#include "conclave/locksmith_core/safeguards.hpp"
+#include "conclave/locksmith_core/probation.hpp"
 
 /// What a daemon says about its own machine.
 namespace conclave::locksmith {
@@ -22,6 +22,10 @@ struct OwnReport {
   Presence presence;  ///< for its group; without `host`, `boot` and `cluster`
 };
 
-[[nodiscard]] OwnReport own_report(const Life& life, const Now& now, const Safeguards& safeguards, const Activity& activity);
+[[nodiscard]] OwnReport own_report(const Life& life, const Now& now, const Safeguards& safeguards, const Probation& probation,
+                                   const Activity& activity);
+
+/// Whether the group will give `machine` a slot without an operator's help.
+[[nodiscard]] bool gets_slot_in_turn(const GroupView& view, WallMillis now, const std::string& machine);
 
 }  // namespace conclave::locksmith

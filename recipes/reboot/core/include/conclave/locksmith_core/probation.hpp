@@ -26,6 +26,8 @@ inline constexpr Duration unknown_time_max = std::chrono::minutes(1);
 
 /// Names a machine that is still finding out whether its reboot did harm, and has no slot to hold the others back. Empty: none.
 [[nodiscard]] std::string awaited_verdict(const GroupView& view);
+/// Names a machine whose failure may yet become a regression. Empty: none.
+[[nodiscard]] std::string awaited_suspect(const GroupView& view);
 
 /// Decides when a regression begins and ends, and when the probation is over.
 class Probation {
@@ -36,7 +38,7 @@ class Probation {
   /// The machine is back from a reboot.
   [[nodiscard]] Safeguards begin(Safeguards state);
   /// `connected`: the daemon reaches the cluster, so an outage does not explain a check whose result is unknown.
-  [[nodiscard]] Safeguards record(Safeguards state, const Checks& checks, bool connected, Instant now);
+  [[nodiscard]] Safeguards record(Safeguards state, Checks checks, bool connected, Instant now);
 
   struct Recovery {
     bool is_late = false;  ///< the machine is stuck or was evicted; until then its services may be starting
@@ -45,12 +47,24 @@ class Probation {
   };
   /// The same for the checks before the slot's release.
   [[nodiscard]] Safeguards record(Safeguards state, const Checks& checks, const Recovery& recovery, Instant now);
+  /// As accept_failures().
+  [[nodiscard]] Safeguards accept(Safeguards state, const Checks& checks);
+
+  /// Whether the last checks may answer a request for a report. After a failed run they must pass for the hold first, or a service
+  /// in a crash loop would let the next machine go between two crashes.
+  [[nodiscard]] bool can_vouch() const { return has_passed_ && !failures_.is_in_doubt(); }
+  [[nodiscard]] const FailureHistory& failures() const { return failures_; }
 
  private:
+  /// `at_once`: a failure need not last.
+  [[nodiscard]] Safeguards judge(Safeguards state, const Checks& checks, bool connected, bool at_once, Instant now);
+
   Duration hold_;
   std::optional<Instant> began_;
   std::optional<Instant> passing_since_;
   std::optional<Instant> unknown_since_;
+  FailureHistory failures_;
+  bool has_passed_ = false;  ///< in the last run
 };
 
 }  // namespace conclave::locksmith

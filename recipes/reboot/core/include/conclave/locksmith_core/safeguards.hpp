@@ -23,10 +23,12 @@ struct Check {
     unknown,  ///< the step cannot tell yet
     skipped,  ///< it exists, but was not run
   };
-  std::string name;  ///< the same after a reboot, such as "step 20-discovery"
+  std::string name;  ///< such as "step 20-discovery"
   Outcome outcome = Outcome::passed;
   std::string detail{};          ///< why it did not pass; shown without the name
   bool broken_by_drain = false;  ///< this machine's last drain made it fail, so another machine's drain may do so too
+  bool is_command = false;       ///< a health command, and not a step
+  bool in_maintenance = false;   ///< the step says that an operator has taken the machine out of service
 };
 using Checks = std::vector<Check>;
 
@@ -34,12 +36,14 @@ struct Safeguards {
   ClusterId cluster{};        ///< whose pauses and slots the daemon trusts; zero: it has met none yet
   bool on_probation = false;  ///< the machine has rebooted recently
   std::string regression{};   ///< what began to fail on probation, until it is repaired or accepted
-  /// The checks that passed before the drain. Without a record, as after a drain by 0.4.0, every check counts.
+  /// The steps before the drain. Without a record, as after a drain by 0.4.0, every step counts.
   std::optional<std::set<std::string>> baseline{};
   std::set<std::string> accepted{};  ///< the checks whose failure an operator has accepted
   bool retries_drain = false;        ///< the last drain timed out, and its steps may stay drained for the next attempt
   std::string watched_boot{};        ///< the boot on probation, until a drain or a clean stop; another boot then means a crash
   std::int64_t crashes = 0;          ///< in this probation
+  /// The health commands that failed before the drain already. All others count, so they may be reworded, added or removed.
+  std::set<std::string> failed_before{};
   bool operator==(const Safeguards&) const = default;
 };
 [[nodiscard]] std::string encode(const Safeguards& safeguards);
@@ -54,7 +58,7 @@ struct Safeguards {
 [[nodiscard]] Safeguards accept_failures(Safeguards state, const Checks& checks);
 /// Why a machine that has rebooted must keep its slot: a check that is missing or does not pass, and was not accepted.
 [[nodiscard]] std::optional<Check> first_problem(const Safeguards& state, const Checks& checks);
-/// The same among the checks of the baseline.
+/// The same among what worked before the drain.
 [[nodiscard]] std::optional<Check> first_regression(const Safeguards& state, const Checks& checks);
 
 }  // namespace conclave::locksmith

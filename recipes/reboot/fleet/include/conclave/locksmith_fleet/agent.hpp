@@ -21,6 +21,7 @@ struct Done {
   std::string detail;
   bool service_objects = false;  ///< it is not ok because a service cannot spare the machine
   bool timed_out = false;        ///< it is not ok because a step was still running at the timeout
+  bool awaits_reboot = false;    ///< the service objects only because another machine is rebooting
 };
 
 /// The calls for the steps that monitor services. They are cheap, and may be made during a drain.
@@ -170,9 +171,13 @@ class Agent : public std::enable_shared_from_this<Agent> {
   static Detached monitor(Self self);
   void poll_need();
   void poll_service_gate();
+  void note_objection(const Done& done);
   void poll_instances();
   /// Undrains the steps that wait for another attempt, if none is in sight.
   void review_retry();
+  /// The same for what only the whole group shows.
+  static Detached review_turn(Self self);
+  void end_retry();
   void set_retries_drain(bool retries);
   /// Stops the agent if they cannot be saved.
   void set_safeguards(Safeguards safeguards);
