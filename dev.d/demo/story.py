@@ -120,7 +120,7 @@ def is_reported(machine: Machine) -> bool:
     """On a busy host the failure can come after the hold. The machine has then regressed, which stops the rollout too."""
     status = machine.status()
     # A machine that is stuck for another reason, such as a member that starts slowly, proves nothing about the update.
-    names_instance = f"{machine.name}:web" in status.get("detail", "") + status.get("failing", "")
+    names_instance = " of web " in status.get("detail", "") + status.get("failing", "")
     return names_instance and bool(status.get("needs_person") or status.get("regressed"))
 
 

@@ -75,7 +75,7 @@ class RolloutTest(WebFleet):
         slow_wait(f"{count} requests succeed", lambda: len(self.requests.results) >= end, details=lambda: self.requests.failures[-3:])
         return set(self.requests.values()[-10:])
 
-    def check_rollout_stops_at_g1(self, cause="g1:web"):
+    def check_rollout_stops_at_g1(self, cause="of web"):
         def check():
             return subprocess.run(self.command("locksmithctl", "--environment-file", "/dev/null", "--group", "fleet", "status", "--check"),
                                   capture_output=True, text=True, timeout=COMMAND_SECONDS, check=False)
@@ -230,7 +230,7 @@ class MixedReleases(RolloutTest):
             self.need_reboot(guest)
         first.await_boot(self.boots["g1"])
         self.await_machine(first, regressed=True)
-        self.check_frozen("g1:web.* missing")
+        self.check_frozen("instance of web is missing")
         self.assertEqual(self.requests.failures, [])
 
         self.locksmith("pause")

@@ -73,7 +73,9 @@ void DiscoveryProcess::refresh() {
     returned_.insert(machine_.name_of(instance));
   }
   if (local.wants_claim) returned_.clear();
-  local.missing = missing_instances(machine_.discovery_file.passing, status());
+  if (std::exchange(recorded_, machine_.discovery_file.passing) != machine_.discovery_file.passing) counted_.clear();
+  counted_ = counted_instances(recorded_, status());
+  local.missing = missing_instances(status());
   std::erase_if(local.missing, [this](const discovery::InstanceName& name) { return returned_.contains(name); });
   discovery::RebootGuard::update(guard_, std::move(local));
 }
@@ -128,8 +130,9 @@ discovery::AgentStatus DiscoveryProcess::status() const {
     status.instances.push_back({name.service + served.instance->role, name, report.is_healthy, served.health.has_passed(),
                                 is_published, report.failing, machine_.is_in_maintenance, endpoint_of(*served.instance)});
   }
-  if (machine_.is_in_maintenance)
-    for (const discovery::PassingInstance& instance : machine_.discovery_file.passing) status.drained.insert(instance.name);
+  status.counted = counted_;
+  status.is_in_maintenance = machine_.is_in_maintenance;
+  if (machine_.is_in_maintenance) status.drained = counted_;
   return status;
 }
 

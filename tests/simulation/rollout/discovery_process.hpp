@@ -48,6 +48,8 @@ class DiscoveryProcess {
   std::string owner_;
   discovery::RebootGuard::Ptr guard_;
   std::vector<Served> served_;
+  std::set<discovery::InstanceName> recorded_;
+  std::set<discovery::InstanceName> counted_;
   std::set<discovery::InstanceName> returned_;  ///< served since the last drain
   bool has_started_ = false;
   Instant next_check_{};

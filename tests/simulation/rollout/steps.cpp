@@ -159,7 +159,7 @@ Command Steps::ask(DiscoveryProcess::Question question, std::optional<Duration> 
     if (answer && !answer->has_value()) return std::nullopt;
     if (answer && (*answer)->has_value()) {
       const discovery::Refusal& refusal = (*answer)->value();
-      return refusal ? Done{false, *refusal, true} : Done{};
+      return refusal ? Done{false, refusal->text, true} : Done{};
     }
     if (timeout && world.now() - *began >= *timeout)
       return Done{false, "cannot tell whether the services can spare this machine", true};

@@ -22,6 +22,7 @@ struct Tally {
   std::vector<std::string> causes;       ///< why each other instance elsewhere takes none
   std::optional<std::string> missing{};  ///< a machine that is absent without a reboot
   std::size_t long_absent = 0;           ///< of `causes`
+  std::size_t returning = 0;             ///< of `causes`: those that only a reboot keeps from taking traffic
   std::set<std::string> present{};       ///< the machines that have a record or are rebooting
 
   [[nodiscard]] std::size_t elsewhere() const { return serving.size() + causes.size(); }
@@ -33,12 +34,19 @@ struct Requirement {
   std::string source{};  ///< the setting that asks for them; empty for the default
 };
 
+bool is_in_reboot(const ServiceRecord& record, const Census& census) {
+  return maintenance_in(record).for_reboot || (census.claims.contains(machine_of(record)) && !mutants::ignore_drain_claims);
+}
+
+/// Ignores the checks, which fail during any reboot.
+bool serves_after_reboot(const ServiceRecord& record, const Census& census) {
+  return is_in_reboot(record, census) && !maintenance_in(record).by_operator && !record.address.empty() && record.weight > 0;
+}
+
 /// Empty if the instance takes traffic.
 std::string why_not_serving(const ServiceRecord& record, const Census& census) {
-  const Maintenance maintenance = maintenance_in(record);
-  if (maintenance.for_reboot || (census.claims.contains(machine_of(record)) && !mutants::ignore_drain_claims))
-    return "is rebooting";
-  if (maintenance.by_operator) return "is in maintenance";
+  if (is_in_reboot(record, census)) return "is rebooting";
+  if (maintenance_in(record).by_operator) return "is in maintenance";
   if (record.state != recipes::core::ServiceState::up) return "is " + std::string(name_of(record.state));
   if (record.address.empty()) return "has no address";
   return accepts_traffic(record) ? "" : "has weight 0";
@@ -84,14 +92,19 @@ Tally count_instances(const std::string& machine, const RosterEntry& own, const 
       tally.causes.push_back(std::string(id).append(" ").append(cause));
     else
       tally.serving.push_back(id);
+    if (machine_of(record) != machine && serves_after_reboot(record, census)) ++tally.returning;
   }
   for (const auto& [id, host] : absent_instances(service)) {
     if (host == machine || tally.local.contains(id) || mutants::forget_absent_instances) continue;
     const bool is_rebooting = census.claims.contains(host);
     tally.causes.push_back(id + (is_rebooting ? " is rebooting" : " is absent"));
-    if (!is_rebooting) tally.missing = host;
+    if (is_rebooting)
+      ++tally.returning;
+    else
+      tally.missing = host;
     if (census.long_absent.contains({name, id})) ++tally.long_absent;
   }
+  CONCLAVE_ASSERT(tally.returning <= tally.causes.size());
   return tally;
 }
 
@@ -162,6 +175,7 @@ Assessment assess_reboot(const std::string& machine, const std::vector<LocalInst
   for (const LocalInstance& instance : instances)
     if (instance.can_serve) able[instance.name.service].insert(instance.name.id);
   Assessment assessment;
+  Refusal planned;
   for (const auto& own : roster_of(instances)) {
     const std::string& name = own.first;
     CONCLAVE_ASSERT(census.services.contains(name));
@@ -174,12 +188,18 @@ Assessment assess_reboot(const std::string& machine, const std::vector<LocalInst
     }
     const Tally tally = count_instances(machine, own.second, name, census);
     const Requirement required = requirement_of(machine, own.second, service, tally);
-    if (tally.serving.size() < required.instances) return {refusal_text(name, required, tally)};
+    if (tally.serving.size() + tally.returning < required.instances) return {Objection{refusal_text(name, required, tally)}};
+    if (tally.serving.size() < required.instances) {
+      // A later service may need an operator, which matters more.
+      if (!planned) planned = Objection{refusal_text(name, required, tally), true};
+      continue;
+    }
     for (std::size_t i = 0; i < required.instances; ++i) {
       assessment.relied_records.push_back({name, tally.serving[i]});
       assessment.relied_machines.insert(machine_of(service.records.at(tally.serving[i])));
     }
   }
+  if (planned) return {planned};
   CONCLAVE_ASSERT(!assessment.relied_machines.contains(machine));
   return assessment;
 }

@@ -14,11 +14,14 @@ constexpr std::size_t regressions_listed_max = 3;
 
 std::string instance_title(const InstanceName& name) { return "instance " + name.id + " of " + name.service; }
 
-/// Follows an instance whose file was renamed, and a file whose instance got another id.
-const InstanceStatus* successor_of(const PassingInstance& before, const AgentStatus& status) {
-  auto found = std::ranges::find(status.instances, before.name, &InstanceStatus::name);
-  if (found == status.instances.end()) found = std::ranges::find(status.instances, before.file, &InstanceStatus::file);
-  return found == status.instances.end() || found->name.service != before.name.service ? nullptr : &*found;
+const InstanceStatus* find_instance(const InstanceName& name, const AgentStatus& status) {
+  const auto found = std::ranges::find(status.instances, name, &InstanceStatus::name);
+  return found == status.instances.end() ? nullptr : &*found;
+}
+
+bool operator_drains(const InstanceName& name, const AgentStatus& status) {
+  const InstanceStatus* const instance = find_instance(name, status);
+  return instance != nullptr ? instance->is_drained_by_operator : status.drained.contains(name);
 }
 
 /// Includes the instance itself.
@@ -31,25 +34,8 @@ std::vector<const InstanceStatus*> roles_of(const InstanceStatus& instance, cons
   return roles;
 }
 
-HealthAnswer health_of_missing(const PassingInstance& before, const AgentStatus& status) {
-  const std::string missing = instance_title(before.name) + " is missing, because " + before.file;
-  if (const auto invalid = status.invalid_files.find(before.file); invalid != status.invalid_files.end())
-    return {missing + " is invalid: " + invalid->second, true};
-  if (mutants::ignore_vanished_instance) return {};
-  const auto other = std::ranges::find(status.instances, before.file, &InstanceStatus::file);
-  return {missing + (other == status.instances.end() ? " is gone" : " now describes " + other->name.service), true};
-}
-
-HealthAnswer health_of_server(const InstanceStatus& instance, const AgentStatus& status) {
-  if (instance.has_passed && instance.is_published) return {};
-  const auto roles = roles_of(instance, status);
-  if (std::ranges::any_of(roles, [](const InstanceStatus* role) { return role->has_passed && role->is_published; })) return {};
-  const std::string title = roles.size() == 1 ? instance_title(instance.name) : instance.name.service + " at " + instance.endpoint;
-  if (std::ranges::any_of(roles, &InstanceStatus::has_passed)) return {title + " is not registered yet"};
-  const std::string passed = title + " passed its checks before the reboot, but ";
-  if (std::ranges::any_of(roles, [](const InstanceStatus* role) { return role->is_healthy != false; }))
-    return {passed + "they have no clear result yet"};
-  return {passed + (roles.size() == 1 ? "fails now: " : "fails now in every role: ") + roles.front()->failing, true};
+bool server_has_passed(const InstanceStatus& instance, const AgentStatus& status) {
+  return instance.has_passed || std::ranges::any_of(roles_of(instance, status), &InstanceStatus::has_passed);
 }
 
 std::string regressions_text(const std::vector<std::string>& regressions) {
@@ -57,6 +43,34 @@ std::string regressions_text(const std::vector<std::string>& regressions) {
   std::string text;
   for (std::size_t i = 0; i < listed; ++i) text += (i == 0 ? "" : "; ") + regressions[i];
   return listed == regressions.size() ? text : text + "; and " + std::to_string(regressions.size() - listed) + " more";
+}
+
+/// Like health_of_server(), it names no id or address, so that one cause reads the same on all machines.
+HealthAnswer health_of_missing(const std::string& service, const std::set<InstanceName>& counted, const AgentStatus& status) {
+  if (mutants::ignore_vanished_instance) return {};
+  const std::string title = "an instance of " + service;
+  std::vector<std::string> causes;
+  for (const auto& [file, error] : status.invalid_files) causes.push_back(file + " is invalid: " + error);
+  for (const InstanceStatus& other : status.instances) {
+    if (other.name.service != service || counted.contains(other.name)) continue;
+    // It may be the replacement.
+    if (!other.is_healthy.has_value()) return {title + " has no check result yet"};
+    if (!server_is_healthy(other, status)) causes.push_back("another fails its checks: " + other.failing);
+  }
+  if (causes.empty()) return {title + " is missing, because its file is gone or names another service", true};
+  return {title + " is missing, and " + regressions_text(causes), true};
+}
+
+HealthAnswer health_of_server(const InstanceStatus& instance, const AgentStatus& status) {
+  if (instance.has_passed && instance.is_published) return {};
+  const auto roles = roles_of(instance, status);
+  if (std::ranges::any_of(roles, [](const InstanceStatus* role) { return role->has_passed && role->is_published; })) return {};
+  const std::string title = "an instance of " + instance.name.service;
+  if (std::ranges::any_of(roles, &InstanceStatus::has_passed)) return {title + " is not registered yet"};
+  const std::string passed = title + " passed its checks before the reboot, but ";
+  if (std::ranges::any_of(roles, [](const InstanceStatus* role) { return role->is_healthy != false; }))
+    return {passed + "they have no clear result yet"};
+  return {passed + (roles.size() == 1 ? "fails now: " : "fails now in every role: ") + roles.front()->failing, true};
 }
 
 }  // namespace
@@ -76,25 +90,54 @@ std::optional<std::string> awaited_for_drain(const AgentStatus& status) {
   return std::nullopt;
 }
 
+std::set<InstanceName> counted_instances(const std::set<InstanceName>& record, const AgentStatus& status,
+                                         const std::set<InstanceName>& regressed) {
+  std::map<std::string, std::size_t> lacking;
+  for (const InstanceName& name : record) ++lacking[name.service];
+  std::set<InstanceName> counted;
+  const auto count = [&](const InstanceName& name) {
+    if (lacking[name.service] > 0 && counted.insert(name).second) --lacking[name.service];
+  };
+  for (const InstanceStatus& instance : status.instances)
+    if (!instance.is_drained_by_operator && server_has_passed(instance, status)) count(instance.name);
+  if (counted.size() == record.size()) return counted;
+
+  const std::set<InstanceName>& last = status.counted.empty() ? record : status.counted;
+  // Maintenance covers any id, so it must not displace a regressed instance that a restarted agent has forgotten.
+  for (const InstanceName& name : last)
+    if (!status.is_in_maintenance && !regressed.contains(name) && operator_drains(name, status)) count(name);
+  std::ranges::for_each(regressed, count);
+  // A spare that takes no traffic can replace an instance that is gone, but not one that fails.
+  for (const InstanceStatus& instance : status.instances)
+    if (last.contains(instance.name)) count(instance.name);
+  for (const InstanceStatus& instance : status.instances)
+    if (server_is_healthy(instance, status)) count(instance.name);
+  std::ranges::for_each(last, count);
+  std::ranges::for_each(record, count);  // the agent may have counted for another record
+  CONCLAVE_ASSERT(counted.size() == record.size());
+  return counted;
+}
+
 HealthAnswer assess_health(const RebootState& state, const AgentStatus& status, std::set<InstanceName> regressed) {
-  if (!state.expects_agent()) return {};
+  if (!state.expects_agent()) return {.is_in_maintenance = status.is_in_maintenance};
   if (!status.has_started) return {agent_not_started, false, std::move(regressed)};
   if (status.drains_for_reboot) return {"the instances are still drained for the reboot", false, std::move(regressed)};
   HealthAnswer answer;
   std::vector<std::string> regressions;
-  for (const PassingInstance& before : state.passing) {
-    const InstanceStatus* const now = successor_of(before, status);
-    const bool is_drained = now != nullptr ? now->is_drained_by_operator : status.drained.contains(before.name);
-    const bool had_regressed = regressed.contains(before.name);
-    if (is_drained && !had_regressed) continue;
-    const HealthAnswer one = now != nullptr ? health_of_server(*now, status) : health_of_missing(before, status);
+  const std::set<InstanceName> counted = counted_instances(state.passing, status, regressed);
+  for (const InstanceName& name : counted) {
+    const bool had_regressed = regressed.contains(name);
+    if (!had_regressed && operator_drains(name, status)) continue;
+    const InstanceStatus* const now = find_instance(name, status);
+    const HealthAnswer one = now != nullptr ? health_of_server(*now, status) : health_of_missing(name.service, counted, status);
     if (!one.problem) continue;
-    if (one.is_certain || had_regressed) answer.regressed.insert(before.name);
+    if (one.is_certain || had_regressed) answer.regressed.insert(name);
     if (one.is_certain && std::ranges::find(regressions, *one.problem) == regressions.end()) regressions.push_back(*one.problem);
     if (!answer.problem) answer.problem = one.problem;
   }
   answer.is_certain = !regressions.empty();
   if (answer.is_certain) answer.problem = regressions_text(regressions);
+  answer.is_in_maintenance = status.is_in_maintenance && !answer.problem;
   return answer;
 }
 
@@ -103,10 +146,9 @@ HealthAnswer health_without_agent(const RebootState& state, bool is_retired, std
   return {agent_is_down, true, std::move(regressed)};
 }
 
-std::set<InstanceName> missing_instances(const std::vector<PassingInstance>& record, const AgentStatus& status) {
-  std::set<InstanceName> missing;
-  for (const PassingInstance& before : record)
-    if (successor_of(before, status) == nullptr) missing.insert(before.name);
+std::set<InstanceName> missing_instances(const AgentStatus& status) {
+  std::set<InstanceName> missing = status.counted;
+  for (const InstanceStatus& instance : status.instances) missing.erase(instance.name);
   return missing;
 }
 
@@ -134,10 +176,9 @@ std::optional<std::string> lost_by_reboot(const AgentStatus& status) {
 RebootState begin_drain(RebootState state, const AgentStatus& status, std::string reason, bool on_probation) {
   CONCLAVE_ASSERT(!awaited_before_drain(status));
   if (!state.reason) {
-    if (!on_probation) state.passing.clear();
+    state.passing = on_probation ? counted_instances(state.passing, status) : std::set<InstanceName>();
     for (const InstanceStatus& instance : status.instances)
-      if (server_is_healthy(instance, status) && std::ranges::count(state.passing, instance.name, &PassingInstance::name) == 0)
-        state.passing.push_back({instance.file, instance.name});
+      if (server_is_healthy(instance, status)) state.passing.insert(instance.name);
   }
   state.had_agent = true;
   state.reason = std::move(reason);
@@ -152,9 +193,10 @@ RebootState end_drain(RebootState state) {
 }
 
 RebootState accept_present(RebootState state, const AgentStatus& status) {
-  std::erase_if(state.passing, [&status](const PassingInstance& before) {
-    const InstanceStatus* const now = successor_of(before, status);
-    return now == nullptr || std::ranges::none_of(roles_of(*now, status), &InstanceStatus::has_passed);
+  state.passing = counted_instances(state.passing, status);
+  std::erase_if(state.passing, [&status](const InstanceName& name) {
+    const InstanceStatus* const now = find_instance(name, status);
+    return now == nullptr || !server_has_passed(*now, status);
   });
   state.had_agent = state.had_agent && status.has_started;
   return state;

@@ -21,7 +21,7 @@ struct WebFleet {
   }
   ServiceCensus& web() { return census.services["web"]; }
   [[nodiscard]] Assessment assess() const { return assess_reboot("a", own, census); }
-  [[nodiscard]] std::string answer() const { return assess().refusal.value_or("yes"); }
+  [[nodiscard]] std::string answer() const { return assess().refusal.value_or(Objection{"yes"}).text; }
 
   Census census;
   std::vector<LocalInstance> own;
@@ -57,6 +57,29 @@ TEST_CASE("the last instance that takes traffic may not reboot, whatever keeps t
   CHECK(fleet.answer() == refusal + "is rebooting");
   fleet.add("b", "b");
   CHECK(fleet.answer() == refusal + "is rebooting");
+}
+
+TEST_CASE("a wait is planned only if the reboots of other machines are its whole cause") {
+  WebFleet fleet("abc");
+  const auto is_planned = [&] { return fleet.assess().refusal.value().is_planned; };
+  fleet.web().records.at("c").state = ServiceState::unhealthy;
+  fleet.census.claims = {"a", "b"};
+  CHECK(is_planned());
+  fleet.web().records.erase("b");
+  CHECK(is_planned());
+  SECTION("the machine is absent") { fleet.census.claims.erase("b"); }
+  SECTION("its return is not enough") { fleet.own[0].minimum = Minimum{2}; }
+  SECTION("it returns into maintenance") {
+    fleet.add("b", "b");
+    fleet.web().records.at("b").state = ServiceState::draining;
+    store_maintenance({"disk", "kernel"}, fleet.web().records.at("b").meta);
+  }
+  SECTION("another service is short") {
+    fleet.own.push_back({{"wiki", "a"}, std::nullopt, true});
+    fleet.census.services["wiki"].roster["d"].ids.insert("d");
+    CHECK(fleet.answer().starts_with("service wiki "));
+  }
+  CHECK_FALSE(is_planned());
 }
 
 TEST_CASE("a service on one machine reboots, unless its file sets a minimum") {

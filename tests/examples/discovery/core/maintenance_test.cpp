@@ -1,5 +1,7 @@
 #include "conclave/discovery_core/maintenance.hpp"
 
+#include <sstream>
+
 #include "conclave/discovery_core/instance_health.hpp"
 #include "conclave/discovery_core/reboot_step.hpp"
 #include "conclave/test/catch.hpp"
@@ -21,6 +23,38 @@ AgentStatus database_as(const std::string& current) {
 }
 
 RebootState record_of(const AgentStatus& status) { return end_drain(begin_drain({}, status, "kernel")); }
+
+/// Each word is an id of one letter, and then its marks: `!` fails, `?` has no result, `-` is drained, `x` has no file.
+AgentStatus web_servers(const std::string& words) {
+  AgentStatus status = agent_with({});
+  std::istringstream stream(words);
+  for (std::string word; stream >> word;) {
+    const auto has = [&word](char mark) { return word.find(mark) != std::string::npos; };
+    InstanceStatus instance = checked_instance("web", !has('!') && !has('?'));
+    instance.file = instance.endpoint = instance.name.id = word.substr(0, 1);
+    if (has('?')) instance.is_healthy.reset();
+    instance.is_drained_by_operator = has('-');
+    if (has('-')) status.drained.insert(instance.name);
+    if (!has('x')) status.instances.push_back(instance);
+  }
+  return status;
+}
+
+/// The first of `states` is before the reboot. Returns the answer of `health` to each later one.
+std::string answers_to(std::initializer_list<const char*> states) {
+  const RebootState state = record_of(web_servers(*states.begin()));
+  std::set<InstanceName> counted;
+  HealthAnswer answer;
+  std::string answers;
+  for (const auto* words = states.begin() + 1; words != states.end(); ++words) {
+    AgentStatus status = web_servers(*words);
+    status.counted = counted;
+    status.counted = counted = counted_instances(state.passing, status);
+    answer = assess_health(state, status, answer.regressed);
+    answers += answer.is_certain ? " stop" : answer.problem ? " wait" : " go";
+  }
+  return answers.substr(1);
+}
 
 }  // namespace
 
@@ -59,7 +93,7 @@ TEST_CASE("a drain waits for check results, and then for every record") {
 TEST_CASE("a repeated drain keeps the passing instances of the first, and the next reboot does not") {
   const AgentStatus stopped = agent_with({checked_instance("web", false)});
   const RebootState first = begin_drain({}, agent_with({checked_instance("web", true), checked_instance("db", false)}), "kernel");
-  CHECK(first == RebootState{"kernel", {{"web.toml", {"web", "a"}}}, false, true});
+  CHECK(first == RebootState{"kernel", {InstanceName{"web", "a"}}, false, true});
   CHECK(begin_drain(first, stopped, "kernel") == first);
   CHECK(begin_drain({.passing = first.passing}, stopped, "libc").passing.empty());
   CHECK(begin_drain(end_drain(first), stopped, "on probation", true).passing == first.passing);
@@ -81,6 +115,54 @@ TEST_CASE("an instance that passed before and is missing or fails is a regressio
   CHECK(answer.regressed == std::set<InstanceName>{{"web", "a"}});
   CHECK(answer.problem.value().find("legacy") == std::string::npos);
   CHECK(accept_present(state, status) == record_of(agent_with({checked_instance("api", true)})));
+}
+
+TEST_CASE("a service needs as many working instances as before, whatever they are called") {
+  CHECK(answers_to({"a", "b?", "b", "b!"}) == "wait go stop");
+  CHECK(answers_to({"a", "a b!", "a b", "a! b", "b", ""}) == "go go go go stop");
+  CHECK(answers_to({"a", "a- b", "a-x b", "a-x b!"}) == "go go stop");
+  CHECK(answers_to({"a b", "c", "c d"}) == "stop go");
+  CHECK(answers_to({"a b!", "c d!"}) == "go");
+  CHECK(answers_to({"a-", "b-"}) == "go");
+}
+
+TEST_CASE("a drain excuses only the instance that it names, and only if that one counted") {
+  CHECK(answers_to({"a", "b", "b-", "b-!", "b-x"}) == "go go go go");
+  CHECK(answers_to({"a b!", "a-! b!", "a-x b!"}) == "go go");
+  CHECK(answers_to({"a b!", "a b-!", "a! b-!"}) == "go stop");
+  CHECK(answers_to({"a b-!", "b-?", "b-!"}) == "wait stop");
+  CHECK(answers_to({"a b-x", "b-x"}) == "stop");
+  CHECK(answers_to({"b", "a b", "a- b", "a- b!"}) == "go go stop");
+  CHECK(answers_to({"a b", "a b-x", "a! b-x", "c b-x"}) == "go stop go");
+  CHECK(answers_to({"a", "b", "b!", "b-!", "b-x", "c"}) == "go stop stop stop go");
+}
+
+TEST_CASE("a drain on probation and accept count a replacement once") {
+  const RebootState state = record_of(web_servers("a b"));
+  CHECK(end_drain(begin_drain(state, web_servers("c d"), "libc", true)) == record_of(web_servers("c d")));
+  CHECK(begin_drain(state, web_servers("c"), "libc", true).passing.size() == 2);
+  CHECK(accept_present(state, web_servers("c d!")) == record_of(web_servers("c")));
+}
+
+TEST_CASE("a missing instance is reported with its likely cause") {
+  const RebootState state = record_of(web_servers("a"));
+  CHECK(assess_health(state, web_servers("b!")).problem ==
+        "an instance of web is missing, and another fails its checks: tcp: refused");
+  AgentStatus status = web_servers("");
+  status.invalid_files["www.toml"] = "port: is required";
+  CHECK(assess_health(state, status).problem == "an instance of web is missing, and www.toml is invalid: port: is required");
+}
+
+TEST_CASE("health reports maintenance unless an instance had regressed, even one that the agent has forgotten") {
+  const RebootState state = record_of(web_servers("a"));
+  AgentStatus status = web_servers("a-x b-!");
+  CHECK_FALSE(assess_health(state, status).is_in_maintenance);
+  status.is_in_maintenance = true;
+  CHECK(assess_health(state, status).is_in_maintenance);
+  CHECK(assess_health({}, status).is_in_maintenance);
+  const HealthAnswer answer = assess_health(state, status, {InstanceName{"web", "b"}});
+  CHECK(answer.is_certain);
+  CHECK_FALSE(answer.is_in_maintenance);
 }
 
 TEST_CASE("health waits while it cannot tell") {
@@ -121,7 +203,7 @@ TEST_CASE("a server may change its role, but must have one and keep the files of
   }
   CHECK(failing_instance(database_as("none")));
   CHECK(assess_health(state, database_as("none")).problem ==
-        "db at 10.0.0.1:5432 passed its checks before the reboot, but fails now in every role: status 503");
+        "an instance of db passed its checks before the reboot, but fails now in every role: status 503");
   AgentStatus status = database_as("primary");
   SECTION("the idle role's file is gone") { status.instances.pop_back(); }
   SECTION("another server passes") { status.instances[0].endpoint = "10.0.0.1:5433"; }

@@ -7,7 +7,10 @@ import concurrent.futures
 import json
 import shutil
 import signal
+import socket
+import socketserver
 import subprocess
+import threading
 
 from harness import decode, encode, main, wait_for
 from maintenance import STEP, MachinesTest
@@ -86,6 +89,8 @@ class AvailabilityTest(MachinesTest):
         self.step("b", "drain")
         self.world["b"].stop(signal.SIGINT)
         self.assertIn("b:web is rebooting", self.step("a", "drain", code=75))
+        for action in ("gate", "drain"):
+            self.assertIn("b:web is rebooting", self.step("a", action, code=76, LOCKSMITH_STEP_VERSION="2"))
         self.world["b"].start()
         self.await_states("web", a="up", b="reboot: kernel")
         self.assertEqual(self.keys(CLAIMS), ["b"])
@@ -96,7 +101,7 @@ class AvailabilityTest(MachinesTest):
 
         self.assertIn("still has registered instances", self.operate("forget", "b", code=2))
         self.world["b"].stop(signal.SIGINT)
-        self.assertIn("conclave-discovery forget b", self.step("a", "gate", code=75))
+        self.assertIn("conclave-discovery forget b", self.step("a", "gate", code=75, LOCKSMITH_STEP_VERSION="2"))
         self.assertIn("machine b is absent from: web", self.operate("ls"))
         self.operate("forget", "b")
         self.operate("forget", "b", code=3)
@@ -130,6 +135,35 @@ class AvailabilityTest(MachinesTest):
         (self.folder / "a/services/web.toml").unlink()
         self.await_keys(ROSTER, "db//b")
 
+    def test_a_renamed_file_and_a_deploy_are_no_regression_and_leave_nothing_absent(self):
+        def await_only(instance):
+            def listed():
+                return json.loads(decode(self.cluster.call(0, "/v3/kv/range", {"key": encode(ROSTER + "web//b")}, timeout=60)["kvs"][0]["value"]))["ids"]
+            self.await_keys("/conclave/service/web//", "a:web", instance)
+            self.await_health("b")
+            wait_for(f"the roster has only {instance}", lambda: listed() == [instance], details=listed)
+            self.await_step("a", "gate", 0)
+
+        services = self.folder / "b/services"
+        self.start_web("ab", 'min_available = "50%"')
+        self.step("b", "drain")
+        self.world["b"].stop(signal.SIGINT)
+        (services / "web.toml").rename(services / "blue.toml")
+        self.world["b"].start()
+        self.step("b", "undrain")
+        await_only("b:blue")
+
+        self.write("b", "green", address="127.0.0.10", service="web")
+        self.write("b", "blue", "drain = true", service="web")
+        self.world["b"].await_output("b:blue: definition changed")
+        (services / "blue.toml").unlink()
+        await_only("b:green")
+
+        self.operate("drain", "web", "b:green")
+        (services / "green.toml").unlink()
+        self.await_keys(ROSTER, "web//a")
+        self.step("b", "health", LOCKSMITH_STEP_VERSION="2")
+
     def test_a_removed_file_shrinks_the_service_and_an_invalid_one_does_not(self):
         self.start_web("ab")
         self.world["b"].stop(signal.SIGINT)
@@ -161,6 +195,37 @@ class AvailabilityTest(MachinesTest):
         self.cluster.start()
         self.cluster.await_ready()
         self.await_keys(ROSTER, "web//a")
+
+    def test_the_step_and_the_agent_speak_the_protocol_of_version_0_5_0(self):
+        self.start_web("ab")
+        path = next(file for file in (self.folder / "a").iterdir() if file.is_socket())
+        moved = path.rename(path.with_name("moved"))
+        requests = set()
+
+        class WithoutNewFields(socketserver.StreamRequestHandler):
+            def handle(self):
+                request = self.rfile.readline()
+                requests.add(request)
+                with socket.socket(socket.AF_UNIX) as agent, agent.makefile("rb") as stream:
+                    agent.connect(str(moved))
+                    agent.sendall(request)
+                    response = b""
+                    while not response.endswith(b"\0") and (more := stream.read1()):
+                        response += more
+                for field in (b'"counted"', b'"in_maintenance"', b'"answers_in_json"'):
+                    response = response.replace(field, b'"unknown"')
+                self.wfile.write(response)
+
+        proxy = socketserver.UnixStreamServer(str(path), WithoutNewFields)
+        threading.Thread(target=proxy.serve_forever, daemon=True).start()
+        self.addCleanup(proxy.server_close)
+        self.addCleanup(proxy.shutdown)
+        self.step("a", "drain")
+        self.step("a", "undrain")
+        self.await_health("a")
+        self.await_step("b", "drain", 0)
+        self.assertRegex(self.step("a", "gate", code=76, LOCKSMITH_STEP_VERSION="2"), "^service web .* is rebooting$")
+        self.assertEqual(requests, {b"status\n", b"gate\n", b"claim\n"})
 
     def test_an_agent_without_a_roster_is_awaited_through_its_reboot(self):
         self.start_web("a")

@@ -142,13 +142,13 @@ class MaintenanceTest(MachinesTest):
         self.step("a", "undrain")
         self.await_health("a", "mistyped.toml is invalid: wieght")
         self.write("a", "mistyped")
-        self.await_health("a", "instance a:web of web passed its checks before the reboot, but fails now: heartbeat")
+        self.await_health("a", "an instance of web passed its checks before the reboot, but fails now: heartbeat")
         web.touch()
         self.await_states("web", a="up")
         self.await_states("mistyped", a="up")
         self.step("a", "drain", LOCKSMITH_PROBATION="1")
         self.step("a", "undrain")
-        self.assertEqual(self.step("a", "health", code=1), "instance a:removed of removed is missing, because removed.toml is gone\n")
+        self.assertEqual(self.step("a", "health", code=1), "an instance of removed is missing, because its file is gone or names another service\n")
         self.step("a", "accept")
         self.await_health("a")
         self.assertEqual(self.states("web"), {"a": "up"})
@@ -167,9 +167,11 @@ class MaintenanceTest(MachinesTest):
         web.unlink()
         self.await_health("a", "fails now")
         self.operate("maintenance", "start", "a")
-        self.step("a", "health", code=1)
+        self.step("a", "health", code=1, LOCKSMITH_STEP_VERSION="2")
         web.touch()
         self.await_health("a")
+        for version, code in (("1", 0), ("x", 0), ("2", 76), ("10", 76)):
+            self.step("a", "health", code=code, LOCKSMITH_STEP_VERSION=version)
         (self.folder / "a/services/web.toml").unlink()
         self.await_states("web")
         self.step("a", "health")
@@ -180,6 +182,21 @@ class MaintenanceTest(MachinesTest):
         self.await_states("web", a="no reason given")
         self.world.kill("a")
         self.assertIn("agent is not running", self.step("a", "health", code=1))
+
+    def test_the_files_of_version_0_5_0_are_read_and_written(self):
+        name = {"service": "web", "id": "a:web"}
+        web = self.write("a", "web", "drain = true")
+        web.unlink()
+        record = self.folder / "a/reboot.json"
+        record.write_text(json.dumps({"had_agent": True, "reason": "kernel", "passing": [name | {"file": "web.toml"}]}))
+        (self.folder / "a/regressed.json").write_text(json.dumps([name]))
+        self.start_agent("a")
+        self.await_states("web", a="reboot: kernel")
+        self.step("a", "undrain")
+        self.assertEqual(json.loads(record.read_text())["passing"], [name | {"file": "its file"}])
+        self.await_health("a", "fails now")
+        web.touch()
+        self.await_health("a")
 
     def test_a_primary_returns_as_a_replica_and_is_promoted_again(self):
         alive = {f"{host}:{role}": self.write(host, role, 'min_available = "50%"', service="db") for host in "ab" for role in ("primary", "replica")}

@@ -65,18 +65,18 @@ class BadUpdates(FleetTest):
 
     def test_a_vanished_service_stops_the_rollout_until_it_is_accepted(self):
         self.update_first(lambda: self.first.remove("services/web.toml"))
-        self.check_frozen("m1:web of web is missing")
+        self.check_frozen("instance of web is missing")
         self.await_event(self.first, "failure")
         self.locksmithctl("accept", "m1")
         self.check_goes_on()
 
     def test_a_second_reboot_does_not_excuse_a_vanished_service(self):
         self.update_first(lambda: self.first.remove("services/web.toml"))
-        self.check_frozen("m1:web of web is missing")
+        self.check_frozen("instance of web is missing")
         self.locksmithctl("need-reboot", "m1")
         self.first.reboot()
         self.first.await_state("missing", needs_person=True)
-        self.check_frozen("m1:web of web is missing")
+        self.check_frozen("instance of web is missing")
         self.first.add_instance("web", "web", 80)
         self.check_goes_on()
 
@@ -107,7 +107,7 @@ class BadUpdates(FleetTest):
         self.first.touch("web-fails")
         self.first.await_instance("web", "web", "unhealthy")
         self.locksmithctl("resume")
-        self.assertNotIn("legacy", self.check_frozen("m1:web"))
+        self.assertNotIn("legacy", self.check_frozen("instance of web"))
         self.first.remove("web-fails")
         self.second.await_reboot_request()
 

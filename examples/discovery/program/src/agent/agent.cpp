@@ -220,10 +220,11 @@ bool Agent::is_drained_by_operator(const Served& served) const {
 }
 
 void Agent::set_reboot_state(const RebootState& state) {
-  const bool has_new_record = std::exchange(recorded_, state.passing) != state.passing;
+  if (std::exchange(recorded_, state.passing) != state.passing) counted_.clear();
   set_maintenance({maintenance_.by_operator, state.reason ? std::optional(published_reason(*state.reason)) : std::nullopt});
   for (const auto& [file, served] : served_) publish(*served);
-  if (std::exchange(wants_claim_, state.wants_claim()) != state.wants_claim() || has_new_record) update_guard();
+  wants_claim_ = state.wants_claim();
+  update_guard();
 }
 
 void Agent::update_guard() {
@@ -237,7 +238,8 @@ void Agent::update_guard() {
     returned_.insert(served->name());
   }
   if (wants_claim_ || recorded_.empty()) returned_.clear();
-  local.missing = missing_instances(recorded_, status());
+  counted_ = counted_instances(recorded_, status());
+  local.missing = missing_instances(status());
   std::erase_if(local.missing, [this](const InstanceName& name) { return returned_.contains(name); });
   client_.loop()->post([guard = guard_, local = std::move(local)] { RebootGuard::update(guard, local); });
 }
@@ -275,6 +277,7 @@ void Agent::drains_changed(const recipes::ViewStep& step) {
       drains_.erase(*name);
   }
   for (const auto& [file, served] : served_) publish(*served);
+  update_guard();  // now, because a drained instance may stop before the step asks again
 }
 
 asio::awaitable<void> Agent::retire(ServedPtr served) {
@@ -331,8 +334,11 @@ AgentStatus Agent::status() const {
     status.instances.push_back({name, served->name(), report.is_healthy, has_passed, served->publisher->is_published(),
                                 report.failing, is_drained_by_operator(*served), served->endpoint()});
   }
-  for (const PassingInstance& instance : recorded_)
-    if (maintenance_.by_operator || drains_.contains(instance.name)) status.drained.insert(instance.name);
+  status.counted = counted_;
+  status.is_in_maintenance = maintenance_.by_operator.has_value();
+  for (const auto* const names : {&recorded_, &counted_})
+    for (const InstanceName& name : *names)
+      if (status.is_in_maintenance || drains_.contains(name)) status.drained.insert(name);
   return status;
 }
 

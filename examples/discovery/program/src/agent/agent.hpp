@@ -73,6 +73,7 @@ class Agent {
   [[nodiscard]] asio::awaitable<void> follow_check(ServedPtr served, ChecksPtr checks, std::size_t number);
   void publish(Served& served);
   [[nodiscard]] bool is_drained_by_operator(const Served& served) const;
+  /// Counts the instances again, and tells the guard.
   void update_guard();
   void set_maintenance(Maintenance maintenance);
   void drains_changed(const recipes::ViewStep& step);
@@ -86,7 +87,8 @@ class Agent {
   CheckRunner runner_;
   RebootGuard::Ptr guard_;  ///< used only on the client's thread
   bool wants_claim_ = false;
-  std::vector<PassingInstance> recorded_;       ///< by the reboot step
+  std::set<InstanceName> recorded_;             ///< by the reboot step
+  std::set<InstanceName> counted_;              ///< see counted_instances()
   std::set<InstanceName> returned_;             ///< served since the last drain, so no reboot is to blame if their files go
   std::map<std::string, ServedPtr> served_;     ///< by file
   std::map<std::string, std::string> invalid_;  ///< the reported error of each invalid file

@@ -71,12 +71,16 @@ void serve_reboot_step(Agent& agent, const std::string& request, const ControlSe
     return agent.forget(request.substr(forget_request.size()), [respond](const Result<std::string>& done) {
       respond(done ? done : Result<std::string>(fail(done.error().code, done.error().message())));
     });
-  if (request != gate_request && request != claim_request)
+  const bool in_json = request.ends_with(json_request_suffix);
+  const std::string question = in_json ? request.substr(0, request.size() - json_request_suffix.size()) : request;
+  if (question != gate_request && question != claim_request)
     return respond(fail(Errc::invalid_argument, "the agent does not know the request '" + request + "'"));
-  if (const auto lost = lost_by_reboot(agent.status())) return respond(*lost);
-  agent.ask_guard(request == gate_request ? RebootGuard::check : RebootGuard::claim, [respond](const Result<Refusal>& answer) {
-    respond(answer ? Result<std::string>(answer->value_or("")) : fail(answer.error().code, answer.error().message()));
-  });
+  const auto send = [respond, in_json](const Result<Refusal>& answer) {
+    if (!answer) return respond(fail(answer.error().code, answer.error().message()));
+    respond(in_json ? refusal_json(*answer) : answer->value_or(Objection()).text);
+  };
+  if (const auto lost = lost_by_reboot(agent.status())) return send(Refusal(Objection{*lost}));
+  agent.ask_guard(question == gate_request ? RebootGuard::check : RebootGuard::claim, send);
 }
 
 void exit_for_restart(Agent& agent, std::chrono::milliseconds within) {

@@ -40,7 +40,7 @@ RebootState state_in_object(const nlohmann::json& object) {
   if (object.contains("reason")) state.reason = object.at("reason").get<std::string>();
   state.is_claiming = object.value("claiming", false);
   state.had_agent = object.value("had_agent", false);
-  for (const auto& one : object.at("passing")) state.passing.push_back({one.at("file").get<std::string>(), name_in_object(one)});
+  state.passing = names_in_array(object.at("passing"));
   return state;
 }
 
@@ -87,7 +87,8 @@ Result<void> write_reboot_state(const std::filesystem::path& directory, const Re
   if (state.reason) object["reason"] = *state.reason;
   if (state.is_claiming) object["claiming"] = true;
   if (state.had_agent) object["had_agent"] = true;
-  for (const PassingInstance& instance : state.passing) object["passing"].push_back(instance_object(instance.file, instance.name));
+  // Versions up to 0.5.0 require a file name, and print it in "because ... is gone".
+  for (const InstanceName& name : state.passing) object["passing"].push_back(instance_object("its file", name));
   return write_state_file(directory / reboot_state_file, object);
 }
 
@@ -116,6 +117,9 @@ std::string agent_status_json(const AgentStatus& status) {
                            {"drain_time_ms", status.drain_time.count()},
                            {"instances", instances},
                            {"drained", names_array(status.drained)},
+                           {"counted", names_array(status.counted)},
+                           {"in_maintenance", status.is_in_maintenance},
+                           {"answers_in_json", status.answers_in_json},
                            {"invalid_files", status.invalid_files}});
 }
 
@@ -127,6 +131,9 @@ Result<AgentStatus> agent_status_from(std::string_view text) {
     object.at("drains_for_reboot").get_to(status.drains_for_reboot);
     object.at("invalid_files").get_to(status.invalid_files);
     if (object.contains("drained")) status.drained = names_in_array(object.at("drained"));
+    if (object.contains("counted")) status.counted = names_in_array(object.at("counted"));
+    status.is_in_maintenance = object.value("in_maintenance", false);
+    status.answers_in_json = object.value("answers_in_json", false);
     status.drain_time = std::chrono::milliseconds(object.at("drain_time_ms").get<std::int64_t>());
     for (const auto& one : object.at("instances")) {
       InstanceStatus instance{one.at("file").get<std::string>(), name_in_object(one)};
@@ -142,6 +149,25 @@ Result<AgentStatus> agent_status_from(std::string_view text) {
   } catch (const nlohmann::json::exception& error) {
     return fail(Errc::malformed, std::string("the agent's status is invalid: ") + error.what());
   }
+}
+
+std::string refusal_json(const Refusal& refusal) {
+  return refusal ? lenient::text_of({{"text", refusal->text}, {"planned", refusal->is_planned}}) : "null";
+}
+
+Result<Refusal> refusal_from_json(std::string_view text) {
+  try {
+    const auto object = nlohmann::json::parse(text);
+    if (object.is_null()) return Refusal();
+    return Refusal(Objection{object.at("text").get<std::string>(), object.at("planned").get<bool>()});
+  } catch (const nlohmann::json::exception& error) {
+    return fail(Errc::malformed, std::string("the agent's answer is invalid: ") + error.what());
+  }
+}
+
+Refusal refusal_from_released_text(const std::string& text) {
+  if (text.empty()) return std::nullopt;
+  return Objection{text, text.find(" is rebooting") != std::string::npos};
 }
 
 }  // namespace conclave::discovery

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "conclave/base/result.hpp"
+#include "conclave/discovery_core/availability.hpp"
 #include "conclave/discovery_core/reboot_step.hpp"
 
 /// What the reboot step and the agent exchange, as JSON. The step writes its state to a file in the agent's state directory. The
@@ -24,6 +25,11 @@ namespace conclave::discovery {
 
 [[nodiscard]] std::string agent_status_json(const AgentStatus& status);
 [[nodiscard]] Result<AgentStatus> agent_status_from(std::string_view text);
+
+[[nodiscard]] std::string refusal_json(const Refusal& refusal);
+[[nodiscard]] Result<Refusal> refusal_from_json(std::string_view text);
+/// Reads the answer of an agent up to version 0.5.0, which has only the text.
+[[nodiscard]] Refusal refusal_from_released_text(const std::string& text);
 
 /// Exists from an agent's start until it has deregistered its instances, so also while it has crashed or restarts.
 [[nodiscard]] inline std::filesystem::path in_use_marker(const std::filesystem::path& directory) { return directory / "in-use"; }

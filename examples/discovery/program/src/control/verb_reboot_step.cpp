@@ -1,3 +1,4 @@
+#include <absl/strings/numbers.h>
 #include <absl/strings/str_split.h>
 
 #include <cstdio>
@@ -25,11 +26,19 @@ constexpr std::chrono::minutes step_wait_timeout{2};
 constexpr std::chrono::seconds step_poll_timeout{4};
 /// Tells locksmithd to wait for a service, and not to count a failure.
 constexpr int exit_service_refuses = 75;
+/// Tells locksmithd that the wait is for another reboot, or that the machine is in an operator's maintenance.
+constexpr int exit_planned = 76;
 
 /// Without the program's name, because locksmithd shows the line after the step's.
 void print_step_line(const std::string& line) { std::fprintf(stderr, "%s\n", terminal::clean(line).c_str()); }
 
 std::string step_variable(const char* name) { return command_line::process_environment(name).value_or(""); }
+
+/// An older locksmithd would take exit_planned for a failure.
+bool daemon_knows_planned() {
+  int version = 0;
+  return absl::SimpleAtoi(step_variable("LOCKSMITH_STEP_VERSION"), &version) && version >= 2;
+}
 
 /// Repeats `attempt` until it succeeds. Prints each cause of the wait, because locksmithd shows the last line.
 template <class Attempt>
@@ -73,7 +82,7 @@ class RebootStep {
     if (!is_needed) return fail(is_needed.error());
     if (!*is_needed) return Refusal();
     const auto answer = retry_within(step_poll_timeout, [this] { return ask_services(gate_request); });
-    return answer ? *answer : Refusal(answer.error().context);
+    return answer ? *answer : Refusal(Objection{answer.error().context});
   }
 
   [[nodiscard]] Result<Refusal> drain(const std::string& reason, bool on_probation) const {
@@ -114,23 +123,25 @@ class RebootStep {
     return {};
   }
 
-  /// An error is a regression, and a refusal means that it is too early to tell.
-  [[nodiscard]] Result<Refusal> health() const {
+  /// An error counts as a regression.
+  [[nodiscard]] Result<HealthAnswer> health() const {
     const auto state = read_reboot_state(directory_);
     if (!state) return fail(state.error());
-    if (!state->expects_agent()) return Refusal();
+    if (!state->expects_agent()) {
+      // Only the maintenance is of interest, so an agent that hangs must not make the step time out.
+      return assess_health(*state, status(step_poll_timeout).value_or(std::nullopt).value_or(AgentStatus()));
+    }
     const auto current = status_after_restart();
-    if (!current) return Refusal(current.error().context);
+    if (!current) return HealthAnswer{current.error().context};
     const auto regressed = read_regressed(directory_);
     if (!regressed) return fail(regressed.error());
     // An agent that is retiring still responds, but has no instances.
     const bool has_retired = is_retired();
-    const HealthAnswer answer = *current && !has_retired ? assess_health(*state, **current, *regressed)
-                                                         : health_without_agent(*state, has_retired, *regressed);
+    HealthAnswer answer = *current && !has_retired ? assess_health(*state, **current, *regressed)
+                                                   : health_without_agent(*state, has_retired, *regressed);
     if (answer.regressed != *regressed)
       if (const auto written = write_regressed(directory_, answer.regressed); !written) print_step_line(written.error().context);
-    if (answer.is_certain) return fail(Errc::io_error, answer.problem.value_or(""));
-    return answer.problem;
+    return answer;
   }
 
   [[nodiscard]] Result<void> accept() const {
@@ -199,9 +210,14 @@ class RebootStep {
     return answer;
   }
 
-  [[nodiscard]] Result<Refusal> ask_services(const char* request) const {
-    const auto response = control_call(control_socket_path(directory_, "agent"), request, step_call_timeout);
-    if (response && *response) return (*response)->empty() ? Refusal() : *response;
+  [[nodiscard]] Result<Refusal> ask_services(std::string request) const {
+    const auto current = status();
+    const bool in_json = current && *current && (*current)->answers_in_json;
+    if (in_json) request += json_request_suffix;
+    const auto response = current ? control_call(control_socket_path(directory_, "agent"), request, step_call_timeout)
+                                  : Result<std::optional<std::string>>(fail(current.error()));
+    if (response && *response)
+      return in_json ? refusal_from_json(**response) : Result<Refusal>(refusal_from_released_text(**response));
     std::string cause = response ? agent_is_down : response.error().context;
     if (response && !is_unit_)
       cause = "the discovery agent is not running; start it, or remove " + in_use_marker(directory_).string();
@@ -210,8 +226,8 @@ class RebootStep {
   }
 
   /// Nothing if the agent does not run.
-  [[nodiscard]] Result<std::optional<AgentStatus>> status() const {
-    const auto response = control_call(control_socket_path(directory_, "agent"), status_request, step_call_timeout);
+  [[nodiscard]] Result<std::optional<AgentStatus>> status(std::chrono::milliseconds timeout = step_call_timeout) const {
+    const auto response = control_call(control_socket_path(directory_, "agent"), status_request, timeout);
     if (!response) return fail(response.error());
     if (!*response) return std::optional<AgentStatus>();
     auto parsed = agent_status_from(**response);
@@ -273,8 +289,21 @@ int finish_step(const Result<void>& done) {
 
 int finish_step(const Result<Refusal>& answer) {
   if (!answer) return finish_step(Result<void>(fail(answer.error())));
-  if (*answer) print_step_line(**answer);
-  return *answer ? exit_service_refuses : exit_ok;
+  if (!*answer) return exit_ok;
+  print_step_line((*answer)->text);
+  return (*answer)->is_planned && daemon_knows_planned() ? exit_planned : exit_service_refuses;
+}
+
+int finish_step(const Result<HealthAnswer>& answer) {
+  if (!answer) return finish_step(Result<void>(fail(answer.error())));
+  if (answer->problem) {
+    print_step_line(*answer->problem);
+    if (answer->is_certain) return exit_error;
+    return exit_service_refuses;
+  }
+  if (!answer->is_in_maintenance || !daemon_knows_planned()) return exit_ok;
+  print_step_line("this machine is in maintenance");
+  return exit_planned;
 }
 
 int run_forget_step(const RebootStep& step, const GlobalFlags& flags) {

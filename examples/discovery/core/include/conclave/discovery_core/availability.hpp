@@ -48,8 +48,16 @@ struct Census {
 /// The instances that are absent other than for a reboot, in the services that have a share as a minimum.
 [[nodiscard]] std::set<InstanceName> absent_from_shares(const Census& census);
 
+struct Objection {
+  std::string text;         ///< one line for the operator
+  bool is_planned = false;  ///< the services are short only because other machines are rebooting, so the wait ends by itself
+  bool operator==(const Objection&) const = default;
+};
+/// Why a service cannot spare the machine; nothing if all can.
+using Refusal = std::optional<Objection>;
+
 struct Assessment {
-  std::optional<std::string> refusal{};  ///< one line that names the service; nothing if the machine may drain
+  Refusal refusal{};
   /// A consent holds as long as these records do not change, and none of these machines claims a drain.
   std::vector<InstanceName> relied_records{};
   std::set<std::string> relied_machines{};

@@ -33,22 +33,22 @@ struct AgentStatus {
   std::chrono::milliseconds drain_time{};
   std::vector<InstanceStatus> instances{};
   std::map<std::string, std::string> invalid_files{};  ///< the error of each
-  std::set<InstanceName> drained{};  ///< those of RebootState::passing that `drain` or `maintenance` covers, with or without a file
+  /// The recorded or counted instances that `drain` or `maintenance` covers, with or without a file.
+  std::set<InstanceName> drained{};
+  std::set<InstanceName> counted{};  ///< the agent's latest counted_instances(); empty until it has counted
+  bool is_in_maintenance = false;    ///< the whole machine, by an operator
+  bool answers_in_json = true;       ///< to `gate` and `claim`, on request; false up to version 0.5.0
   bool operator==(const AgentStatus&) const = default;
-};
-
-struct PassingInstance {
-  std::string file;
-  InstanceName name;
-  bool operator==(const PassingInstance&) const = default;
 };
 
 /// What the step keeps on the machine's disk across the reboot.
 struct RebootState {
-  std::optional<std::string> reason{};     ///< set from `drain` until `undrain`, while the agent is to drain all instances
-  std::vector<PassingInstance> passing{};  ///< before the drain, with their other roles; outlasts `undrain`, for `health`
-  bool is_claiming = false;                ///< set while `drain` asks whether the services can spare the machine
-  bool had_agent = false;                  ///< the agent ran before the drain; outlasts `undrain` too
+  std::optional<std::string> reason{};  ///< set from `drain` until `undrain`, while the agent is to drain all instances
+  /// The instances whose servers worked before the drain; outlasts `undrain`. `health` requires only their number in each service.
+  /// They have ids because an operator's drain names an id, also after the instance's file is gone.
+  std::set<InstanceName> passing{};
+  bool is_claiming = false;  ///< set while `drain` asks whether the services can spare the machine
+  bool had_agent = false;    ///< the agent ran before the drain; outlasts `undrain` too
 
   [[nodiscard]] bool wants_claim() const { return is_claiming || reason; }
   [[nodiscard]] bool expects_agent() const { return had_agent || !passing.empty(); }
@@ -61,13 +61,19 @@ struct RebootState {
 /// The cluster has all instances as draining.
 [[nodiscard]] std::optional<std::string> awaited_for_drain(const AgentStatus& status);
 
+/// For each service, as many instances as the record has, whatever they are called now. Those that take traffic come first. If they
+/// are too few, the rest are those that counted last, so that the drain of an instance that never worked excuses no other.
+[[nodiscard]] std::set<InstanceName> counted_instances(const std::set<InstanceName>& record, const AgentStatus& status,
+                                                       const std::set<InstanceName>& regressed = {});
+
 /// The answer to `health`.
 struct HealthAnswer {
   std::optional<std::string> problem{};  ///< nothing if all that worked before the drain works
   bool is_certain = false;               ///< false if it is too early to tell whether the problem is a regression
   std::set<InstanceName> regressed{};    ///< seen to fail or to be missing, and not seen to work since; for the next call
+  bool is_in_maintenance = false;        ///< there is no problem, and an operator has the whole machine in maintenance
 };
-/// Each instance of the record must exist, and one role of its server must pass and be published. An operator's drain excuses an
+/// Each counted instance must exist, and one role of its server must pass and be published. An operator's drain excuses an
 /// instance unless it has `regressed` already: taking a broken instance out of service must not let the update spread.
 [[nodiscard]] HealthAnswer assess_health(const RebootState& state, const AgentStatus& status,
                                          std::set<InstanceName> regressed = {});
@@ -75,8 +81,8 @@ struct HealthAnswer {
 [[nodiscard]] HealthAnswer health_without_agent(const RebootState& state, bool is_retired, std::set<InstanceName> regressed = {});
 inline constexpr const char* agent_is_down = "the discovery agent is not running; see `systemctl status conclave-discovery-agent`";
 
-/// The instances of the record that no file describes any more.
-[[nodiscard]] std::set<InstanceName> missing_instances(const std::vector<PassingInstance>& record, const AgentStatus& status);
+/// The instances of AgentStatus::counted that no file describes any more.
+[[nodiscard]] std::set<InstanceName> missing_instances(const AgentStatus& status);
 
 /// Whether the instance, or another role of its server, is healthy.
 [[nodiscard]] bool server_is_healthy(const InstanceStatus& instance, const AgentStatus& status);
@@ -87,7 +93,7 @@ inline constexpr const char* agent_is_down = "the discovery agent is not running
 [[nodiscard]] std::optional<std::string> lost_by_reboot(const AgentStatus& status);
 
 /// Records what works. A repeated drain keeps the record of the first: a hook may have stopped the services since. A drain
-/// `on_probation` adds to the record, so that a second reboot cannot hide what the first broke.
+/// `on_probation` never lowers a count, so that a second reboot cannot hide what the first broke.
 [[nodiscard]] RebootState begin_drain(RebootState state, const AgentStatus& status, std::string reason, bool on_probation = false);
 /// Keeps only the record.
 [[nodiscard]] RebootState end_drain(RebootState state);

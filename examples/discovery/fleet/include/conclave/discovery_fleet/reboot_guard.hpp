@@ -22,9 +22,6 @@ struct LocalMachine {
   bool operator==(const LocalMachine&) const = default;
 };
 
-/// Why a service cannot spare the machine; nothing if all can.
-using Refusal = std::optional<std::string>;
-
 /// Keeps the reboots of one machine from taking a service below its minimum (decision 0308). In the background it keeps the
 /// machine's roster entries up to date, and removes a claim that is not wanted. Lives on the store's thread.
 class RebootGuard {
