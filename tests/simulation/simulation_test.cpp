@@ -146,6 +146,20 @@ TEST_CASE("the rollout world keeps its rules, and really meets the cases that th
   CHECK(report.undone_for_service >= 10);
 }
 
+TEST_CASE("a good update finishes in a noisy fleet without an operator", "[later]") {
+  rollout::Report report;
+  const Scenario counted = [&](World& world, const RunOptions& options) { rollout::run_counted(world, options, report, rollout::Fleet::noisy); };
+  for (std::uint64_t seed = 1; seed <= 6; ++seed) {
+    CAPTURE(seed);
+    REQUIRE(run_once(counted, seed, RunOptions{}).violation.value_or("") == "");
+  }
+  CHECK(report.failed_probes >= 50);
+  CHECK(report.deploys >= 6);
+  CHECK(report.retirements >= 1);
+  CHECK(report.closed_windows_between_attempts >= 1);
+  CHECK(report.noisy_seconds > report.quiet_seconds);
+}
+
 // It takes half a minute, so it runs only when it is named.
 TEST_CASE("in a simulated year each due time has a run or a true reason", "[.year]") {
   ScheduleReport report;

@@ -29,7 +29,7 @@ std::string DiscoveryProcess::endpoint_of(const Instance& instance) const {
 void DiscoveryProcess::read_files() {
   for (Instance& instance : machine_.instances) {
     const auto served = std::ranges::find(served_, &instance, &Served::instance);
-    if (machine_.suffers(instance, Defect::vanished_instance)) {
+    if (instance.is_removed || machine_.suffers(instance, Defect::vanished_instance)) {
       instance.passes = false;
       if (served == served_.end()) continue;
       if (served->registration)

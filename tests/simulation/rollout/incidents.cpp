@@ -163,10 +163,6 @@ void Incidents::apply_remedy(Machine& machine) {
   }
   // No fix arrives by a reboot if the machine is dead, or if its services cannot be shown to spare it.
   if (remedy_ == Remedy::repair || is_dead || state.is_gate_closed) return machine.repair();
-  // `accept` does not lift unhealthy_max, so the operator does what the freeze advises.
-  const std::string& advice = state.status.detail;
-  const bool blocks_itself = advice.ends_with(", or raise unhealthy_max") && advice.find(state.name) != std::string::npos;
-  if (has_ended_ && state.is_accepted && blocks_itself) return machine.repair();
   if (remedy_ != Remedy::reboot || !state.is_up || (state.is_drained() && state.drained_in_boot == state.boot)) return;
   note(shared_.world, "operator", "installs a fix on " + state.name + " and requests a reboot");
   state.pending = !has_ended_ && prng_.chance(1, 2) ? state.running : Update{};  // the fix may not help

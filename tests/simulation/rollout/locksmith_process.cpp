@@ -56,7 +56,8 @@ void LocksmithProcess::check_shutdown(bool, std::function<void(bool)> done) {
 }
 
 void LocksmithProcess::check_machine(std::function<void(locksmith::MachineChecks)> done) {
-  run(steps_.gate(), [done = std::move(done)](const Done& gate) { done({.service = gate.detail}); });
+  run(steps_.gate(),
+      [done = std::move(done)](const Done& gate) { done({.service = gate.detail, .service_awaits_reboot = gate.awaits_reboot}); });
 }
 
 /// The cluster runs elsewhere. The world `reboots` covers machines that run its members.
@@ -91,7 +92,7 @@ void LocksmithProcess::check_services(locksmith::fleet::ServiceCheck what, std::
 }
 
 void LocksmithProcess::warn_users(std::function<void(bool)> done) {
-  soon([this, done = std::move(done)] { done(prng_.chance(1, 30)); });
+  soon([this, done = std::move(done)] { done(!machine_.has_steady_timing && prng_.chance(1, 30)); });
 }
 
 void LocksmithProcess::reboot(std::function<void(locksmith::fleet::NoReboot)>) {
@@ -106,9 +107,13 @@ void LocksmithProcess::check_health(locksmith::fleet::HealthScope scope, std::fu
     locksmith::Checks checks{steps_.scheduler_health(), steps_.discovery_health()};
     if (scope == HealthScope::baseline || scope == HealthScope::commands)
       for (locksmith::Check& step : checks) step = {step.name, scope == HealthScope::baseline ? Outcome::passed : Outcome::skipped};
-    const bool fails = machine_.broken == Defect::failing_health_command;
-    checks.insert(checks.begin(),
-                  {"command probe", fails ? Outcome::failed : Outcome::passed, fails ? "'probe' exited with 1" : ""});
+    const bool is_lost = machine_.has_flaky_probe && prng_.chance(1, 100);
+    if (is_lost) ++steps_.report.failed_probes;
+    const bool fails = is_lost || machine_.broken == Defect::failing_health_command;
+    checks.insert(checks.begin(), {.name = machine_.health_command,
+                                   .outcome = fails ? Outcome::failed : Outcome::passed,
+                                   .detail = fails ? "'probe' exited with 1" : "",
+                                   .is_command = true});
     if (scope == HealthScope::all && std::ranges::count(checks, Outcome::passed, &locksmith::Check::outcome) == std::ssize(checks))
       machine_.has_passed_under_traffic = true;
     done(std::move(checks));

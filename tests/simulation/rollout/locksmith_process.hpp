@@ -38,7 +38,7 @@ class LocksmithProcess final : public locksmith::fleet::Host {
   void warn_users(std::function<void(bool)> done) override;
   void reboot(std::function<void(locksmith::fleet::NoReboot)> failed) override;
   void check_health(locksmith::fleet::HealthScope scope, std::function<void(locksmith::Checks)> done) override;
-  void notify(const locksmith::todo::Notify&) override {}
+  void notify(const locksmith::todo::Notify& notice) override { machine_.notices.push_back(notice); }
   [[nodiscard]] Result<locksmith::OffsetAt> zone(const std::string&) override { return locksmith::fixed_offset(0); }
   void show(const locksmith::fleet::Shown& shown) override;
   void give_up(const Error& why) override { throw Violation("locksmithd of " + machine_.name + " gives up: " + why.message()); }

@@ -120,7 +120,7 @@ void Machine::kill_everything() {
   state_.is_up = state_.is_shutting_down = false;
   state_.status = {};
   power_off_at_.reset();
-  start_at_ = shared_.world.now() + prng_.between(seconds(5), seconds(prng_.chance(1, 4) ? 90 : 25));
+  start_at_ = shared_.world.now() + prng_.between(seconds(5), seconds(!state_.has_steady_timing && prng_.chance(1, 4) ? 90 : 25));
 }
 
 void Machine::boot() {

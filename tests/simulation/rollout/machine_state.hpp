@@ -34,6 +34,8 @@ struct Instance {
   std::string role{};  ///< "primary" or "replica": its check passes only while the machine has this role
   Instant sick_until{};
   bool passes = false;  ///< its latest check
+  std::string file{};   ///< tells instances without a role apart
+  bool is_removed = false;
 };
 
 struct Update {
@@ -61,6 +63,9 @@ struct MachineState {
   bool is_in_maintenance = false;
   Instant services_stopped_until{};  ///< for the maintenance
   bool is_retired = false;
+  bool has_steady_timing = false;  ///< no slow boots and no users to warn, so that two rollouts can be compared
+  bool has_flaky_probe = false;    ///< its health command fails on 1 % of its runs
+  std::string health_command = "probe";
 
   // Its files.
   std::string journal{};
@@ -74,6 +79,7 @@ struct MachineState {
   bool scheduler_saw_drain = false;
 
   // Its history, for the oracle.
+  std::vector<locksmith::todo::Notify> notices{};
   std::uint64_t drained_in_boot = 0;
   Instant drain_began{};
   Instant drain_ended{};
@@ -102,10 +108,11 @@ struct MachineState {
   }
   [[nodiscard]] bool is_settled(Instant now) const { return now >= settled_at && !(broken && kills_a_program(*broken)); }
   [[nodiscard]] discovery::InstanceName name_of(const Instance& instance) const {
-    return {instance.service.name, instance.role.empty() ? name : name + ":" + instance.role};
+    const std::string suffix = instance.role + instance.file;
+    return {instance.service.name, suffix.empty() ? name : name + ":" + suffix};
   }
   [[nodiscard]] bool should_serve(const Instance& instance) const {
-    return instance.service.name != neglected_service && (instance.role.empty() || instance.role == role);
+    return !instance.is_removed && instance.service.name != neglected_service && (instance.role.empty() || instance.role == role);
   }
   [[nodiscard]] bool suffers(const Instance& instance, Defect defect) const {
     return broken == defect && &instance == &instances.front();

@@ -7,7 +7,8 @@ namespace {
 /// Something worked before the drain and is visibly broken now, and no operator has excused it.
 bool has_regressed(const MachineState& machine) {
   if (!machine.broken || !machine.worked_before.contains(*machine.broken)) return false;
-  if (machine.is_in_maintenance && concerns_discovery(*machine.broken)) return false;
+  if (machine.is_in_maintenance && (concerns_discovery(*machine.broken) || machine.broken == Defect::failing_health_command))
+    return false;
   return machine.broken != Defect::failing_instance || !machine.instances.front().passes;
 }
 
@@ -48,7 +49,8 @@ void RegressionOracle::watch_regression(const MachineState& machine, Observed& o
   // What the daemon has not seen pass may be slow to start, and then only the slot holds the others back.
   const bool is_in_hold = machine.status.stage == locksmith::Stage::verifying && machine.has_passed_under_traffic;
   const bool can_report = (machine.is_at_rest() || is_in_hold) && machine.is_settled(world_.now());
-  if (observed.regressed_in_service.update(is_regressed && can_report) > detection_max + reaction_max + staleness_max)
+  if (observed.regressed_in_service.update(is_regressed && can_report) >
+      detection_max + hold_under_traffic + reaction_max + staleness_max)
     observed.has_reported = true;
   if (!is_regressed) observed.has_reported = false;
 }

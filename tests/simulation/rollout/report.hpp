@@ -31,6 +31,11 @@ struct Report {
   std::uint64_t maintenances_after_reboot = 0;
   std::uint64_t retirements = 0;
   std::uint64_t drain_timeouts = 0;
+  std::uint64_t failed_probes = 0;
+  std::uint64_t deploys = 0;
+  std::uint64_t closed_windows_between_attempts = 0;
+  std::uint64_t quiet_seconds = 0;  ///< that the two rollouts of noisy fleets took
+  std::uint64_t noisy_seconds = 0;
 
   std::uint64_t waits_for_job = 0;
   std::uint64_t placements_with_choice = 0;  ///< between machines that needed a reboot and machines that did not

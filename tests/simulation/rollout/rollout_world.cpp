@@ -2,6 +2,7 @@
 
 #include "engine/engine_cluster.hpp"
 #include "rollout/incidents.hpp"
+#include "rollout/noisy_fleet.hpp"
 
 namespace conclave::sim::rollout {
 
@@ -107,7 +108,7 @@ void run_fleet(EngineWorld& shared, Nemesis& nemesis, Duration duration, Report&
 
 }  // namespace
 
-void run_counted(World& world, const RunOptions& options, Report& report) {
+void run_counted(World& world, const RunOptions& options, Report& report, Fleet fleet) {
   Prng prng = world.stream(1);
   const Swarm swarm = draw_cluster(prng, options);
   Network network(world, swarm.network);
@@ -119,12 +120,13 @@ void run_counted(World& world, const RunOptions& options, Report& report) {
   });
   Nemesis nemesis(world, network, cluster, swarm);
   cluster.start();
+  if (fleet == Fleet::noisy) return run_noisy_fleet(cluster.shared(), report);
   run_fleet(cluster.shared(), nemesis, options.duration * duration_factor, report);
 }
 
 void run_world(World& world, const RunOptions& options) {
   Report report;
-  run_counted(world, options, report);
+  run_counted(world, options, report, world.stream(8996).chance(1, 8) ? Fleet::noisy : Fleet::faulty);
 }
 
 }  // namespace conclave::sim::rollout

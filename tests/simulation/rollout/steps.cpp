@@ -140,7 +140,9 @@ locksmith::Check Steps::discovery_health() {
                                              ? health_without_agent(machine.discovery_file, false, machine.regressed_instances)
                                              : assess_health(machine.discovery_file, agent_status(), machine.regressed_instances);
   machine.regressed_instances = answer.regressed;
-  return step_result("step 20-discovery", answer.problem.value_or(""), answer.is_certain);
+  locksmith::Check check = step_result("step 20-discovery", answer.problem.value_or(""), answer.is_certain);
+  check.in_maintenance = answer.is_in_maintenance;
+  return check;
 }
 
 locksmith::Check Steps::scheduler_health() const {
@@ -159,7 +161,7 @@ Command Steps::ask(DiscoveryProcess::Question question, std::optional<Duration> 
     if (answer && !answer->has_value()) return std::nullopt;
     if (answer && (*answer)->has_value()) {
       const discovery::Refusal& refusal = (*answer)->value();
-      return refusal ? Done{false, refusal->text, true} : Done{};
+      return refusal ? Done{false, refusal->text, true, false, refusal->is_planned} : Done{};
     }
     if (timeout && world.now() - *began >= *timeout)
       return Done{false, "cannot tell whether the services can spare this machine", true};
