@@ -136,11 +136,17 @@ Result<void> check_definition(const std::string& name, const Spec& job) {
   return job.on_failure.empty() ? Result<void>() : check_startable("on_failure", job.on_failure, "");
 }
 
-Result<ScheduleDefinition> parse_schedule(const Json& json, const std::string& where, const std::string& zone, const ZoneOf& zones) {
+Result<ScheduleDefinition> parse_schedule(Json json, const std::string& where, const std::string& zone, const ZoneOf& zones) {
+  for (const char* const field : {"command", "on_failure"}) {
+    const auto value = json.find(field);
+    if (value == json.end() || value->is_array()) continue;
+    if (!value->is_string()) return fail(Errc::invalid_argument, where + field + ": must be a string or a list of words");
+    const auto line = value->get<std::string>();
+    if (line.find_first_not_of(" \t\r\n") == std::string::npos)
+      return fail(Errc::invalid_argument, where + field + ": must not be empty");
+    *value = shell_command(line);
+  }
   Fields fields(json, where);
-  for (const char* const field : {"command", "on_failure"})
-    if (const Json* const line = fields.find(field); line != nullptr && line->is_string())
-      fields.wrong(field, R"(must be a list of words; for a line of shell, write ["sh", "-c", )" + lenient::text_of(*line) + "]");
   ScheduleRecord record;
   record.job = read_spec(fields);
   record.time_zone = zone;

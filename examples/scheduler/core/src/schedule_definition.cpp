@@ -1,6 +1,6 @@
 #include "conclave/scheduler_core/schedule_definition.hpp"
 
-#include <absl/strings/str_join.h>
+#include <absl/strings/ascii.h>
 
 #include <algorithm>
 
@@ -16,14 +16,6 @@ constexpr std::string_view shell_only_words[] = {"!",    ".",      ":",      "[[
                                                  "eval", "exec",   "export", "for",   "if",    "set",   "source",
                                                  "trap", "ulimit", "umask",  "unset", "until", "while", "{"};
 
-/// A line that was split into words would pass its operators to the first program, which often ignores them and succeeds.
-/// `|` and `;` are ordinary arguments of cut and find. ssh passes its words to a shell, and env is the documented way to insist.
-bool has_shell_operator(const std::vector<std::string>& command) {
-  const std::string_view name = std::string_view(command.front()).substr(command.front().rfind('/') + 1);
-  if (name == "ssh" || name == "env") return false;
-  return std::ranges::any_of(command, [](const std::string& word) { return word == "&&" || word == "||" || word == "2>&1"; });
-}
-
 bool needs_shell(const std::vector<std::string>& command) {
   const std::string& program = command.front();
   if (std::ranges::count(shell_only_words, program) != 0 || program.starts_with('~')) return true;
@@ -31,6 +23,12 @@ bool needs_shell(const std::vector<std::string>& command) {
   // A user who has separated the arguments from a path means the path as it is, spaces included.
   if (command.size() > 1 && (program.starts_with('/') || program.starts_with("./"))) return false;
   return program.find_first_of(" \t\r\n|&;<>()$`\\\"'*?") != std::string::npos;
+}
+
+/// Released versions of `schedule add` take such an argument for the path of a program, as in "/opt/my tools/report".
+bool may_be_one_path(const std::string& argument) {
+  return (argument.starts_with('/') || argument.starts_with("./")) && argument.find(" -") == std::string::npos &&
+         argument.find(" /") == std::string::npos && argument.find_first_of("|&;<>$`") == std::string::npos;
 }
 
 /// With the field names of a file of schedules.
@@ -58,21 +56,24 @@ Result<void> check_startable(const std::string& field, const std::vector<std::st
   CONCLAVE_ASSERT(!command.empty());
   const std::string& program = command.front();
   const std::string subject = field + ": '" + program + "' ";
-  if (needs_shell(command) || has_shell_operator(command))
-    return fail(Errc::invalid_argument, subject + "needs a shell, and a job has none unless it names one; use these three words: " +
-                                            shell_text({"sh", "-c", absl::StrJoin(command, " ")}));
+  if (needs_shell(command))
+    return fail(Errc::invalid_argument, subject + "is not a program; to run a line of shell, give the whole command as one string");
   if (directory.empty() && !program.starts_with('/') && program.find('/') != std::string::npos)
     return fail(Errc::invalid_argument,
                 subject + "is a relative path, but would start in a new, empty directory; use an absolute path");
   return {};
 }
 
-bool may_start_anyway(const std::vector<std::string>& command) {
-  const std::string& program = command.front();
-  if (!needs_shell(command)) return has_shell_operator(command);
-  const bool has_argument = program.find(" -") != std::string::npos || program.find(" /") != std::string::npos;
-  return (program.starts_with('/') || program.starts_with("./")) && !has_argument &&
-         program.find_first_of("|&;<>$`") == std::string::npos;
+std::vector<std::string> shell_command(const std::string& line) { return {"/bin/sh", "-c", line}; }
+
+std::vector<std::string> command_of_argument(const std::string& argument) {
+  // A blank line would succeed without doing anything, so it is left for check_startable() to refuse.
+  if (!needs_shell({argument}) || absl::StripAsciiWhitespace(argument).empty()) return {argument};
+  if (!may_be_one_path(argument)) return shell_command(argument);
+  // Only the agent's file system can tell "/opt/my report" from "/opt/backup full".
+  std::vector<std::string> command = shell_command(R"(test -f "$0" && exec "$0"; eval "$0")");
+  command.push_back(argument);
+  return command;
 }
 
 std::vector<std::string> definition_changes(const ScheduleRecord& stored, const ScheduleRecord& wanted) {

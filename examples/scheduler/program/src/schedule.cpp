@@ -72,18 +72,15 @@ Result<ScheduleRecord> record_of(const ScheduleFlags& flags) {
   auto submission = parse_submission(job->dump(-1, ' ', false, json::error_handler_t::replace));
   if (!submission) return fail(submission.error());
   record.job = std::move(submission->specs.front());
-  const std::vector<std::string>& command = record.job.command;
-  const auto startable = check_startable("command", command, record.job.directory);
-  // Only the file system can tell a path that contains a space from a program with an argument.
-  const auto is_file = [&](const std::string& program) {
-    const std::filesystem::path path = std::filesystem::path(record.job.directory) / program;
+  std::vector<std::string>& command = record.job.command;
+  if (command.size() == 1) {
+    // The path of a program is no line of shell, whatever characters it has.
+    const std::filesystem::path path = std::filesystem::path(record.job.directory) / command.front();
     std::error_code failed;
-    return path.is_absolute() && std::filesystem::is_regular_file(path, failed);
-  };
-  if (startable || (command.size() == 1 && is_file(command.front()))) return record;
-  if (!may_start_anyway(command) || (command.size() == 1 && is_file(command.front().substr(0, command.front().find(' ')))))
-    return fail(startable.error());
-  print_notice("warning: the command is stored as it is, but looks like a line of shell; if it is one, put it after `sh -c`");
+    if (path.is_absolute() && std::filesystem::is_regular_file(path, failed)) return record;
+    command = command_of_argument(command.front());
+  }
+  if (const auto good = check_startable("command", command, record.job.directory); !good) return fail(good.error());
   return record;
 }
 
@@ -262,6 +259,7 @@ void add_schedule(CLI::App& app, Verb& verb) {
       ->capture_default_str();
   adds->add_flag("--replace", flags->replace, "Change an existing schedule of this name; its pause and its history stay");
   flags->job.add_to(*adds);
+  adds->get_option("command")->description("A line of shell as one argument, or a program and its arguments, after --");
   for (const char* const flag : {"--id", "--idempotency-key"}) adds->get_option(flag)->group("");  // record_of() rejects them
   adds->callback(with_session([flags](const Session& session, const GlobalFlags&) { return add(session, *flags); }));
 

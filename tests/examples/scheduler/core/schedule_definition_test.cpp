@@ -5,7 +5,7 @@
 
 namespace conclave::scheduler {
 
-TEST_CASE("a crontab's command that an agent cannot start is refused") {
+TEST_CASE("a list of words must begin with a program") {
   using Commands = std::vector<std::vector<std::string>>;
   for (const char* const line : {"cd /tmp && echo hi", "/opt/backup --full", "date>/tmp/x", "~/bin/x", "$HOME/x", "./x", "bin/x"})
     CHECK_FALSE(check_startable("command", {line}, "").has_value());
@@ -14,6 +14,26 @@ TEST_CASE("a crontab's command that an agent cannot start is refused") {
   for (const auto& command :
        Commands{{"sh", "-c", "cd / && ls"}, {"/my app/x", "-v"}, {"/v=1/x"}, {"./x"}, {"[", "a", "]"}, {"g++"}})
     CHECK(check_startable("command", command, "/srv").has_value());
+}
+
+TEST_CASE("in a file, a string runs in a shell and a list does not") {
+  using Words = std::vector<std::string>;
+  const auto parse = [](const std::string& fields) {
+    return parse_schedules(R"({"id": "n", "cron": "@daily", "time_zone": "UTC", )" + fields + "}", test::Site::all_zones);
+  };
+  const Spec job = parse(R"("command": "dump > f", "on_failure": "alarm")").value().at(0).record.job;
+  CHECK(job.command == Words{"/bin/sh", "-c", "dump > f"});
+  CHECK(job.on_failure == Words{"/bin/sh", "-c", "alarm"});
+  CHECK(parse(R"("command": ["grep", "&&", "*"])").value().at(0).record.job.command == Words{"grep", "&&", "*"});
+  for (const char* const value : {R"("")", R"(" \n")", R"("a\u0000b")", "7", "null", "[]"})
+    CHECK_FALSE(parse(std::string(R"("command": )") + value).has_value());
+}
+
+TEST_CASE("one argument runs in a shell unless it is only a program") {
+  for (const char* const line : {"cd /tmp && ls", "/opt/backup --full", "date>/tmp/x", "~/bin/x", "rm *.tmp", "A=1 x"})
+    CHECK(command_of_argument(line) == shell_command(line));
+  for (const char* const word : {"true", "g++", "/opt/report", "/v=1/x[1]", "./x"})
+    CHECK(command_of_argument(word) == std::vector<std::string>{word});
 }
 
 TEST_CASE("a stored schedule equals its definition, whatever has happened to it since") {

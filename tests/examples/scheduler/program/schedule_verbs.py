@@ -18,7 +18,7 @@ FILE = f"""time_zone = "UTC"
 [[jobs]]
 id = "first"
 cron = "{FAR}"
-command = ["sh", "-c", "cd /tmp && echo hé"]
+command = "cd /tmp && echo hé"
 
 [[jobs]]
 id = "second"
@@ -199,16 +199,23 @@ def an_unused_name_gets_a_hint(site):
         assert site.verb(*words).stderr == ""
 
 
-def a_crontabs_command_is_refused_with_one_that_runs(site):
-    assert "sh -c 'cd /tmp && echo hi'" in site.add("line", "--", "cd /tmp && echo hi", code=2).stderr
-    for line in "/bin/echo hi", "/opt/backup --full":
-        site.add("line", "--", line, code=2)
-    for number, command in enumerate((["grep", "-F", "&&", "f"], ["/bin/true", "&&", "false"], ["/only on the agents/report"])):
-        assert "looks like a line of shell" in site.add(f"doubt{number}", "--", *command).stderr
-    spaced = pathlib.Path(site.directory, "my report")
-    spaced.symlink_to("/bin/sh")
-    site.add("line", "--", spaced)
-    site.await_phase(site.run("line"), "succeeded")
+def one_string_runs_in_a_shell(site):
+    def output():
+        return site.verb("logs", "-f", site.run("line")).stdout
+
+    for command, printed in ((["echo hi >a.tmp && cat *.tmp"], "hi\n"), (["/bin/echo 'a  b' c"], "a  b c\n"), (["echo", "&&", "$HOME"], "&& $HOME\n")):
+        assert site.add("line", "--replace", "--", *command).stderr == ""
+        assert output() == printed, command
+    for command in (["cd", "/tmp"], ["./report"], [" "]):
+        site.add("line", "--replace", "--", *command, code=2)
+    # The program is missing where the schedule is added, as if only the agents had it.
+    spaced = pathlib.Path(site.directory, "Bob's report (new)")
+    site.add("line", "--replace", "--", spaced)
+    spaced.write_text("#!/bin/sh\necho report\n")
+    spaced.chmod(0o755)
+    assert output() == "report\n"
+    site.add("line", "--replace", "--", spaced)
+    assert site.show("line")["job"]["command"] == [str(spaced)]
     assert "runs as the user of its agent" in site.verb("submit", "--user", "nobody", "--", "true").stderr
     assert site.verb("submit", "--", "true", "--user", "nobody").stderr == ""
 
@@ -218,8 +225,8 @@ def a_bad_file_changes_nothing_and_names_its_line(site):
     for text, error in ((FILE.replace("@yearly", "61 * * * *"), "line 9: jobs[1].cron: "),
                         (FILE.replace('cron = "@yearly"', ""), "line 7: jobs[1].cron: is required"),
                         (FILE.replace("second", "first"), "line 8: jobs[1].id: "),
-                        (FILE.replace('"true"', '"cd / && ls"'), "line 10: jobs[1].command: 'cd / && ls' needs a shell"),
-                        (FILE.replace('"true"', '"/bin/true", "&&", "false"'), "line 10: jobs[1].command: '/bin/true' needs a shell"),
+                        (FILE.replace('"true"', '"cd / && ls"'), "line 10: jobs[1].command: 'cd / && ls' is not a program"),
+                        (FILE.replace('["true"]', '""'), "line 10: jobs[1].command: must not be empty"),
                         (FILE.replace("UTC", "localtime"), "line 1: time_zone: "),
                         (FILE.replace("time_zone", "#"), "line 2: jobs[0].time_zone: is required"),
                         (FILE + 'after = ["absent"]', "line 11: jobs[1].after: job 'absent' not found"),
@@ -265,7 +272,7 @@ def main():
         hooks_of_a_long_name_are_numbered(site)
         options_inside_a_command_are_noticed(site)
         an_unused_name_gets_a_hint(site)
-        a_crontabs_command_is_refused_with_one_that_runs(site)
+        one_string_runs_in_a_shell(site)
         a_bad_file_changes_nothing_and_names_its_line(site)
         a_file_is_previewed_and_applied_repeatably(site)
 

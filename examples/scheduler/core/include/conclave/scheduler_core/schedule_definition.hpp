@@ -16,17 +16,21 @@ struct ScheduleDefinition {
 };
 
 /// Reads a submission whose jobs also have `cron`, `time_zone`, `overlap` and `catch_up`; `id` names the schedule. A `time_zone`
-/// beside `jobs` is their default. Errors name the field, as those of parse_submission() do.
+/// beside `jobs` is their default. A `command` or `on_failure` that is a string becomes a shell_command().
+/// Errors name the field, as those of parse_submission() do.
 [[nodiscard]] Result<std::vector<ScheduleDefinition>> parse_schedules(std::string_view json, const ZoneOf& zones);
 
 [[nodiscard]] Result<void> check_schedule_name(const std::string& field, const std::string& name);
 
-/// Refuses a command that cron would run but an agent cannot start: one that needs a shell, or a path that is relative to the run's
-/// empty directory. Otherwise the user would find out only at the first due time. `command` is not empty.
+/// The words that run a line of shell. Only words are stored, so agents and schedulers of every version can run them.
+[[nodiscard]] std::vector<std::string> shell_command(const std::string& line);
+/// The words that run a command which `schedule add` got as one argument. A program's name or path still starts that program.
+[[nodiscard]] std::vector<std::string> command_of_argument(const std::string& argument);
+
+/// Refuses a command whose first word is not a program: shell syntax, or a path that is relative to the run's empty directory.
+/// Otherwise the user would find out only at the first due time. `command` is not empty.
 [[nodiscard]] Result<void> check_startable(const std::string& field, const std::vector<std::string>& command,
                                            const std::string& directory);
-/// Whether check_startable() only guesses: `&&` may be an argument, and a space may be part of a path on the agents.
-[[nodiscard]] bool may_start_anyway(const std::vector<std::string>& command);
 
 /// One line for each field of the definition that differs, such as `priority: 50 -> 80`.
 [[nodiscard]] std::vector<std::string> definition_changes(const ScheduleRecord& stored, const ScheduleRecord& wanted);
