@@ -6,6 +6,7 @@
 #include <fstream>
 
 #include "conclave/command_line/output.hpp"
+#include "conclave/scheduler_core/schedule_summary.hpp"
 #include "outcome.hpp"
 #include "verbs.hpp"
 
@@ -23,11 +24,31 @@ struct LogFlags {
   std::uint64_t attempt = 0;
 };
 
-int logs(const GlobalFlags& global, const LogFlags& flags) {
+/// The job of this name, or else the last run of the schedule of this name.
+Result<std::string> job_or_last_run(const Session& session, const std::string& name) {
+  const auto shown =
+      session.wait_for<Board::Shown>([&](Call call) { return session.board().show(name, std::move(call)); }, piece_patience);
+  if (shown) return name;
+  if (shown.error().code != Errc::key_not_found) return fail(shown.error());
+  const auto picture =
+      session.wait_for<Picture>([&](Call call) { return session.board().look_at_schedule(name, {}, std::move(call)); });
+  if (!picture) return fail(picture.error());
+  if (!picture->schedules.contains(name)) return fail(shown.error());
+  const ScheduleSummary summary = summarize(*picture, name, zone_of, session.base().hub->store().wall_millis());
+  if (summary.runs.empty()) return fail(Errc::key_not_found, "schedule '" + name + "' has not run yet");
+  const ScheduleRun& last = summary.runs.front();
+  print_notice("the last run of schedule '" + name + "' is " + last.job + " (" + std::string(name_of(last.result)) + ")");
+  return last.job;
+}
+
+int logs(const GlobalFlags& global, LogFlags flags) {
   if (flags.follow && flags.attempt != 0)
     return report({Errc::invalid_argument, "--attempt: only the latest attempt can be followed"});
   auto session = Session::open(global, "logs");
   if (!session) return report(session.error());
+  const auto job = job_or_last_run(*session, flags.job);
+  if (!job) return report(job.error());
+  flags.job = *job;
   const auto notifier = std::make_shared<Notifier>();
   const auto ring = [notifier](const WatchNotice&) { notifier->notify(); };
   WatchOptions of_runs, of_job;
@@ -110,7 +131,7 @@ void add_logs(CLI::App& app, Verb& verb) {
   constexpr const char* attempt_help = "Attempt number (default: the latest)";
   auto* const command = app.add_subcommand("logs", "Print the output of a job")->group("Jobs");
   command->footer("Examples:\n  conclave-scheduler logs -f report\n  conclave-scheduler logs --attempt 1 sweep.5");
-  command->add_option("job", flags->job, "Job name")->required();
+  command->add_option("job", flags->job, "Job name, or the name of a schedule for its last run")->required();
   command->add_flag("-f,--follow", flags->follow, "Stream the output until the job finishes, then exit with the job's exit code");
   command->add_option("--attempt", flags->attempt, attempt_help)->option_text("N");
   command->callback([flags, &verb] { verb = [flags](const GlobalFlags& global) { return logs(global, *flags); }; });

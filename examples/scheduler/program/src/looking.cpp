@@ -10,6 +10,7 @@
 #include "conclave/command_line/output.hpp"
 #include "conclave/command_line/text.hpp"
 #include "conclave/scheduler_core/agents.hpp"
+#include "conclave/scheduler_core/schedule_runs.hpp"
 #include "job_text.hpp"
 #include "verbs.hpp"
 
@@ -38,13 +39,16 @@ void print_if_no_scheduler(const Picture& picture) {
 
 struct ListFlags {
   std::string phase;
-  std::string job;  ///< an array, whose elements are wanted, or one job
+  std::string job;  ///< one job, an array, or else a schedule
   bool text = false;
 };
 
-bool is_wanted(const ListFlags& flags, const std::string& name, const Job& job) {
+bool is_wanted(const Picture& picture, const ListFlags& flags, const std::string& name, const Job& job) {
   if (!flags.phase.empty() && name_of(job.record.phase) != flags.phase) return false;
-  return flags.job.empty() || name == flags.job || spec_of(name) == flags.job;
+  if (flags.job.empty() || name == flags.job || spec_of(name) == flags.job) return true;
+  if (picture.specs.contains(flags.job)) return false;
+  const Spec* const spec = picture.spec_of(name);
+  return spec != nullptr && (schedule_of(*spec) == flags.job || schedule_of_hook(*spec) == flags.job);
 }
 
 int list(const Session& session, bool as_json, const ListFlags& flags) {
@@ -54,7 +58,7 @@ int list(const Session& session, bool as_json, const ListFlags& flags) {
     return report(Error{Errc::invalid_argument, "--phase: unknown phase '" + flags.phase + "'"});
   std::vector<std::pair<std::string, const Job*>> jobs;
   for (const auto& [name, job] : picture->jobs)
-    if (is_wanted(flags, name, job)) jobs.emplace_back(name, &job);
+    if (is_wanted(*picture, flags, name, job)) jobs.emplace_back(name, &job);
   std::sort(jobs.begin(), jobs.end(), [](const auto& a, const auto& b) {
     const std::size_t length_a = a.first.size();
     const std::size_t length_b = b.first.size();
@@ -75,7 +79,8 @@ int list(const Session& session, bool as_json, const ListFlags& flags) {
   }
   print_freeze(*picture);
   if (flags.text || isatty(STDOUT_FILENO) == 1) {
-    command_line::write_output(table_of(*picture, waiting, jobs, !flags.job.empty(), session.base().hub->store().wall_millis()));
+    const bool opens_arrays = picture->spec_of(flags.job) != nullptr;
+    command_line::write_output(table_of(*picture, waiting, jobs, opens_arrays, session.base().hub->store().wall_millis()));
     return exit_ok;
   }
   // The form that scripts read: a line for each job, and nothing that ends a line within it.
@@ -203,7 +208,7 @@ void add_looking(CLI::App& app, Verb& verb) {
   constexpr const char* text_help = "Use the terminal format even if the output is a pipe or a file";
   auto* const list_command = add("list", "List jobs, oldest first; on a terminal, an array is one line",
                                  [flags](const Session& s, bool as_json) { return list(s, as_json, flags->list); });
-  list_command->add_option("job", flags->list.job, "List only this job, or the elements of this array");
+  list_command->add_option("job", flags->list.job, "List only this job, the elements of this array, or the jobs of this schedule");
   list_command->footer("Examples:\n  conclave-scheduler list --phase pending\n  conclave-scheduler list sweep");
   list_command->add_option("--phase", flags->list.phase, "List only jobs in this phase: pending, assigned, accepted, running, succeeded, failed, lost, dead or cancelled")
       ->type_name("PHASE");

@@ -141,6 +141,24 @@ def a_failed_run_outlasts_other_jobs(site):
     assert job + " (by hand) failed" in site.verb("schedule", "show", "tape").stdout
 
 
+def logs_and_list_take_a_schedules_name(site):
+    def listed(*words):
+        return [job["job"] for job in json.loads(site.verb("--json", "list", *words).stdout)["jobs"]]
+
+    assert "job 'sync' not found" in site.verb("logs", "sync", code=3).stderr
+    site.add("sync", "--", "echo old")
+    assert "schedule 'sync' has not run yet" in site.verb("logs", "sync", code=3).stderr
+    first = site.run("sync")
+    site.await_phase(first, "succeeded")
+    site.add("sync", "--replace", "--attempts", "1", "--", "echo new; exit 7")
+    last = site.run("sync")
+    ran = site.verb("logs", "-f", "sync", code=7)
+    assert ran.stdout == "new\n" and last in ran.stderr, ran
+    assert listed("sync") == [first, last] and listed("sync", "--phase", "dead") == [last]
+    site.verb("submit", "--id", "sync", "--wait", "--", "echo", "job")
+    assert site.verb("logs", "sync").stdout == "job\n" and listed("sync") == ["sync"]
+
+
 def an_unknown_zone_is_reported(site):
     site.add("far", "--", "true", zone="Asia/Tokyo")
     site.await_log("does not know the time zone Asia/Tokyo")
@@ -266,6 +284,7 @@ def main():
         site.start_services()
         a_pause_holds_until_resume(site, one_of_many_racing_runs_starts(site))
         a_failed_run_outlasts_other_jobs(site)
+        logs_and_list_take_a_schedules_name(site)
         an_unknown_zone_is_reported(site)
         a_run_without_an_agent_fails(site)
         dependencies_are_read_with_their_schedule(site)
