@@ -26,6 +26,7 @@ function statusOf(one, history) {
   const endOf = ({ run, atMs }) => run?.ended_ms ?? atMs;
   const [last] = history.filter(({ result }) => !["pending", "running", "paused"].includes(result)).sort((a, b) => endOf(b) - endOf(a));
   if (last?.result === "failed" || last?.result === "not_started") return { kind: "trouble", look: last.look, label: `last run ${last.label}`, last };
+  if (one.why_missed) return { kind: "trouble", look: "trouble", label: "runs are late" };
   const unfinished = history.find(({ result }) => result === "running") ?? history.find(({ result }) => result === "pending");
   if (unfinished) return { kind: "ok", look: unfinished.look, label: unfinished.label };
   return last ? { kind: "ok", look: last.look, label: `last run ${last.label}` } : { kind: "ok", look: "idle", label: "no runs yet" };
@@ -115,7 +116,7 @@ function updateRow(row, one) {
   at(".command").title = visible(one.command);
   say(at(".command"), visible(one.command));
   showMarks(at(".marks"), one.history, one.time_zone);
-  say(at(".problem"), visible(status.kind === "trouble" ? one.why ?? one.overrun ?? status.last.reason : ""));
+  say(at(".problem"), visible(status.kind === "trouble" ? one.why ?? one.why_missed ?? one.overrun ?? status.last.reason : ""));
   say(at(".outlook"), visible(outlookOf(one)));
   at(".run").hidden = one.paused === true;
   at(".pause").hidden = one.paused === true;

@@ -71,6 +71,36 @@ std::pair<Blocker, std::string> blocker_of(const Picture& picture, const Schedul
   return {Blocker::none, {}};
 }
 
+/// The note of the latest missed time, unless a pause caused it or the schedule has made progress since.
+const ScheduleRecord::Note* current_miss(const ScheduleSummary& summary) {
+  if (summary.record.notes.empty()) return nullptr;
+  const ScheduleRecord::Note& note = summary.record.notes.back();
+  const auto is_later = [&](const ScheduleRun& run) { return std::max({run.due_ms, run.started_ms, run.ended_ms}) > note.last_ms; };
+  return note.cause == MissCause::paused || note.count == 0 || std::ranges::any_of(summary.runs, is_later) ? nullptr : &note;
+}
+
+/// Looks at no unrelated job, because the picture of one schedule has none.
+std::string why_not_started(const Picture& picture, const Spec& run) {
+  if (const Readiness after = readiness(picture, run); after.ready != Ready::yes) return after.reason;
+  if (std::string why = awaited_reboot(picture, run); !why.empty()) return why;
+  if (std::string why = why_no_agent(picture, run); !why.empty()) return why;
+  return "waiting for a free agent";
+}
+
+std::string why_runs_are_missed(const Picture& picture, const ScheduleSummary& summary, const ScheduleRuns& runs) {
+  const ScheduleRecord::Note* const miss = current_miss(summary);
+  // A run that waits becomes a problem when the next is due, which --overlap then skips, queues or puts in its place.
+  const bool is_behind = miss != nullptr || summary.overdue != 0 || overruns_of(summary.history) != 0;
+  if (is_behind && !runs.unfinished.empty()) {
+    const StoredRun& first = runs.unfinished.front();
+    const auto was_assigned = [](const auto& job) { return job.second.record.epoch != 0; };
+    const JobsView jobs = picture.jobs_of(*first.spec);
+    if (std::none_of(jobs.begin(), jobs.end(), was_assigned))
+      return first.spec->id + " has not started: " + why_not_started(picture, *first.spec);
+  }
+  return miss == nullptr ? "" : miss->what;
+}
+
 }  // namespace
 
 std::string_view name_of(Blocker blocker) {
@@ -114,6 +144,7 @@ ScheduleSummary summarize(const Picture& picture, const std::string& name, const
   summary.overdue = state.record.waiting.size();
   summary.record.notes = std::move(state.record.notes);
   summary.history = std::move(state.history);
+  if (summary.blocker == Blocker::none) summary.why_missed = why_runs_are_missed(picture, summary, runs);
   return summary;
 }
 
@@ -129,6 +160,7 @@ std::string to_json(const ScheduleSummary& summary) {
   for (const MissCause cause : miss_causes) json["missed"][std::string(name_of(cause))] = summary.history.missed_for(cause);
   if (summary.history.last_success_ms != 0) json["last_success_ms"] = summary.history.last_success_ms;
   if (std::string text = overruns_text(summary.history); !text.empty()) json["overrun"] = std::move(text);
+  if (!summary.why_missed.empty()) json["why_missed"] = summary.why_missed;
   if (summary.blocker != Blocker::none) {
     json["blocker"] = name_of(summary.blocker);
     json["why"] = summary.why;

@@ -53,6 +53,13 @@ std::string missed_text(const ScheduleSummary& summary) {
   return absl::StrJoin(parts, ", ");
 }
 
+/// What is wrong apart from a blocker; empty if nothing is.
+std::string problem_text(const ScheduleSummary& summary) {
+  std::string text = overruns_text(summary.history);
+  if (!text.empty() && !summary.why_missed.empty()) text += "; ";
+  return text + terminal::clean(summary.why_missed);
+}
+
 std::string next_cell(const ScheduleSummary& summary) {
   if (!summary.next.empty()) return local_text(summary.next.front(), summary.record.time_zone);
   if (summary.blocker == Blocker::none) return "unknown";
@@ -113,7 +120,7 @@ std::string schedules_table(const std::vector<ScheduleSummary>& schedules) {
     const std::string missed = missed_text(summary);
     const std::string& last_run = summary.runs.empty() ? record.last_run : summary.runs.front().job;
     const bool is_blocked = summary.next.empty() && summary.blocker != Blocker::paused;
-    const std::string problem = is_blocked ? why_no_next_run(summary) : overruns_text(summary.history);
+    const std::string problem = is_blocked ? why_no_next_run(summary) : problem_text(summary);
     rows.push_back(
         {summary.name, record.cron, next_cell(summary), last_run.empty() ? "-" : last_run, command_text(record.job.command)});
     outcomes.push_back({terminal::shorten(terminal::clean(last_result_text(summary)), result_columns_max),
@@ -137,7 +144,7 @@ std::string schedule_details(const ScheduleSummary& summary, std::int64_t now_ms
   add_fact(text, "succeeded",
            success_ms == 0 ? "never" : terminal::time_text(success_ms) + ", " + terminal::span_text(now_ms - success_ms) + " ago");
   add_fact(text, "missed", missed_text(summary));
-  add_fact(text, "problem", overruns_text(summary.history));
+  add_fact(text, "problem", problem_text(summary));
   TimedLines lines;
   for (const ScheduleRun& run : summary.runs) lines.emplace_back(run.due_ms, run_line(run));
   for (const ScheduleRecord::Note& note : record.notes) lines.emplace_back(note.at_ms, note_text(note));

@@ -48,6 +48,22 @@ int await_drain(const Session& session, const std::string& agent) {
   }
 }
 
+/// Ends an operator's drain. The drain for a reboot is locksmithd's, so this can only explain it.
+int undrain_agent(const Session& session, const std::string& agent) {
+  const auto ended = session.wait_for<bool>([&](Call call) { return session.board().undrain(agent, std::move(call)); });
+  if (!ended) return report(ended.error());
+  const auto picture = session.wait_for<Picture>([&](Call call) { return session.board().look(std::move(call)); });
+  const AgentRecord* const record = picture ? record_of_agent(*picture, agent) : nullptr;
+  if (record != nullptr && !picture->agents.contains(agent))
+    print_notice("agent '" + agent + "' is down for a reboot; it takes jobs again when its machine is back");
+  else if (record != nullptr && (record->reboots || record->last_resort))
+    print_notice("agent '" + agent + "' stays drained for a reboot of its machine, which `locksmithctl status` shows; it takes " +
+                 "jobs as before after that reboot, or if you call it off with `locksmithctl pause`");
+  else if (!*ended)
+    program::print_error("conclave-scheduler", "no agent named '" + agent + "' is drained");
+  return done(ended);
+}
+
 int forget_host(const Session& session, const std::string& host) {
   const auto picture = session.wait_for<Picture>([&](Call call) { return session.board().look(std::move(call)); });
   if (!picture) return report(picture.error());
@@ -116,11 +132,8 @@ void add_changing(CLI::App& app, Verb& verb) {
   drain->add_flag("--wait", flags->waits, "Wait until the agent's jobs have ended or moved");
   drain->add_option("--reason", flags->reason, "Reason to show on the web page and in the API");
   drain->footer("Examples:\n  conclave-scheduler drain rack1 --within 5m --reason 'new disk'");
-  add("undrain", "Resume assigning jobs to a drained agent", "agent", [](const Session& session, const Named& named) {
-    const auto ended = session.wait_for<bool>([&](Call call) { return session.board().undrain(named.name, std::move(call)); });
-    if (ended && !*ended) program::print_error("conclave-scheduler", "no agent named '" + named.name + "' is drained");
-    return done(ended);
-  });
+  add("undrain", "Resume assigning jobs to a drained agent", "agent",
+      [](const Session& session, const Named& named) { return undrain_agent(session, named.name); });
   add("abandon", "Declare that an unreachable agent's machine is down, so that its runs are lost at once", "agent",
       [](const Session& session, const Named& named) {
         if (const auto known = check_agent_exists(session, named.name); !known) return report(known.error());

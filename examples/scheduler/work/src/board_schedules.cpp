@@ -23,7 +23,8 @@ void add_job_prefixes(std::vector<std::string>& prefixes, const Keys& keys, cons
 
 Task<Result<Picture>> Board::look_at_schedule(Board board, std::string name, std::vector<std::string> also_after, Call call) {
   const Keys& keys = board.keys_;
-  std::vector<std::string> prefixes{keys.schedule(name), keys.history(name), keys.election(), keys.agent(""), keys.drain("")};
+  std::vector<std::string> prefixes{keys.schedule(name), keys.history(name), keys.election(),
+                                    keys.agent(""),      keys.drain(""),     keys.reboot("")};
   also_after.push_back(name + "-");
   add_job_prefixes(prefixes, keys, also_after);
   Picture picture;

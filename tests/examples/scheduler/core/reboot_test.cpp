@@ -96,6 +96,23 @@ TEST_CASE("a scheduled run waits for its rebooting machine, past its time limit,
   CHECK(site.failures.empty());
 }
 
+TEST_CASE("a schedule says that it waits for a reboot once its next run is due, under every overlap policy") {
+  RebootSite site("*/5 * * * *");
+  ScheduleRecord wanted = site.record();
+  wanted.overlap = GENERATE(Overlap::skip, Overlap::queue, Overlap::kill);
+  site.must(AddSchedule{wanted, true});
+  site.drain();
+  site.pass_minutes(9);
+  CHECK(site.last_run() == Phase::pending);
+  CHECK(site.summary().why_missed.empty());
+  site.pass_minutes(2);
+  const std::string run = site.record().last_run;
+  CHECK(site.summary().why_missed == run + " has not started: waiting for b to reboot");
+  site.undrain();
+  site.finish(run, Phase::succeeded);
+  CHECK(site.summary().why_missed.empty());
+}
+
 TEST_CASE("the wait ends for a machine that stays down or stays drained") {
   const bool is_down = GENERATE(true, false);
   RebootSite site;

@@ -184,6 +184,29 @@ def a_run_without_an_agent_fails(site):
     site.await_log("did not start: no agent could take it")
 
 
+def a_wait_for_a_reboot_is_explained(site):
+    def step(action, state):
+        subprocess.run(["env", f"CONCLAVE_SCHEDULER_STATE={site.directory}/a", site.words[0], "reboot-step", action], timeout=TIMEOUT, check=True)
+        wait_for(f"the agent is {state}", lambda: state in site.verb("agents").stdout)
+
+    step("drain", "draining")
+    assert "stays drained for a reboot" in site.verb("undrain", "a", code=3).stderr
+    site.verb("drain", "a")
+    assert "locksmithctl pause" in site.verb("undrain", "a").stderr
+    due = datetime.datetime.now(datetime.timezone.utc) - datetime.timedelta(hours=1)
+    assert site.add("late", "--catch-up", "all", "--", "true", cron=f"{due.minute} {due.hour} * * *").stdout.startswith("late: next 2")
+    # Makes the last two days due.
+    record = dict(site.show("late"), done_ms=int((time.time() - 48 * 3600) * 1000))
+    site.cluster.ctl("put", "/conclave/scheduler/main//schedule/late", json.dumps(record))
+    problem = "Z has not started: waiting for a to reboot"
+    wait_for("the schedule says why", lambda: site.row("late").endswith(problem))
+    assert site.show("late")["why_missed"].endswith(problem) and problem in site.verb("schedule", "show", "late").stdout
+    step("undrain", "ready")
+    site.await_phase(f"late-{due:%Y%m%dT%H%M}Z", "succeeded")
+    assert site.row("late").endswith(" -") and "why_missed" not in site.show("late")
+    assert "no agent named 'a' is drained" in site.verb("undrain", "a", code=3).stderr
+
+
 def dependencies_are_read_with_their_schedule(site):
     site.verb("submit", "--id", "setup", "--array", "2", "--", "sleep", "600")
     assert site.add("report", "--after", "setup", "--", "true").stdout.startswith("report: next 2")
@@ -287,6 +310,7 @@ def main():
         logs_and_list_take_a_schedules_name(site)
         an_unknown_zone_is_reported(site)
         a_run_without_an_agent_fails(site)
+        a_wait_for_a_reboot_is_explained(site)
         dependencies_are_read_with_their_schedule(site)
         hooks_of_a_long_name_are_numbered(site)
         options_inside_a_command_are_noticed(site)

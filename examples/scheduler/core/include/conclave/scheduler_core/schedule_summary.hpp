@@ -35,12 +35,14 @@ struct ScheduleSummary {
   std::vector<std::int64_t> due;   ///< the next five times of the cron expression
   std::vector<std::int64_t> next;  ///< the same, but empty if there is a blocker
   std::uint64_t overdue = 0;       ///< due times that have passed and may still get their run
+  /// Why due times get no run although there is no blocker, as a sentence. Empty once the schedule runs again.
+  std::string why_missed;
 };
 /// The schedule must be in the picture.
 [[nodiscard]] ScheduleSummary summarize(const Picture& picture, const std::string& name, const ZoneOf& zones, std::int64_t now_ms);
 
 /// The fields of the record, and `schedule`, `next`, `due`, `overdue`, `runs`, `missed` ({CAUSE: N}, every cause), and, if they
-/// apply, `last_success_ms`, `blocker` and `why`.
+/// apply, `last_success_ms`, `overrun`, `why_missed`, `blocker` and `why`.
 [[nodiscard]] std::string to_json(const ScheduleSummary& summary);
 
 }  // namespace conclave::scheduler
