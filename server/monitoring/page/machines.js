@@ -6,7 +6,7 @@ import { fleetNeeds, fleetSource } from "./fleet.js";
 import { moment, plural } from "./format.js";
 import { groupBy, memoized } from "./records.js";
 import { clashSection, endpoint, firstProblem, health, instanceFilter, instanceTable, outages, stateLabel } from "./registry.js";
-import { deadlineOf, explainedByRollouts, explainedIn, groupLink, historySection, rebootState, rolloutOf, rollouts, waitOf } from "./rollout.js";
+import { deadlineOf, explainedByRollouts, explainedIn, failureText, groupLink, historySection, rebootState, rolloutOf, rollouts, waitOf } from "./rollout.js";
 import { schedulerLinks } from "./schedulers.js";
 import { active, alarm, caution, firstOf, good, joined, line, link, note, pagedTable, quiet, searchFor, section } from "./widgets.js";
 
@@ -62,7 +62,7 @@ function rankOf({ reboots, instances, rivals, agents }) {
     reboots.some(({ inProgress, regressed }) => inProgress || regressed) || [...instances, ...agents].some(({ state }) => state === "rebooting"),
     reboots.some(({ isDown, isFailing, needsOperator }) => isDown || isFailing || needsOperator)
       || [...instances, ...agents].some(({ state }) => ["unhealthy", "absent", "gone"].includes(state)),
-    rivals.length > 0 || instances.some((instance) => instance.rivals.length > 0) || reboots.some(({ isObstructed }) => isObstructed),
+    rivals.length > 0 || instances.some((instance) => instance.rivals.length > 0) || reboots.some(({ passesByItself }) => !passesByItself),
     reboots.some(({ turn }) => turn > 0),
     reboots.some(({ needsReboot }) => needsReboot),
     true,
@@ -100,7 +100,7 @@ function rebootDetails(reboot) {
   const fact = (label, value) => Boolean(value) && el("p", {}, quiet(`${label}: `), value);
   const explained = explainedIn([reboot.group]);
   return [rolloutOf(reboot.group), fact("State", rebootState(reboot)), fact("Waits for", waitOf(reboot, explained)),
-    fact("Failing", !explained.has(reboot) && reboot.failure), fact("Reason", reboot.reason),
+    fact("Failing", !explained.has(reboot) && failureText(reboot)), fact("Reason", reboot.reason),
     fact("Needed since", Number.isFinite(reboot.neededSince) && moment(reboot.neededSince)), fact("Deadline", deadlineOf(reboot)),
     fact("Last reboot", reboot.rebootedAt && moment(reboot.rebootedAt))];
 }

@@ -6,7 +6,7 @@ import { count, isTime, moment, plural } from "./format.js";
 import { compare } from "./ranges.js";
 import { groupsOf, nameOf, rebootSource } from "./reboot_state.js";
 import { numberOf, textOf } from "./records.js";
-import { deadlineOf, explainedIn, groupLink, historySection, hostLink, limitReason, obstacleOf, rebootState, rolloutOf, waitOf } from "./rollout.js";
+import { deadlineOf, explainedIn, failureText, groupLink, historySection, hostLink, limitReason, obstacleOf, rebootState, rolloutOf, waitOf } from "./rollout.js";
 import { alarm, caution, firstOf, joined, leaseLink, line, link, note, pagedTable, quiet, searchFor, section } from "./widgets.js";
 
 const MACHINES_SHOWN = 5;
@@ -17,7 +17,7 @@ function ranked(group) {
   const waiting = [...group.queued, ...group.notQueued];
   const reasons = [group.holders.length > 0, group.needOperator.length > 0 || group.broken || group.frozen, waiting.length > 0,
     group.paused || group.unhealthy.length > 0 || !group.whole];
-  const machines = [...new Set([...group.holders, ...group.needOperator, ...waiting, ...group.unhealthy])];
+  const machines = [...new Set([...group.holders, ...group.needOperator, ...waiting, ...group.unhealthy, ...group.all.filter(({ suspect }) => suspect)])];
   return { ...group, waiting, machines, rank: reasons.includes(true) ? reasons.indexOf(true) : Infinity };
 }
 
@@ -27,9 +27,9 @@ const who = (machine) => [hostLink(machine), machine.reason && quiet(` (${machin
 const neededSince = ({ neededSince: since }) => isTime(since) && quiet("needed since ", moment(since));
 
 function policyOf(group) {
-  const { policy, broken, frozen, holders, known } = group;
+  const { policy, broken, frozen, holders, present } = group;
   if (broken) return alarm("unreadable: no slot is given");
-  const limit = policy.percent === undefined ? count(numberOf(policy.slots, 1)) : `${textOf(policy.percent)}% of ${plural(known, "machine")}`;
+  const limit = policy.percent === undefined ? count(numberOf(policy.slots, 1)) : `${textOf(policy.percent)}% of ${plural(present, "machine")}`;
   return [line(`${count(holders.length)} in use, limit ${limit}`),
     policy.paused === true && line(caution("paused", policy.paused_by && ` by ${textOf(policy.paused_by)}`)),
     frozen && line(alarm("frozen"))];
@@ -70,7 +70,7 @@ function list(groups, parameters) {
 
 function machineRow(machine, explained) {
   const since = [machine.slot?.fields.at_ms, machine.neededSince, machine.presence?.fields.since_ms].find(isTime);
-  return [who(machine), rebootState(machine), waitOf(machine, explained) || (!explained.has(machine) && machine.failure),
+  return [who(machine), rebootState(machine), waitOf(machine, explained) || (!explained.has(machine) && failureText(machine)),
     [since && moment(since), deadlineOf(machine) && line(quiet("deadline ", deadlineOf(machine)))],
     leaseLink((machine.slot ?? machine.waiter ?? machine.presence)?.lease)];
 }

@@ -3,19 +3,11 @@
 
 import { readable } from "./bytes.js";
 import { isTime } from "./format.js";
+import { STAGES_GOING_DOWN, STAGES_IN_PROGRESS, STAGES_WITH_NEED, statusOf } from "./machine_status.js";
 import { Mirror } from "./mirror.js";
 import { compare, prefixRange } from "./ranges.js";
 import { numberOf, objectsOf, oldestFirst, textOf } from "./records.js";
 
-/** Daemons of version 0.2.0 report no need; these stages imply one. */
-const STAGES_WITH_NEED = ["waiting", "queueing", "admitting", "draining", "warning", "confirming", "rebooting"];
-const STAGES_GOING_DOWN = ["draining", "warning", "confirming", "rebooting"];
-/** A daemon with the strategy `reboot` passes these without a slot. */
-const STAGES_IN_PROGRESS = [...STAGES_GOING_DOWN, "checking", "restoring", "verifying", "undoing"];
-/** These waits are planned, or their cause is the group's. */
-const ORDINARY_CAUSES = ["", "queue", "window", "paused", "frozen", "policy", "inhibitor", "unknown"];
-/** Services and members need some time after a boot. */
-const SETTLE_MS = 60000;
 /** A slot without a deadline must not excuse its member for ever. */
 const DEFAULT_DEADLINE_MS = 30 * 60000;
 
@@ -23,7 +15,7 @@ const DEFAULT_DEADLINE_MS = 30 * 60000;
  * @typedef {object} Machine
  * @property {string} id
  * @property {string} host may be empty
- * @property {boolean} known it counts towards percentages
+ * @property {boolean} known it has registered, with a daemon or through FleetLock
  * @property {boolean} hasDaemon
  * @property {StoredRecord} [presence] missing unless its daemon is reporting
  * @property {StoredRecord} [slot]
@@ -31,7 +23,10 @@ const DEFAULT_DEADLINE_MS = 30 * 60000;
  * @property {StoredRecord} [wish]
  * @property {object} group
  * @property {string} cause a word of `blocked_by`, or empty
- * @property {boolean} isObstructed its wait is neither planned nor likely to end by itself
+ * @property {"ordinary"|"starting"|"obstructed"|"stuck"} outlook
+ * @property {boolean} passesByItself
+ * @property {string[]} remedies
+ * @property {string} suspect a failure since its reboot that is no regression yet
  * @property {boolean} isRebooting it is down as planned, and not overdue
  * @property {number} turn its place in the queue, from 1; 0 if it has none
  */
@@ -75,7 +70,7 @@ function withState(machine) {
   const overdue = isTime(deadline) && deadline < Date.now();
   const claim = (machine.slot ?? machine.waiter ?? machine.wish)?.fields ?? {};
   return Object.assign(machine, failureOf(machine), {
-    stage, detail: textOf(reported.detail), healthy: reported.healthy === true, needsOperator: reported.needs_person === true,
+    stage, detail: textOf(reported.detail), suspect: textOf(reported.suspect), healthy: reported.healthy === true, needsOperator: reported.needs_person === true,
     needsReboot: daemonNeeds || Boolean(machine.waiter || machine.wish), neededSince: Math.min(...needs.filter(isTime)),
     overdue, reason: textOf(claim.reason ?? claim.note), turn: 0, inProgress: Boolean(machine.slot) || STAGES_IN_PROGRESS.includes(stage),
     isGoingDown: STAGES_GOING_DOWN.includes(stage), isDown: machine.known && reported.healthy !== true && (machine.slot ? overdue : machine.hasDaemon),
@@ -83,35 +78,11 @@ function withState(machine) {
   });
 }
 
-function causeOf(machine, inQueue) {
-  const reported = textOf(machine.presence?.fields.blocked_by);
-  if (machine.stage === "queueing" && ["queue", "paused", "frozen"].includes(reported)) return inQueue;
-  if (reported) return reported;
-  if (machine.slot && machine.stage === "checking" && !machine.healthy) return "health";
-  if (machine.overdue) return machine.stage === "away" ? "away" : "overdue";
-  if (!machine.slot && (machine.waiter || machine.stage === "queueing")) return inQueue;
-  if (!machine.slot && machine.needsReboot && !machine.presence) return "away";
-  return machine.needsOperator || machine.stage === "waiting" ? "unknown" : "";
-}
-
-const failsAfterBoot = ({ stage, detail }) => ["checking", "verifying"].includes(stage) && !["", "after the boot"].includes(detail);
-
-function isObstructed({ cause, detail, stage, presence }) {
-  if (ORDINARY_CAUSES.includes(cause)) return false;
-  // A daemon retries its drain, and asks for an operator itself. A silent machine without a slot holds up no other.
-  if (["drain", "away"].includes(cause)) return false;
-  // The other machine's own group shows it if that reboot does not end.
-  if (cause === "service") return !detail.includes(" is rebooting");
-  if (cause === "cluster" && detail.endsWith("holds a reboot slot")) return false;
-  if (!["checking", "verifying"].includes(stage)) return true;
-  return failsAfterBoot({ stage, detail }) && Date.now() - numberOf(presence.fields.since_ms, 0) >= SETTLE_MS;
-}
-
 /** Regressed machines come first. An obstructed waiter counts only if nothing else explains why no machine reboots. */
 function blockersOf(all) {
-  const blockers = all.filter((machine) => machine.regressed || machine.needsOperator || machine.overdue || (machine.inProgress && machine.isObstructed));
+  const blockers = all.filter(({ outlook, inProgress }) => outlook === "stuck" || (outlook === "obstructed" && inProgress));
   const othersCanGo = all.some(({ inProgress, cause }) => inProgress || cause === "queue");
-  return (blockers.length > 0 || othersCanGo ? blockers : all.filter((machine) => machine.isObstructed))
+  return (blockers.length > 0 || othersCanGo ? blockers : all.filter(({ outlook }) => outlook === "obstructed"))
     .sort((a, b) => b.regressed - a.regressed || compare(a.id, b.id));
 }
 
@@ -122,17 +93,20 @@ function unhealthyMax({ unhealthy_max: amount }, machines) {
   return percent ? Math.floor((machines * Number(number)) / 100) : Number(number);
 }
 
-/** A machine is not held back by others of its kind, because its fix may need a reboot. */
+/** A machine is not held back by itself or by others of its kind, because its fix may need a reboot. */
 function freezeOf(policy, known) {
-  const limit = unhealthyMax(policy, known.length);
+  const present = known.filter(({ presence, slot, hasDaemon }) => presence || slot || !hasDaemon).length;
+  const limit = unhealthyMax(policy, present);
   const unhealthy = known.filter(({ isDown, isFailing }) => isDown || isFailing);
-  const down = unhealthy.filter(({ isFailing, isDown, presence }) => !isFailing || (isDown && !presence));
+  const counted = new Set(unhealthy);
+  const countedForFailing = new Set(unhealthy.filter(({ isFailing, isDown, presence }) => !isFailing || (isDown && !presence)));
+  const othersIn = (machines, own) => machines.size - Number(machines.has(own));
   const regressed = known.filter((machine) => machine.regressed);
   // Of several regressed machines one reboots at a time, on a request that is newer than the failures of the others.
   const passes = ({ slot, wish }, other) => !(other.slot && (!slot || other.slot.created < slot.created)) && wish?.modified > (other.lastUnhealthy?.modified ?? 0);
   const isHeldBack = (machine) => regressed.some((other) => other.id !== machine.id && !(machine.regressed && passes(machine, other)));
-  const isFrozenFor = (machine) => isHeldBack(machine) || (machine.isFailing ? down : unhealthy).length > limit;
-  return { unhealthy, isFrozenFor, frozen: isFrozenFor({}), exceedsLimit: unhealthy.length > limit };
+  const isFrozenFor = (machine) => isHeldBack(machine) || othersIn(machine.isFailing ? countedForFailing : counted, machine) > limit;
+  return { present, unhealthy, isFrozenFor, frozen: isFrozenFor({}), exceedsLimit: unhealthy.length > limit };
 }
 
 /** A group as objectsOf() gives it, with its machines sorted into lists. Overdue holders can freeze it, so the result depends on the time. */
@@ -144,7 +118,7 @@ function stateOf({ name, whole, record, parts }) {
   const priority = ({ waiter: { fields } }) => (policy.order === "priority" && Number.isInteger(fields.priority) ? fields.priority : 0);
   const others = all.filter(({ slot }) => !slot);
   const group = {
-    name, whole, policy, all, broken: record?.valid === false, paused: policy.paused === true, known: known.length, ...freezeOf(policy, known),
+    name, whole, policy, all, broken: record?.valid === false, paused: policy.paused === true, ...freezeOf(policy, known),
     resting: parts.some(({ part }) => part === "rest"), history: under("history/").sort((a, b) => compare(b.key, a.key)),
     holders: all.filter(({ slot }) => slot).sort((a, b) => oldestFirst(a.slot, b.slot)),
     notQueued: others.filter(({ waiter, needsReboot }) => needsReboot && !waiter),
@@ -152,18 +126,18 @@ function stateOf({ name, whole, record, parts }) {
     isMoving: all.some(({ inProgress }) => inProgress), hasWork: all.some(({ inProgress, needsReboot }) => inProgress || needsReboot),
   };
   const { isFrozenFor } = group;
+  const rankInFreeze = (machine) => (isFrozenFor(machine) ? 2 : Number(group.frozen && !machine.isFailing));
   group.queued = others.filter(({ waiter }) => waiter)
-    .sort((a, b) => isFrozenFor(a) - isFrozenFor(b) || priority(b) - priority(a) || oldestFirst(a.waiter, b.waiter));
+    .sort((a, b) => rankInFreeze(a) - rankInFreeze(b) || priority(b) - priority(a) || oldestFirst(a.waiter, b.waiter));
   group.queued.forEach((machine, i) => (machine.turn = i + 1));
   const reboots = new Map(group.history.filter(({ fields }) => fields.deed === "released").reverse().map(({ fields }) => [fields.machine, fields.at_ms]));
   for (const machine of all) {
     const inQueue = group.broken ? "policy" : group.paused ? "paused" : isFrozenFor(machine) ? "frozen" : "queue";
-    Object.assign(machine, { group, cause: causeOf(machine, inQueue), rebootedAt: reboots.get(machine.id) });
-    machine.isObstructed = isObstructed(machine);
+    Object.assign(machine, statusOf(machine, inQueue), { group, rebootedAt: reboots.get(machine.id) });
   }
   group.blockers = blockersOf(all);
   group.isStuck = group.blockers.length > 0 || group.broken || group.frozen;
-  [group.starting] = all.filter((machine) => machine.cause === "health" && failsAfterBoot(machine)).sort((a, b) => compare(a.id, b.id));
+  [group.starting] = all.filter(({ outlook }) => outlook === "starting").sort((a, b) => compare(a.id, b.id));
   return group;
 }
 

@@ -3,6 +3,8 @@
 import { encode, readable } from "./bytes.js";
 import { el } from "./dom.js";
 import { count, isTime, moment, ordinal, plural } from "./format.js";
+import { isAcceptedWithGroup } from "./machine_status.js";
+import { compare } from "./ranges.js";
 import { nameOf } from "./reboot_state.js";
 import { groupBy, textOf } from "./records.js";
 import { active, alarm, caution, firstOf, joined, link, note, quiet, section, table } from "./widgets.js";
@@ -24,8 +26,9 @@ const STAGES = new Map(Object.entries({
   restoring: "undraining", verifying: "verifying under traffic", releasing: "finishing", undoing: "undoing the drain", returning: "returning its slot",
 }));
 const REMEDIES = new Map(Object.entries({
-  "need-reboot": "reboot it with your fix", accept: "go on without a repair", forget: "remove it, if it is gone for good",
-  "evict --force": "free its slot, if it is not rebooting", resume: "go on, after you have checked pauses and slots",
+  reboot: ["need-reboot", "reboot it with your fix"], retry: ["need-reboot", "try again, once the cause is gone"],
+  accept: ["accept", "go on without a repair"], forget: ["forget", "remove it, if it is gone for good or has moved"],
+  evict: ["evict --force", "free its slot, if it is not rebooting"], resume: ["resume", "go on, after you have checked pauses and slots"],
 }));
 const EVENTS = new Map(Object.entries({
   took: "took a slot", released: "finished its reboot", returned: "returned its slot without a reboot", changed: "policy changed",
@@ -48,17 +51,19 @@ export function rebootState({ slot, stage, isRebooting, isGoingDown, inProgress,
 }
 
 /** The reason why the machine does not go on. A daemon of version 0.2.0 gives only a sentence, and so does a step of the drain. */
-export function obstacleOf({ cause, detail, stage, slot, isObstructed, needsOperator, overdue, isDown, reason, group }) {
+export function obstacleOf({ cause, detail, stage, slot, passesByItself, needsOperator, isDown, reason, group }) {
   if (cause === "queue") {
     if (slot) return quiet(detail);
     if (group.holders.length > 0) return quiet("its turn, after ", joined(firstOf(group.holders, MACHINES_SHOWN, hostLink)));
     return quiet("its turn", group.resting ? ", after the group's spacing" : detail && `: ${detail}`);
   }
   if (cause === "paused" || cause === "frozen") return quiet(CAUSES.get(cause));
-  if (cause === "health" && !isObstructed && !needsOperator) return quiet("its health checks", detail && `: ${detail}`);
+  if (cause === "health" && passesByItself) return quiet("its health checks", detail && `: ${detail}`);
   if (!cause || cause === "unknown") return (["waiting", "draining", "undoing"].includes(stage) || needsOperator || isDown) && detail !== reason && detail;
-  return [(isObstructed || needsOperator || overdue ? caution : quiet)(CAUSES.get(cause) ?? cause), detail && `: ${detail}`];
+  return [(passesByItself ? quiet : caution)(CAUSES.get(cause) ?? cause), detail && `: ${detail}`];
 }
+
+export const failureText = ({ failure, suspect }) => (suspect ? `not yet a regression: ${suspect}` : failure);
 
 export const deadlineOf = ({ slot }) => isTime(slot?.fields.deadline_ms) && moment(slot.fields.deadline_ms);
 
@@ -70,29 +75,43 @@ const isPlainWord = (text) => /^[\w./][\w./-]*$/.test(text);
 const shellWord = (text) => (isPlainWord(text) ? text : `'${text.replaceAll("'", "'\\''")}'`);
 const command = ({ name }, words) => el("code", { class: "command" }, `locksmithctl --group ${shellWord(readable(name))} ${words}`);
 
-/** The host name, unless that could mean another machine. */
-function argumentFor({ id, host, group }) {
-  if (isPlainWord(host) && group.all.filter((other) => other.host === host || other.id === host).length === 1) return host;
-  return (id.startsWith("-") ? "-- " : "") + shellWord(id);
+/** Each machine by its host name, unless that could mean another machine. */
+function argumentsFor(machines) {
+  const names = machines.map(({ id, host, group }) =>
+    (isPlainWord(host) && group.all.filter((other) => other.host === host || other.id === host).length === 1 ? host : id));
+  return (names.some((name) => name.startsWith("-")) ? "-- " : "") + names.map(shellWord).join(" ");
 }
 
-/** Keys of REMEDIES. */
-function verbsFor({ cause, presence, slot, regressed, isGoingDown, overdue, needsOperator }) {
-  if (cause === "restore") return ["resume"];
-  if (!presence && !slot) return ["accept", "forget"];
-  if (presence && !isGoingDown) {
-    if (slot && ["undrain", "cluster"].includes(cause)) return ["need-reboot", "evict --force"];
-    if (regressed || cause === "health") return ["need-reboot", "accept"];
-    if (["need", "drain", "undrain", "reboot", "window"].includes(cause)) return ["need-reboot"];
-  }
-  return slot && (overdue || needsOperator) ? ["evict --force"] : [];
+/** `--all` replaces a long list, but must not cover a machine with another cause. */
+function acceptArguments(alike) {
+  const isAll = alike.every(isAcceptedWithGroup) && alike[0].group.all.filter(isAcceptedWithGroup).length === alike.length;
+  return isAll && alike.length > MACHINES_SHOWN ? "--all" : argumentsFor(alike);
 }
 
-/** The blockers that rolloutOf() names, as lists of machines with the same cause and commands. */
+const ownText = ({ regressed, failure, cause, detail }) => (regressed ? failure : cause === "restore" ? "" : detail);
+
+/** ownText() with HOST for the machine's names, which are part of the ids of its instances, for example. */
+function namelessText(machine) {
+  const without = (text, name) =>
+    text.replaceAll(name, (_, at) => (/[a-z\d]/i.test(text.charAt(at - 1) + text.charAt(at + name.length)) ? name : "HOST"));
+  return [machine.host, machine.host.split(".")[0], machine.id].filter(Boolean).reduce(without, ownText(machine));
+}
+
+function haveSameCause(one, other) {
+  if (one.regressed !== other.regressed || one.remedies.join() !== other.remedies.join()) return false;
+  if (!one.regressed && one.cause !== other.cause) return false;
+  return ownText(one) === ownText(other) || namelessText(one) === namelessText(other);
+}
+
+/** The blockers that rolloutOf() names, as lists of machines with the same cause and remedies. */
 function findingsOf({ blockers }) {
-  const keyOf = (machine) => JSON.stringify(machine.cause === "restore" && !machine.regressed ? []
-    : [machine.regressed ? machine.failure : [machine.cause, machine.detail], verbsFor(machine).length > 0 && machine.id]);
-  return [...groupBy(blockers, keyOf).values()].slice(0, MACHINES_SHOWN);
+  const findings = [];
+  for (const machine of blockers) {
+    const same = findings.find(([first]) => haveSameCause(first, machine));
+    if (same) same.push(machine);
+    else if (findings.length < MACHINES_SHOWN) findings.push([machine]);
+  }
+  return findings;
 }
 
 /** The machines whose cause rolloutOf() gives for these groups, so that a table below need not repeat it. */
@@ -102,11 +121,15 @@ export const explainedIn = (groups) => new Set(groups.flatMap(findingsOf).flat()
 export const waitOf = (machine, explained) =>
   (!explained.has(machine) || (machine.regressed && machine.needsReboot) ? obstacleOf(machine) : quiet("see above"));
 
-function remediesFor(machine) {
-  const verbs = verbsFor(machine);
-  const purpose = (verb) => (verb === "need-reboot" && verbs.length === 1 ? "try again, once the cause is gone" : REMEDIES.get(verb));
-  return verbs.map((verb) => [verb === "resume" ? verb : `${verb} ${argumentFor(machine)}`, purpose(verb)]);
+/** Pairs of a command's words and its purpose. */
+function adviceFor(remedy, alike) {
+  const [verb, purpose] = REMEDIES.get(remedy);
+  if (remedy === "resume") return [[verb, purpose]];
+  if (remedy === "accept") return [[`${verb} ${acceptArguments(alike)}`, purpose]];
+  return alike.slice(0, MACHINES_SHOWN).map((machine) => [`${verb} ${argumentsFor([machine])}`, purpose]);
 }
+
+const remediesFor = (alike) => alike[0].remedies.flatMap((remedy) => adviceFor(remedy, alike));
 
 const remedyList = (group, remedies) =>
   el("div", { class: "remedies" }, remedies.map(([words, purpose]) => [quiet(`To ${purpose}: `), command(group, words)]));
@@ -115,23 +138,26 @@ const finding = (group, cause, remedies) => el("div", { class: "finding" }, el("
 
 const whyWaiting = ({ starting }) => Boolean(starting) && [
   note(hostLink(starting), " has not passed its health checks yet. If it is not just slow to start, repair it, or run one of these commands."),
-  remedyList(starting.group, remediesFor(starting))];
+  remedyList(starting.group, remediesFor([starting]))];
 
 function machineFinding(machines) {
   const [machine] = machines;
   const names = joined(firstOf(machines, MACHINES_SHOWN, hostLink));
-  const cause = machine.regressed ? [el("b", {}, names, " regressed after its reboot: "), el("br"), machine.failure]
-    : [el("b", {}, names), ": ", obstacleOf(machine) || "needs an operator"];
-  return finding(machine.group, cause, remediesFor(machine));
+  const detail = machines.every((other) => ownText(other) === ownText(machine)) ? ownText(machine) : namelessText(machine);
+  const cause = machine.regressed ? [el("b", {}, names, ` regressed after ${machines.length === 1 ? "its reboot" : "their reboots"}: `), el("br"), detail]
+    : [el("b", {}, names), ": ", obstacleOf({ ...machine, detail }) || "needs an operator"];
+  return finding(machine.group, cause, remediesFor(machines));
 }
 
 function whyStuck(group) {
   const findings = findingsOf(group);
   const omitted = group.blockers.length - findings.flat().length;
+  // A regressed machine has a finding of its own.
+  const absent = group.unhealthy.filter(({ regressed, remedies }) => !regressed && remedies.includes("forget")).sort((a, b) => compare(a.id, b.id));
   return [
     findings.map(machineFinding), omitted > 0 && note(`${plural(omitted, "more machine is", "more machines are")} stuck.`),
     group.exceedsLimit && finding(group, [`${limitReason(group)}: `, joined(firstOf(group.unhealthy, MACHINES_SHOWN, hostLink))],
-      [[`group set unhealthy_max=${group.unhealthy.length}`, "raise the limit"]]),
+      [...adviceFor("forget", absent), [`group set unhealthy_max=${group.unhealthy.length}`, "raise the limit"]]),
     group.broken && finding(group, "The group's policy cannot be read.", [["group edit policy.json", "replace the policy"]]),
   ];
 }

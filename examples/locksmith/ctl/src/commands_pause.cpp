@@ -39,7 +39,7 @@ report::Json warn_of_running_reboots(const GroupView& view, WallMillis now) {
     ids.push_back(machine.id);
     complain("warning: the pause does not stop " + machine.name() + " in group " + view.name +
              ", which may already be rebooting (" +
-             (machine.stage.empty() ? "it holds a slot and has no daemon" : "state: " + machine.stage) + ")");
+             (machine.stage_name.empty() ? "it holds a slot and has no daemon" : "state: " + machine.stage_name) + ")");
   }
   return ids;
 }
@@ -60,7 +60,7 @@ report::Json report_undone_drains(Session& session, const GroupView& before, con
 
 void report_resume(Session& session, const GroupView& before, const GroupView& after, WallMillis now) {
   const std::vector<MachineStatus> machines = machine_statuses(before, now);
-  const auto stopped = static_cast<std::size_t>(std::ranges::count(machines, "restore", &MachineStatus::blocked_by));
+  const auto stopped = static_cast<std::size_t>(std::ranges::count(machines, StatusCause(Cause::restore), &MachineStatus::cause));
   if (stopped > 0 && !session.json())
     print(terminal::count_text(stopped, "machine") + " had stopped after a restore and may reboot again\n");
   if (is_frozen(after, now)) complain("warning: group " + after.name + " is still frozen: " + explain_freeze(after, now));

@@ -2,6 +2,7 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 
+#include "accept.hpp"
 #include "commands.hpp"
 #include "conclave/locksmith_core/duration_text.hpp"
 #include "conclave/command_line/text.hpp"
@@ -15,11 +16,10 @@ namespace {
 using report::Json;
 
 constexpr const char* wrong_id = "a machine id must be valid text of 1 to 1024 bytes";
-/// The daemon runs its health checks and steps before it answers.
-constexpr milliseconds accept_timeout_min = seconds(60);
 
 struct SlotFlags {
   std::string id, reason, wait;
+  std::vector<std::string> ids;
   std::int64_t priority = 0;
   bool force = false;
   bool all = false;
@@ -126,7 +126,7 @@ int run_evict(Session& session, const SlotFlags& flags) {
 
 /// Empty if a daemon will act on a request. A holder that is not reporting is expected back from its reboot.
 std::string why_request_waits(const MachineStatus& machine) {
-  if (machine.is_reporting) return machine.stage == "off" ? "its reboots are off" : "";
+  if (machine.is_reporting) return machine.is_off ? "its reboots are off" : "";
   return machine.has_daemon && machine.holds_slot ? "" : "no daemon reports for it";
 }
 
@@ -184,24 +184,8 @@ int run_need_reboot(Session& session, const SlotFlags& flags) {
 }
 
 int run_accept(Session& session, const SlotFlags& flags) {
-  if (flags.id.empty()) return usage_error(wrong_id);
-  Group group = session.group();
-  const auto before = group.status(session.wait());
-  if (!before) return report_error(before.error());
-  const auto id = resolve_machine(*before, flags.id);
-  if (!id) return usage_error(id.error().context + "; see `locksmithctl machines`");
-  const auto accepted = group.accept(*id, session.by(), {std::max(session.connection().timeout, accept_timeout_min), {}});
-  if (!accepted && accepted.error().code == Errc::invalid_argument) return refuse(accepted.error().context);
-  if (!accepted) return report_error(accepted.error());
-  if (session.json())
-    print_json({{"group", group.name()}, {"machine", *id}, {"accepted", *accepted}});
-  else
-    print(terminal::clean(flags.id) + (*accepted ? " is accepted as it is now\n" : " has no regression to accept\n"));
-  if (const auto after = group.status(session.wait())) {
-    const WallMillis now = session.viewer(Policy{}).now;
-    if (is_frozen(*after, now)) complain("warning: group " + group.name() + " is still frozen: " + explain_freeze(*after, now));
-  }
-  return exit_ok;
+  if (flags.ids.empty() && !flags.all) return usage_error("name the machines to accept, or use --all");
+  return std::ranges::all_of(flags.ids, can_be_machine) ? accept_machines(session, flags.ids) : usage_error(wrong_id);
 }
 
 int run_forget(Session& session, const SlotFlags& flags) {
@@ -272,7 +256,11 @@ void add_slots(CLI::App& app, Run& run) {
     with_reason(command, flags);
     with_priority(command, flags);
   });
-  add("accept", "Let the rollout go on with a machine as it is now", "accept web-1", run_accept, with_other_id);
+  add("accept", "Let the rollout go on with machines as they are now", "accept web-1 web-2", run_accept,
+      [](CLI::App& command, SlotFlags& flags) {
+    command.add_option("ID", flags.ids, "Machine ids or host names");
+    command.add_flag("--all", flags.all, "Accept every machine of the group that fails since its reboot")->excludes("ID");
+  });
   add("forget", "Remove a retired machine from the group, discovery and the scheduler", "forget web-2", run_forget, with_other_id);
 }
 

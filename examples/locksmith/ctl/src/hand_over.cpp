@@ -5,6 +5,7 @@
 #include <thread>
 
 #include "conclave/command_line/text.hpp"
+#include "conclave/locksmith_core/machine_status.hpp"
 #include "conclave/recipes_core/names.hpp"
 #include "interrupt.hpp"
 
@@ -30,9 +31,9 @@ Progress progress_in(const GroupView& view, const std::string& id) {
   const Revision token = slot == nullptr ? Revision{} : slot->token;
   if (machine == nullptr || !machine->presence) return {slot != nullptr, true, token, "its daemon has stopped"};
   const Presence& presence = *machine->presence;
-  for (const char* const stage : {"draining", "warning", "confirming", "rebooting"})
-    if (presence.state == stage) return {true, false, token};
-  if (presence.state != "queueing" || slot != nullptr)
+  for (const Stage stage : {Stage::draining, Stage::warning, Stage::confirming, Stage::rebooting})
+    if (reported_stage(presence) == stage) return {true, false, token};
+  if (reported_stage(presence) != Stage::queueing || slot != nullptr)
     return {false, !presence.blocked_by.empty(), token, presence.state + (presence.detail.empty() ? "" : ": " + presence.detail)};
   const auto now = std::chrono::duration_cast<milliseconds>(std::chrono::system_clock::now().time_since_epoch());
   return {false, state_of(view, now.count(), id) != GroupState::open, token, explain(view, now.count(), id)};
@@ -61,7 +62,7 @@ Result<Progress> withdraw_request(Session& session, const std::string& id) {
   if (!view) return fail(view.error());
   const MachineView* const machine = machine_of(*view, id);
   Progress progress = progress_in(*view, id);
-  progress.has_begun = machine != nullptr && machine->presence && machine->presence->state == "rebooting";
+  progress.has_begun = machine != nullptr && machine->presence && reported_stage(*machine->presence) == Stage::rebooting;
   return progress;
 }
 

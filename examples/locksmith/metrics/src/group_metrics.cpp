@@ -15,8 +15,9 @@ enum class Urgency : std::uint8_t { own, stops_rollout, in_trouble, active, idle
 Urgency urgency_of(const MachineStatus& machine, std::string_view own_machine) {
   if (machine.id == own_machine) return Urgency::own;
   if (machine.has_regressed) return Urgency::stops_rollout;
-  if (machine.holds_slot) return machine.blocked_by.empty() ? Urgency::active : Urgency::stops_rollout;
-  if (machine.needs_operator || machine.is_failing || (machine.has_daemon && !machine.is_healthy)) return Urgency::in_trouble;
+  if (machine.holds_slot) return machine.is_blocked() ? Urgency::stops_rollout : Urgency::active;
+  if (machine.outlook == Outlook::stuck || machine.is_failing || (machine.has_daemon && !machine.is_healthy))
+    return Urgency::in_trouble;
   return machine.needs_reboot ? Urgency::active : Urgency::idle;
 }
 
@@ -31,8 +32,8 @@ void add_machine(http::MetricsPage& page, const std::string& group, const Machin
     more.emplace_back(label, value);
     page.gauge(name, help, 1, std::move(more));
   };
-  info("locksmith_machine_stage", "1, with the stage of the machine's daemon", "stage", machine.stage);
-  info("locksmith_machine_blocked", "1 while the machine's reboot cannot go on, with the cause", "cause", machine.blocked_by);
+  info("locksmith_machine_stage", "1, with the stage of the machine's daemon", "stage", machine.stage_name);
+  info("locksmith_machine_blocked", "1 while the machine's reboot cannot go on, with the cause", "cause", machine.cause_name);
   if (machine.has_daemon) flag("locksmith_machine_reporting", "1 if the machine's daemon is reporting", machine.is_reporting);
   if (machine.is_reporting) flag("locksmith_machine_healthy", "1 if the machine passes its health checks", machine.is_healthy);
   if (machine.has_daemon) {

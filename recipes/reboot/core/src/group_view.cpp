@@ -56,6 +56,36 @@ std::vector<const MachineView*> counted_machines(const GroupView& view, WallMill
   return machines;
 }
 
+/// It was shut down, has died, or has moved to another group.
+bool is_absent(const GroupView& view, const MachineView& machine) {
+  return machine.has_daemon && !machine.presence && slot_of(view, machine.id) == nullptr;
+}
+
+/// The policy's `unhealthy_max`, applied to a view.
+struct UnhealthyLimit {
+  std::uint64_t allowed = 0;
+  std::set<const MachineView*> counted;
+  std::set<const MachineView*> counted_for_failing;
+
+  /// `machine` is null for one that the group does not know.
+  [[nodiscard]] bool holds_back(const GroupView& view, const MachineView* machine) const {
+    const auto& others = machine != nullptr && failure_of(view, *machine) ? counted_for_failing : counted;
+    return others.size() - others.count(machine) > allowed;
+  }
+};
+
+UnhealthyLimit unhealthy_limit(const GroupView& view, WallMillis now) {
+  UnhealthyLimit limit;
+  if (!view.policy.unhealthy_max) return limit;
+  limit.allowed = view.policy.unhealthy_max->of(present_machines(view));
+  for (const MachineView* const machine : counted_machines(view, now)) {
+    limit.counted.insert(machine);
+    // A failing machine that does not come back from its reboot still counts against the limit.
+    if (!failure_of(view, *machine) || (!machine->presence && is_down(view, *machine, now))) limit.counted_for_failing.insert(machine);
+  }
+  return limit;
+}
+
 /// A reboot may bring a regressed machine its fix, but it may also bring the update that broke another one. Only an operator who has
 /// seen the other's state can tell, so a single request for all machines cannot take them down one after the other.
 bool passes_regressions(const GroupView& view, const std::vector<const MachineView*>& regressed, const MachineView& machine) {
@@ -82,11 +112,16 @@ std::vector<WaiterView> candidates(const GroupView& view, WallMillis now) {
   std::vector<WaiterView> order = queue_order(view);
   if (!is_frozen(view, now)) return order;
   const std::vector<const MachineView*> regressed = regressed_machines(view);
-  std::set<std::string_view> exempt;
-  for (const MachineView& machine : view.machines)
-    if (regressed.empty() ? failure_of(view, machine).has_value() : passes_regressions(view, regressed, machine))
-      exempt.insert(machine.id);
+  const UnhealthyLimit limit = unhealthy_limit(view, now);
+  std::set<std::string_view> exempt, failing;
+  for (const MachineView& machine : view.machines) {
+    if (limit.holds_back(view, &machine) || !(regressed.empty() || passes_regressions(view, regressed, machine))) continue;
+    exempt.insert(machine.id);
+    if (failure_of(view, machine)) failing.insert(machine.id);
+  }
   std::erase_if(order, [&](const WaiterView& waiter) { return !exempt.contains(waiter.claim.machine); });
+  // A daemon of 0.5.0 takes its turn in a freeze only if it is failing, so it must not stand in the way of those that are.
+  std::ranges::stable_partition(order, [&](const WaiterView& waiter) { return failing.contains(waiter.claim.machine); });
   return order;
 }
 
@@ -101,11 +136,18 @@ std::string failures_text(const GroupView& view, const std::vector<const Machine
   return names;
 }
 
+/// One item for a list of advice. Empty unless one of the machines is absent.
+std::string forget_advice(const GroupView& view, const std::vector<const MachineView*>& machines) {
+  for (const MachineView* const machine : machines)
+    if (is_absent(view, *machine)) return ", run `locksmithctl forget " + shown(*machine) + "` if that machine is gone or has moved";
+  return {};
+}
+
 std::string explain_limit(const GroupView& view, WallMillis now) {
   const std::vector<const MachineView*> counted = counted_machines(view, now);
   return std::to_string(counted.size()) + (counted.size() == 1 ? " machine is" : " machines are") +
          " unhealthy; the policy allows " + amount_text(view.policy.unhealthy_max.value_or(Amount{})) + "; repair " +
-         failures_text(view, counted) + ", or raise unhealthy_max";
+         failures_text(view, counted) + forget_advice(view, counted) + ", or raise unhealthy_max";
 }
 
 /// How many come before, with the place `key` or at the end.
@@ -123,7 +165,12 @@ const MachineView* machine_of(const GroupView& view, std::string_view machine) {
   return find_in(view.machines, machine, [](const MachineView& row) { return std::string_view(row.id); });
 }
 
-std::uint64_t effective_slots(const GroupView& view) { return view.policy.effective_slots(view.machines.size()); }
+std::uint64_t present_machines(const GroupView& view) {
+  return static_cast<std::uint64_t>(
+      std::ranges::count_if(view.machines, [&](const MachineView& machine) { return !is_absent(view, machine); }));
+}
+
+std::uint64_t effective_slots(const GroupView& view) { return view.policy.effective_slots(present_machines(view)); }
 
 std::uint64_t over_committed(const GroupView& view) {
   const std::uint64_t slots = effective_slots(view);
@@ -140,6 +187,14 @@ std::optional<Failure> failure_of(const GroupView& view, const MachineView& mach
     return Failure{slot->claim.failing, slot->claim.regressed};
   // An unreachable machine counts as down, which holds back failing machines too. Only a regression is remembered.
   if (machine.presence && !machine.presence->failing.empty()) return Failure{machine.presence->failing, false};
+  return std::nullopt;
+}
+
+std::optional<Failure> failure_at_grant(const GroupView& view, WallMillis now, std::string_view machine) {
+  const MachineView* const own = machine_of(view, machine);
+  if (own == nullptr) return std::nullopt;
+  if (auto failure = failure_of(view, *own)) return failure;
+  if (is_down(view, *own, now) && exceeds_unhealthy_max(view, now)) return Failure{"unhealthy before its reboot", false};
   return std::nullopt;
 }
 
@@ -165,15 +220,7 @@ std::vector<const MachineView*> regressed_machines(const GroupView& view) {
 }
 
 bool exceeds_unhealthy_max(const GroupView& view, WallMillis now, std::string_view machine) {
-  if (!view.policy.unhealthy_max) return false;
-  std::vector<const MachineView*> counted = counted_machines(view, now);
-  if (const MachineView* const own = machine_of(view, machine); own != nullptr && failure_of(view, *own)) {
-    // A failing machine that does not come back from its reboot still counts against the limit.
-    std::erase_if(counted, [&](const MachineView* other) {
-      return failure_of(view, *other) && (other->presence || !is_down(view, *other, now));
-    });
-  }
-  return counted.size() > view.policy.unhealthy_max->of(view.machines.size());
+  return unhealthy_limit(view, now).holds_back(view, machine_of(view, machine));
 }
 
 bool is_frozen(const GroupView& view, WallMillis now, std::string_view machine) {
@@ -184,15 +231,14 @@ std::string explain_freeze(const GroupView& view, WallMillis now) {
   const std::vector<const MachineView*> regressed = regressed_machines(view);
   if (regressed.empty()) return explain_limit(view, now);
   return failures_text(view, regressed) + " began to fail after a reboot; repair " +
-         (regressed.size() == 1 ? "it" : "them, reboot one with a new `locksmithctl need-reboot HOST`") +
-         ", or go on with `locksmithctl accept " + (regressed.size() == 1 ? shown(*regressed.front()) : "HOST") + "`";
+         (regressed.size() == 1 ? "it" : "them, reboot one with a new `locksmithctl need-reboot HOST`") + forget_advice(view, regressed) +
+         ", or go on with `locksmithctl accept " + (regressed.size() == 1 ? shown(*regressed.front()) : "--all") + "`";
 }
 
 FreezeNotice freeze_notice(const GroupView& view, WallMillis now) {
   if (!is_frozen(view, now)) return {};
-  const std::vector<WaiterView> failing = candidates(view, now);
-  const bool is_exempt = !failing.empty() && !is_frozen(view, now, failing.front().claim.machine);
-  return {explain_freeze(view, now), is_exempt ? failing.front().claim.machine : ""};
+  const std::vector<WaiterView> exempt = candidates(view, now);
+  return {explain_freeze(view, now), exempt.empty() ? "" : exempt.front().claim.machine};
 }
 
 bool is_overdue(const SlotView& slot, WallMillis now) { return slot.claim.deadline != 0 && slot.claim.deadline < now; }

@@ -1,16 +1,24 @@
 #include "conclave/locksmith_core/machine_status.hpp"
 
 #include <algorithm>
-#include <initializer_list>
 #include <map>
+#include <tuple>
 
 #include "conclave/base/assert.hpp"
+#include "daemon_report.hpp"
 
 namespace conclave::locksmith {
 namespace {
 
-bool stage_is_one_of(const MachineStatus& machine, std::initializer_list<std::string_view> stages) {
-  return std::find(stages.begin(), stages.end(), machine.stage) != stages.end();
+/// Services and members need some time after a boot.
+constexpr WallMillis boot_settle_millis = 60'000;
+constexpr std::string_view reboots_off_state = "off";
+
+template <class Enum>
+std::optional<Enum> enumerator_named(std::string_view name, Enum last) {
+  for (int i = 0; i <= static_cast<int>(last); ++i)
+    if (name_of(static_cast<Enum>(i)) == name) return static_cast<Enum>(i);
+  return std::nullopt;
 }
 
 /// Keeps the earliest time that any record gives.
@@ -28,46 +36,127 @@ MachineStatus status_of_known(const GroupView& view, const MachineView& known) {
   }
   machine.host = known.host;
   machine.has_daemon = known.has_daemon;
-  if (known.has_daemon) machine.stage = "away";
+  if (known.has_daemon) machine.stage_name = "away";
   if (!known.presence) return machine;
   const Presence& presence = *known.presence;
   if (!presence.host.empty()) machine.host = presence.host;  // the known host is that of the first registration
-  machine.stage = presence.state;
+  machine.stage = reported_stage(presence);
+  machine.stage_name = presence.state;
+  machine.is_off = presence.state == reboots_off_state;
   machine.is_reporting = true;
   machine.is_healthy = presence.healthy;
   machine.needs_operator = presence.needs_person;
-  machine.blocked_by = presence.blocked_by;
+  const std::optional<Cause> cause = enumerator_named(presence.blocked_by, Cause::restore);
+  machine.cause = cause ? StatusCause(*cause) : StatusCause(InferredCause::newer);
+  machine.cause_name = presence.blocked_by;
+  machine.suspect = presence.suspect;
   machine.detail = presence.detail;
   if (presence.needed_since != 0)
     mark_reboot_needed(machine, presence.needed_since);
-  else if (stage_is_one_of(machine, {"waiting", "queueing", "admitting", "draining", "warning", "confirming", "rebooting"}))
+  else if (machine.is_in({Stage::waiting, Stage::queueing, Stage::admitting}) || machine.is_going_down())
     mark_reboot_needed(machine, presence.since);
   return machine;
 }
 
-std::string cause_in_queue(GroupState state) {
-  if (state == GroupState::paused || state == GroupState::frozen) return std::string(name_of(state));
-  return state == GroupState::broken ? "policy" : "queue";
+Cause cause_in_queue(GroupState state) {
+  if (state == GroupState::paused) return Cause::paused;
+  if (state == GroupState::frozen) return Cause::frozen;
+  return state == GroupState::broken ? Cause::policy : Cause::queue;
 }
 
-std::string cause_of(const MachineStatus& machine, GroupState state) {
+StatusCause cause_of(const MachineStatus& machine, GroupState state) {
   // A daemon far back in the queue is not woken by every change, so the group's state is newer than its report.
-  const std::string& reported = machine.blocked_by;
-  if (machine.stage == "queueing" && (reported == "queue" || reported == "paused" || reported == "frozen"))
+  if (machine.stage == Stage::queueing && machine.is_blocked_by({Cause::queue, Cause::paused, Cause::frozen}))
     return cause_in_queue(state);
-  if (!reported.empty()) return reported;
-  if (machine.holds_slot && machine.stage == "checking" && !machine.is_healthy) return "health";
-  if (machine.is_overdue) return machine.stage == "away" ? "away" : "overdue";
-  if (machine.is_waiting() && (machine.is_queued || machine.stage == "queueing")) return cause_in_queue(state);
-  if (machine.is_waiting() && !machine.is_reporting) return "away";
-  return machine.needs_operator || machine.stage == "waiting" ? "unknown" : "";
+  if (machine.is_blocked()) return machine.cause;
+  if (machine.holds_slot && machine.stage == Stage::checking && !machine.is_healthy) return Cause::health;
+  // A check that keeps failing may pass at this moment.
+  if (machine.needs_operator && machine.is_in({Stage::checking, Stage::verifying})) return Cause::health;
+  if (machine.is_overdue) return machine.is_away() ? InferredCause::away : InferredCause::overdue;
+  if (machine.is_waiting() && (machine.is_queued || machine.stage == Stage::queueing)) return cause_in_queue(state);
+  if (machine.is_waiting() && !machine.is_reporting) return InferredCause::away;
+  if (machine.needs_operator || machine.stage == Stage::waiting) return InferredCause::unknown;
+  return Cause::none;
+}
+
+std::string cause_name_of(const MachineStatus& machine) {
+  if (const auto* const cause = std::get_if<Cause>(&machine.cause)) return std::string(name_of(*cause));
+  switch (*std::get_if<InferredCause>(&machine.cause)) {
+    case InferredCause::away: return "away";
+    case InferredCause::overdue: return "overdue";
+    case InferredCause::unknown: return "unknown";
+    case InferredCause::newer: break;
+  }
+  return machine.cause_name;
+}
+
+Outlook outlook_of(const MachineStatus& machine, const Presence* presence, WallMillis now) {
+  if (machine.has_regressed || machine.needs_operator || machine.is_overdue) return Outlook::stuck;
+  // A silent machine without a slot holds up no other. A daemon retries its drain, and asks for an operator itself.
+  if (presence == nullptr || machine.is_blocked_by({Cause::drain})) return Outlook::ordinary;
+  if (machine.is_blocked_by({Cause::none, Cause::queue, Cause::window, Cause::paused, Cause::frozen, Cause::policy,
+                             Cause::inhibitor, InferredCause::unknown}))
+    return Outlook::ordinary;
+  const ReportedFacts facts = reported_facts(*presence);
+  // The other machine's own group shows it if that reboot does not end.
+  if (facts.awaits_reboot) return Outlook::ordinary;
+  if (!machine.is_in({Stage::checking, Stage::verifying})) return Outlook::obstructed;
+  if (!facts.check_fails) return Outlook::ordinary;
+  if (presence->since <= now - boot_settle_millis) return Outlook::obstructed;
+  return machine.is_blocked_by({Cause::health}) ? Outlook::starting : Outlook::ordinary;
+}
+
+std::vector<Remedy> remedies_of(const MachineStatus& machine) {
+  if (machine.is_away() && !machine.holds_slot) {
+    if (machine.has_regressed) return {Remedy::forget, Remedy::accept};
+    return {Remedy::forget};
+  }
+  if (machine.outlook == Outlook::ordinary) return {};
+  if (machine.is_blocked_by({Cause::restore})) return {Remedy::resume};
+  if (machine.is_reporting && !machine.is_going_down()) {
+    if (machine.holds_slot && machine.is_blocked_by({Cause::undrain, Cause::cluster})) return {Remedy::reboot, Remedy::evict};
+    if (machine.has_regressed || machine.is_blocked_by({Cause::health})) return {Remedy::reboot, Remedy::accept};
+    if (machine.is_blocked_by({Cause::need, Cause::drain, Cause::undrain, Cause::reboot, Cause::window})) return {Remedy::retry};
+  }
+  if (machine.holds_slot && (machine.is_overdue || machine.needs_operator)) return {Remedy::evict};
+  return {};
+}
+
+/// Draws the conclusions from the facts in `machine`. `state` is the group's, as it applies to this machine.
+MachineStatus conclude_status(MachineStatus machine, const Presence* presence, GroupState state, WallMillis now) {
+  machine.cause = cause_of(machine, state);
+  machine.cause_name = cause_name_of(machine);
+  machine.outlook = outlook_of(machine, presence, now);
+  machine.remedies = remedies_of(machine);
+  CONCLAVE_ASSERT(machine.is_blocked() == !machine.cause_name.empty());
+  CONCLAVE_ASSERT(machine.is_blocked() || machine.has_regressed || machine.outlook == Outlook::ordinary);
+  return machine;
+}
+
+/// state_of() reads all machines, and gives the same for those that agree in this.
+auto freeze_class_of(const MachineStatus& machine) {
+  return std::tuple(machine.is_failing, machine.is_healthy, machine.is_reporting, machine.has_daemon, machine.holds_slot,
+                    machine.is_overdue, machine.has_regressed ? machine.id : std::string());
 }
 
 }  // namespace
 
+bool MachineStatus::is_in(std::initializer_list<Stage> stages) const { return stage && std::ranges::count(stages, *stage) > 0; }
+
+bool MachineStatus::is_blocked_by(std::initializer_list<StatusCause> causes) const { return std::ranges::count(causes, cause) > 0; }
+
+std::optional<Stage> reported_stage(const Presence& presence) {
+  if (presence.state == reboots_off_state) return Stage::idle;
+  return enumerator_named(presence.state, Stage::verifying);
+}
+
 std::vector<MachineStatus> machine_statuses(const GroupView& view, WallMillis now) {
   std::map<std::string, MachineStatus> machines;
-  for (const MachineView& known : view.machines) machines[known.id] = status_of_known(view, known);
+  std::map<std::string_view, const Presence*> presences;
+  for (const MachineView& known : view.machines) {
+    machines[known.id] = status_of_known(view, known);
+    if (known.presence) presences[known.id] = &*known.presence;
+  }
   const auto claimant = [&](const Claim& claim) -> MachineStatus& {
     // The recipe's queue entries name only a host.
     MachineStatus& machine = machines[claim.machine.empty() ? claim.host : claim.machine];
@@ -86,37 +175,43 @@ std::vector<MachineStatus> machine_statuses(const GroupView& view, WallMillis no
   }
   for (const WishView& wish : view.wishes) mark_reboot_needed(machines[wish.machine], wish.wish.at);
 
-  std::map<std::pair<bool, std::string>, GroupState> states;  // the same for all machines of one kind
+  std::map<decltype(freeze_class_of({})), GroupState> states;
   std::vector<MachineStatus> statuses;
   for (auto& [id, machine] : machines) {
     machine.id = id;
-    const std::pair kind(machine.is_failing, machine.has_regressed ? id : std::string());
+    const auto kind = freeze_class_of(machine);
     if (!states.contains(kind)) states[kind] = state_of(view, now, id);
-    machine.blocked_by = cause_of(machine, states[kind]);
-    CONCLAVE_ASSERT(!machine.blocked_by.empty() || !(machine.is_overdue || machine.needs_operator));
-    statuses.push_back(std::move(machine));
+    statuses.push_back(conclude_status(std::move(machine), presences[id], states[kind], now));
   }
   return statuses;
 }
 
 bool is_past_pausing(const MachineStatus& machine) {
   // In `confirming` the last check may have passed already. A daemon with the strategy `reboot` gets there without a slot.
-  if (stage_is_one_of(machine, {"confirming", "rebooting"})) return true;
-  return machine.holds_slot && !stage_is_one_of(machine, {"queueing", "admitting", "draining", "warning", "undoing", "returning"});
+  if (machine.is_in({Stage::confirming, Stage::rebooting})) return true;
+  return machine.holds_slot &&
+         !machine.is_in({Stage::queueing, Stage::admitting, Stage::draining, Stage::warning, Stage::undoing, Stage::returning});
 }
 
-bool undoes_drain_on_pause(const MachineStatus& machine) { return stage_is_one_of(machine, {"draining", "warning", "undoing"}); }
+bool undoes_drain_on_pause(const MachineStatus& machine) {
+  return machine.is_in({Stage::draining, Stage::warning, Stage::undoing});
+}
 
 Result<bool> needs_acceptance(const MachineStatus& machine) {
   const auto refuse = [&](const std::string& why) { return fail(Errc::invalid_argument, machine.name() + " " + why); };
   const std::string evict = "free its slot with `locksmithctl evict " + machine.name() + " --force`";
   if (machine.holds_slot && !machine.is_reporting) return refuse("is not reporting and may still be rebooting; first " + evict);
-  const bool is_back = stage_is_one_of(machine, {"checking", "restoring", "verifying"});
-  if (machine.holds_slot && (machine.blocked_by == "undrain" || (is_back && machine.blocked_by == "cluster")))
+  if (machine.holds_slot &&
+      (machine.is_blocked_by({Cause::undrain}) || (machine.is_back() && machine.is_blocked_by({Cause::cluster}))))
     return refuse("is not held up by a health check (" + machine.detail + "); repair that, or " + evict);
-  if (stage_is_one_of(machine, {"draining", "warning", "confirming", "rebooting", "undoing"}))
+  if (machine.is_going_down() || machine.stage == Stage::undoing)
     return refuse("is drained for a reboot; try again when it is back");
-  return machine.has_regressed || (is_back && machine.blocked_by == "health");
+  return machine.has_regressed || !machine.suspect.empty() || (machine.is_back() && machine.is_blocked_by({Cause::health}));
+}
+
+bool is_accepted_with_group(const MachineStatus& machine) {
+  if (machine.has_regressed) return true;
+  return machine.is_back() ? machine.is_blocked_by({Cause::health}) && !machine.passes_by_itself() : !machine.suspect.empty();
 }
 
 Result<std::string> resolve_machine(const GroupView& view, std::string_view name) {
@@ -130,7 +225,7 @@ Result<std::string> resolve_machine(const GroupView& view, std::string_view name
     has_request = has_request || machine.id == name;
     if (machine.host != name) continue;
     ids.push_back(machine.id);
-    list += (list.empty() ? "" : ", ") + machine.id + (machine.stage == "away" ? " (not reporting)" : "");
+    list += (list.empty() ? "" : ", ") + machine.id + (machine.is_away() ? " (not reporting)" : "");
   }
   if (ids.size() == 1) return ids.front();
   if (ids.empty() && has_request) return std::string(name);

@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "conclave/locksmith_core/machine_status.hpp"
 #include "conclave/locksmith_fleet/group.hpp"
 #include "probation.hpp"
 #include "requests.hpp"
@@ -22,8 +23,8 @@ Result<void> may_release(const GroupView& view, const SlotView& slot, const Rele
                 "the machine has rebooted since it took its slot; its daemon releases the slot once it is healthy");
   const MachineView* const machine = machine_of(view, slot.claim.machine);
   // A daemon in these stages has no slot of its own: it is a person's.
-  const auto at_rest = [](const std::string& state) { return state == "idle" || state == "off" || state == "waiting"; };
-  const bool looked_after = machine != nullptr && machine->presence && !at_rest(machine->presence->state);
+  const auto at_rest = [](std::optional<Stage> stage) { return stage == Stage::idle || stage == Stage::waiting; };
+  const bool looked_after = machine != nullptr && machine->presence && !at_rest(reported_stage(*machine->presence));
   if (request.deed == Deed::unlocked && looked_after)
     return fail(Errc::invalid_argument, "the daemon of " + slot.claim.machine + " is busy (" + machine->presence->state +
                                             ") and will release the slot itself; to override, use `locksmithctl evict`");

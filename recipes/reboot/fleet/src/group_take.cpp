@@ -244,8 +244,7 @@ Claim Group::Admission::stamp() const {
   claim.at = store().wall_millis();
   if (claim.deadline == 0 && view_.policy.deadline.count() != 0) claim.deadline = claim.at + view_.policy.deadline.count();
   claim.auto_release = !due_.is_zero();
-  const MachineView* const machine = machine_of(view_, claim.machine);
-  if (const auto failure = machine == nullptr ? std::nullopt : failure_of(view_, *machine)) {
+  if (const auto failure = failure_at_grant(view_, claim.at, claim.machine)) {
     claim.failing = failure->detail;
     claim.regressed = failure->regressed;
   }
@@ -258,10 +257,8 @@ Txn Group::Admission::conditions() const {
   txn.when(Compare::missing(group_.rest_key()));
   // A machine that has begun to fail since the read may have frozen the group.
   txn.when(none_since(group_.directory("unhealthy"), Compare::Target::mod, view_.revision));
-  // A percentage of other machines than were seen is another number. A machine that is forgotten changes the policy's revision.
-  if (view_.policy.slots.kind == Amount::Kind::percent)
-    for (const char* const part : {"known", "visitor"})
-      txn.when(none_since(group_.directory(part), Compare::Target::create, view_.revision));
+  // A percentage needs no condition. A machine that joins only raises it, and one that has stopped reporting since the read could
+  // as well have stopped just after the grant.
   return txn;
 }
 

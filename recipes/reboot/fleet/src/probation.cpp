@@ -142,7 +142,8 @@ Task<Result<bool>> Group::accept_machine(Group self, std::string machine, std::s
     txn.then(put(self.key("accept", machine), known->presence->boot));
   else
     txn.when(Compare::missing(self.key("alive", machine))).then(erase(self.key("unhealthy", machine)));
-  txn.then(self.entry_op({0, Deed::accepted, machine, status.host, status.has_regressed ? status.failure : status.detail, by}));
+  const std::string& problem = status.suspect.empty() ? status.detail : status.suspect;
+  txn.then(self.entry_op({0, Deed::accepted, machine, status.host, status.has_regressed ? status.failure : problem, by}));
   auto writing = execute(self.store(), write_of(std::move(txn)), call);
   Result<Reply> reply = co_await std::move(writing);
   if (!reply) co_return fail(std::move(reply.error()));

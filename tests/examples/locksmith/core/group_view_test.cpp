@@ -103,7 +103,9 @@ TEST_CASE("no slot is given while the group is paused, resting, frozen or cannot
   view.broken.reset();
   view.policy.unhealthy_max = Amount{Amount::Kind::absolute, 1};
   view.machines = {machine("a", true), machine("b", false), machine("c", true, false)};
-  CHECK(judge(view, "place-a", now).why_not == "2 machines are unhealthy; the policy allows 1; repair b, c, or raise unhealthy_max");
+  CHECK(judge(view, "place-a", now).why_not ==
+        "2 machines are unhealthy; the policy allows 1; repair b, c, run `locksmithctl forget b` if that machine is gone or has "
+        "moved, or raise unhealthy_max");
   view.policy.unhealthy_max = Amount{Amount::Kind::absolute, 2};
   CHECK(judge(view, "place-a", now).slot);
 }
@@ -160,6 +162,52 @@ TEST_CASE("failing machines pass a freeze by unhealthy_max, unless other machine
   view.machines.push_back(machine("d", false));
   CHECK_FALSE(judge(view, "place-b", now).slot);
   CHECK(freeze_notice(view, now).exempt.empty());
+}
+
+TEST_CASE("a percentage counts the machines that report, hold a slot or speak FleetLock") {
+  GroupView view;
+  view.policy.slots = {Amount::Kind::percent, 25};
+  for (int i = 0; i < 16; ++i) view.machines.push_back(machine(std::to_string(i), i < 6));
+  CHECK(effective_slots(view) == 1);
+  view.slots = {slot(0, "6")};
+  view.machines[7].has_daemon = false;
+  CHECK(present_machines(view) == 8);
+  CHECK(effective_slots(view) == 2);
+  view.policy.unhealthy_max = Amount{Amount::Kind::percent, 50};
+  CHECK(is_frozen(view, now));
+  view.machines.resize(12);
+  CHECK_FALSE(is_frozen(view, now));
+}
+
+TEST_CASE("a machine does not count against its own reboot, but against all others, also during that reboot") {
+  GroupView view = group(2);
+  view.policy.unhealthy_max = Amount{};
+  view.machines = {machine("a", true), machine("b", true, false)};
+  view.waiters = {waiter(10, "a"), waiter(11, "b")};
+  CHECK_FALSE(judge(view, "place-a", now).slot);
+  CHECK(judge(view, "place-b", now).slot);
+  CHECK(freeze_notice(view, now).exempt == "b");
+  SECTION("it reboots") {
+    const Failure failure = failure_at_grant(view, now, "b").value();
+    view.slots = {slot(0, "b")};
+    view.slots[0].claim.failing = failure.detail;
+    CHECK(is_frozen(view, now, "a"));
+    CHECK_FALSE(is_frozen(view, now, "b"));
+  }
+  SECTION("another machine is unhealthy too") {
+    view.machines.push_back(machine("c", true, false));
+    CHECK_FALSE(judge(view, "place-b", now).slot);
+    CHECK(freeze_notice(view, now).exempt.empty());
+  }
+  SECTION("a failing machine goes first, and a regressed one alone") {
+    const bool has_regressed = GENERATE(false, true);
+    view.policy.unhealthy_max->number = 1;
+    CHECK_FALSE(failure_at_grant(view, now, "b"));
+    view.machines.push_back(failing("c", has_regressed));
+    view.waiters.push_back(waiter(12, "c"));
+    CHECK(freeze_notice(view, now).exempt == "c");
+    CHECK(is_frozen(view, now, "b") == has_regressed);
+  }
 }
 
 TEST_CASE("a freeze lasts while the regressed machine is down, or reboots for its fix") {

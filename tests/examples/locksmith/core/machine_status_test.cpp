@@ -1,5 +1,9 @@
 #include "conclave/locksmith_core/machine_status.hpp"
 
+#include <array>
+#include <fstream>
+#include <sstream>
+
 #include "conclave/test/catch.hpp"
 
 using namespace conclave;
@@ -31,7 +35,73 @@ MachineStatus only_status(const GroupView& view) {
   return statuses.front();
 }
 
+std::vector<std::string> cells_of(const std::string& row) {
+  std::vector<std::string> cells;
+  std::istringstream stream(row);
+  for (std::string cell; std::getline(stream >> std::ws, cell, '|');) {
+    cell.erase(cell.find_last_not_of(' ') + 1);
+    cells.push_back(cell == "-" ? "" : cell);
+  }
+  return cells;
+}
+
+GroupView view_of_row(const std::vector<std::string>& cells) {
+  const auto has = [&](const char* fact) { return cells[3].find(fact) != std::string::npos; };
+  GroupView view;
+  Presence& presence = add_reporting(view, "a", cells[0]);
+  presence.blocked_by = cells[1];
+  presence.detail = cells[2];
+  presence.healthy = !has("unhealthy");
+  presence.regressed = has("regressed");
+  presence.needs_person = has("operator");
+  if (has("suspect")) presence.suspect = "web fails";
+  if (has("recent")) presence.since = status_time;
+  if (!has("released")) presence.awaits_reboot = has("awaits");
+  view.machines[0].last_unhealthy = presence;
+  if (cells[0].empty()) view.machines[0].presence.reset();
+  if (has("slot")) add_holder(view, "a").deadline = has("overdue") ? status_time - 1 : 0;
+  if (has("wish")) view.wishes.push_back({"a", {}, {}});
+  if (has("strict")) view.policy.unhealthy_max = Amount{};
+  view.policy.paused = has("paused");
+  return view;
+}
+
 }  // namespace
+
+TEST_CASE("a machine's status is what the table says") {
+  const std::array<std::string, 4> outlooks{"ordinary", "starting", "obstructed", "stuck"};
+  const std::array<std::string, 6> remedy_names{"reboot", "retry", "accept", "evict", "forget", "resume"};
+  std::ifstream table(CONCLAVE_TEST_DIR "/machine_statuses.txt");
+  REQUIRE(table.is_open());
+  for (std::string row; std::getline(table, row);) {
+    if (row.empty() || row.starts_with('#')) continue;
+    INFO(row);
+    const std::vector<std::string> cells = cells_of(row);
+    REQUIRE(cells.size() == 7);
+    const MachineStatus status = only_status(view_of_row(cells));
+    std::string remedies;
+    for (const Remedy remedy : status.remedies)
+      remedies += (remedies.empty() ? "" : " ") + remedy_names.at(static_cast<std::size_t>(remedy));
+    CHECK(status.stage_name == (cells[0].empty() ? "away" : cells[0]));
+    CHECK(status.cause_name == cells[4]);
+    CHECK(outlooks.at(static_cast<std::size_t>(status.outlook)) == cells[5]);
+    CHECK(remedies == cells[6]);
+  }
+}
+
+TEST_CASE("accepting the group covers what fails since a reboot, but no machine that may be starting") {
+  const auto status = [](const std::string& row) { return only_status(view_of_row(cells_of(row))); };
+  for (const char* const row : {"idle|-|-|regressed", "-|-|-|regressed", "idle|-|-|suspect", "verifying|health|-|slot"}) {
+    INFO(row);
+    CHECK(is_accepted_with_group(status(row)));
+    CHECK(needs_acceptance(status(row)).value());
+  }
+  for (const char* const row :
+       {"idle|-|-|unhealthy", "-|-|-|slot", "checking|-|-|slot unhealthy", "checking|health|-|slot recent"}) {
+    INFO(row);
+    CHECK_FALSE(is_accepted_with_group(status(row)));
+  }
+}
 
 TEST_CASE("a machine's status has the need and the cause that its daemon reports") {
   GroupView view;
@@ -41,7 +111,8 @@ TEST_CASE("a machine's status has the need and the cause that its daemon reports
   const MachineStatus status = only_status(view);
   CHECK(status.is_waiting());
   CHECK(status.needed_since == 100);
-  CHECK(status.blocked_by == "gate");
+  CHECK(status.is_blocked_by({Cause::gate}));
+  CHECK(status.stage == Stage::waiting);
   CHECK(status.name() == "host-a");
 }
 
@@ -49,38 +120,38 @@ TEST_CASE("the need and the cause of a 0.2.0 daemon are inferred from its stage"
   GroupView view;
   Presence& presence = add_reporting(view, "a", "idle");
   CHECK_FALSE(only_status(view).needs_reboot);
-  CHECK(only_status(view).blocked_by.empty());
+  CHECK(only_status(view).cause_name.empty());
   presence.state = "waiting";
   CHECK(only_status(view).needed_since == 500);
-  CHECK(only_status(view).blocked_by == "unknown");
+  CHECK(only_status(view).cause_name == "unknown");
   presence.state = "queueing";
-  CHECK(only_status(view).blocked_by == "queue");
+  CHECK(only_status(view).cause_name == "queue");
   view.policy.paused = true;
-  CHECK(only_status(view).blocked_by == "paused");
+  CHECK(only_status(view).cause_name == "paused");
   presence.state = "checking";
   presence.healthy = false;
   add_holder(view, "a");
-  CHECK(only_status(view).blocked_by == "health");
+  CHECK(only_status(view).cause_name == "health");
   CHECK_FALSE(only_status(view).needs_reboot);
 }
 
-TEST_CASE("the cause of a queued machine follows the group's state, not its daemon's last report") {
+TEST_CASE("a freeze is the cause of those queued machines that it holds back") {
   GroupView view;
-  add_reporting(view, "a", "queueing").blocked_by = "paused";
-  CHECK(only_status(view).blocked_by == "queue");
-  view.machines.front().presence->healthy = false;
   view.policy.unhealthy_max = Amount{};
-  CHECK(only_status(view).blocked_by == "frozen");
+  add_reporting(view, "a", "queueing").healthy = false;
+  add_reporting(view, "b", "queueing");
+  CHECK(machine_statuses(view, status_time)[0].is_blocked_by({Cause::queue}));
+  CHECK(machine_statuses(view, status_time)[1].is_blocked_by({Cause::frozen}));
 }
 
 TEST_CASE("a holder that is down is blocked only once it is overdue") {
   GroupView view;
   Claim& claim = add_holder(view, "a");
-  CHECK(only_status(view).blocked_by.empty());
+  CHECK(only_status(view).cause_name.empty());
   claim.deadline = status_time - 1;
-  CHECK(only_status(view).blocked_by == "overdue");
+  CHECK(only_status(view).cause_name == "overdue");
   view.machines.emplace_back().id = "a";
-  CHECK(only_status(view).blocked_by == "away");
+  CHECK(only_status(view).cause_name == "away");
 }
 
 TEST_CASE("a pause stops a holder only while its daemon will check again") {

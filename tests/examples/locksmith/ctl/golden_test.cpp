@@ -121,6 +121,7 @@ class Fixture {
     presence.needs_person = command.number_or("needs_person", 0) == 1;
     presence.needed_since = command.has("needed") ? ago(command, "needed") : 0;
     presence.blocked_by = command.text_or("blocked_by", "");
+    presence.suspect = command.text_or("suspect", "");
     one.presence = std::move(presence);
     return {};
   }

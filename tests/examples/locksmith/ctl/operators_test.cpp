@@ -136,6 +136,30 @@ TEST_CASE("accept ends the freeze by a dead machine, and names another that stil
   CHECK(desk.run({"status", "--check"}).code == 0);
 }
 
+TEST_CASE("one accept covers several machines or the group, and goes on past one that it must refuse") {
+  const Desk desk("accept-all");
+  CHECK(desk.run({"accept", "--all"}).code == 2);
+  for (const std::string host : {"-b", "c", "d", "e"}) {
+    add_daemon(desk, host, "");
+    REQUIRE(cluster().client().put("/conclave/reboot/accept-all//unhealthy/id-" + host, R"({"regressed": true})"));
+  }
+  Presence too_old;
+  too_old.regressed = true;
+  add_daemon(desk, "a", "idle", too_old);
+  const auto before = revision();
+  CHECK(desk.run({"accept"}).code == 2);
+  CHECK(desk.run({"accept", "--all", "c"}).code == 2);
+  CHECK(desk.run({"accept", "c", "typo"}).code == 2);
+  CHECK(revision() == before);
+  CHECK(desk.run({"accept", "--", "c", "-b", "id-c"}).out == "c is accepted as it is now\n-b is accepted as it is now\n");
+  const Json all = desk.json({"accept", "--all"}, 3);
+  CHECK(all["machines"] == Json::array({"id-d", "id-e"}));
+  CHECK(all["refused"] == Json::array({"id-a"}));
+  add_daemon(desk, "a", "idle");
+  CHECK(desk.json({"accept", "--all"})["machines"].empty());
+  CHECK(desk.run({"status", "--check"}).code == 0);
+}
+
 TEST_CASE("need-reboot --all asks every daemon of the group, and names the machines that it skips") {
   const Desk desk("whole-group");
   CHECK(desk.run({"need-reboot", "--all"}).code == 3);

@@ -30,7 +30,7 @@ TEST_CASE("a group in which too many machines are unwell gives no slot until the
   CHECK(await(20s, [&] { return machine.asked_to_reboot(); }));
 }
 
-TEST_CASE("a percentage gives slots by how many machines the group knows") {
+TEST_CASE("a percentage gives slots by how many machines are there") {
   Bench bench;
   REQUIRE(bench.group.set("slots", "50%", "test"));
   std::deque<FakeMachine> machines;

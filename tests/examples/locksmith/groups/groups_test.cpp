@@ -239,3 +239,44 @@ TEST_CASE("waiters keep their order beside one of 0.3.0, also if the order chang
     holder = next;
   }
 }
+
+TEST_CASE("a waiter is woken when a machine's report lets it go") {
+  Cluster cluster(1);
+  Client client = cluster.client();
+  Group group(client);
+  const auto report = [&](const std::string& id, bool healthy) {
+    Presence presence;
+    presence.healthy = healthy;
+    REQUIRE(client.put("/conclave/reboot/default//alive/" + id, to_json(presence)));
+  };
+  const auto queue = [&](const std::string& id, std::size_t turn) {
+    auto future = wait_for_slot(group, machine(id));
+    REQUIRE(await(20s, [&] { return group.status()->waiters.size() == turn; }));
+    return future;
+  };
+  // The head of the queue reads the group again after a minute anyway.
+  const auto gets_slot = [](auto& future) { return future.wait_for(40s) == std::future_status::ready && future.get().value().slot; };
+  for (const std::string id : {"a", "b", "c", "d"}) REQUIRE(client.put("/conclave/reboot/default//known/" + id, "{}"));
+  for (const char* const id : {"a", "b", "c"}) report(id, true);
+  REQUIRE(group.set("slots", "50%", "test"));
+
+  SECTION("because the percentage gives another slot") {
+    REQUIRE(group.lock(machine("a")).value().slot);
+    auto second = queue("b", 1);
+    CHECK(effective_slots(group.status().value()) == 1);
+    report("d", true);
+    CHECK(gets_slot(second));
+  }
+  SECTION("because it is the only unhealthy machine, although it is not the head") {
+    REQUIRE(group.set("unhealthy_max", "0", "test"));
+    report("b", false);
+    auto head = queue("a", 1);
+    auto unhealthy = queue("b", 2);
+    report("d", true);
+    CHECK(gets_slot(unhealthy));
+    CHECK(is_frozen(group.status().value(), 0, "a"));
+    report("b", true);
+    REQUIRE(group.evict("b", "test", "done"));
+    CHECK(gets_slot(head));
+  }
+}

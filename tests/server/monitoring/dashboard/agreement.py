@@ -1,5 +1,6 @@
 """The dashboard and locksmithctl draw the same conclusions from the same keys, and offer the same commands. reboot.py runs this."""
 import json
+import pathlib
 import random
 import subprocess
 from collections.abc import Iterator
@@ -10,6 +11,7 @@ from page import Page, Store
 from sample import ago
 
 GROUPS = 120
+STATUS_TABLE = pathlib.Path(__file__).resolve().parents[3] / "examples/locksmith/core/machine_statuses.txt"
 # Each is a stage, a cause, a detail, and whether the machine holds a slot. A machine without a stage is not reporting.
 SITUATIONS = [
     ("", "", "", False), ("", "", "", True), ("idle", "", "", False), ("off", "", "", False),
@@ -33,6 +35,49 @@ return Promise.all([module("feed.js"), module("reboot_state.js"), module("rollou
     commands: [...rolloutOf(group).querySelectorAll(".remedies .command")].map((each) => each.textContent),
     machines: Object.fromEntries(group.all.map((each) => [each.id, [each.cause, each.failure, each.regressed, each.needsReboot]])),
   }])));"""
+STATUSES = """
+const module = (name) => import(new URL(name, document.querySelector("script[type=module]").src));
+return Promise.all([module("feed.js"), module("reboot_state.js")]).then(([{feed}, {groupsOf}]) => Object.fromEntries(
+  groupsOf(feed.source.model).map(({name, all: [first]}) => [name, [first.stage, first.cause, first.outlook, first.remedies.join(" ")]])));"""
+
+
+def row_keys(state: str, cause: str, detail: str, facts: str) -> Iterator[tuple[str, object]]:
+    """The group that a row of STATUS_TABLE describes."""
+    report = {"state": state, "blocked_by": cause, "detail": detail, "healthy": "unhealthy" not in facts, "regressed": "regressed" in facts,
+              "needs_person": "operator" in facts, "suspect": "web fails" if "suspect" in facts else "", "since_ms": ago(-60 if "recent" in facts else 60)}
+    if "released" not in facts:
+        report["awaits_reboot"] = "awaits" in facts
+    yield "", {"unhealthy_max": "0"} if "strict" in facts else {"paused": "paused" in facts}
+    yield "//known/a", {}
+    yield "//alive/a" if state else "//unhealthy/a", report
+    if "slot" in facts:
+        yield "//slot/000", {"machine": "a", "deadline_ms": ago(60 if "overdue" in facts else -60)}
+    if "wish" in facts:
+        yield "//wish/a", {}
+
+
+def load_groups(page: Page) -> None:
+    page.go("#/reboot")
+    page.reload()
+    page.until("the groups", page.is_live)
+
+
+def check_status_table(page: Page, store: Store) -> None:
+    rows = [[cell.strip(" -") for cell in line.split("|")] for line in STATUS_TABLE.read_text().splitlines() if line and not line.startswith("#")]
+    store.put_all([(f"/conclave/reboot/row-{number}{part}", value) for number, row in enumerate(rows) for part, value in row_keys(*row[:4])])
+    load_groups(page)
+    shown = page.run(STATUSES)
+    for number, row in enumerate(rows):
+        assert shown[f"row-{number}"] == [row[0] or "away", *row[4:]], (row, shown[f"row-{number}"])
+
+
+def shared_cause_keys(name: str) -> Iterator[tuple[str, object]]:
+    """Several machines fail alike, each under its own name."""
+    draw = random.Random(name)
+    for number in range(draw.randint(2, 6)):
+        failure = {"failing": f"h{number}:ssh1 is missing", "regressed": True} if draw.random() < 0.8 else {"suspect": "web"}
+        for part in "known", "alive":
+            yield f"/conclave/reboot/{name}//{part}/id{number}", {"host": f"h{number}.example", "state": "idle", **failure}
 
 
 def machine_keys(draw: random.Random, number: int) -> Iterator[tuple[str, object]]:
@@ -54,6 +99,9 @@ def machine_keys(draw: random.Random, number: int) -> Iterator[tuple[str, object
 
 
 def group_keys(name: str) -> Iterator[tuple[str, object]]:
+    if name.startswith("shared"):
+        yield from shared_cause_keys(name)
+        return
     draw = random.Random(name)
     yield f"/conclave/reboot/{name}", draw.choice(POLICIES)
     for number in range(draw.randint(1, 4)):
@@ -75,11 +123,9 @@ def conclusions_of_locksmithctl(cluster: Cluster, group: str) -> dict[str, Any]:
 
 
 def check_agreement(page: Page, cluster: Cluster, store: Store) -> None:
-    names = [f"drawn-{number}" for number in range(GROUPS)]
+    names = [f"drawn-{number}" for number in range(GROUPS)] + [f"shared-{number}" for number in range(12)]
     store.put_all([pair for name in names for pair in group_keys(name)])
-    page.go("#/reboot")
-    page.reload()
-    page.until("the groups", page.is_live)
+    load_groups(page)
     shown = page.run(CONCLUSIONS)
     for name in names:
         expected = conclusions_of_locksmithctl(cluster, name)
@@ -87,3 +133,4 @@ def check_agreement(page: Page, cluster: Cluster, store: Store) -> None:
     verbs = {command.split()[3] for name in names for command in shown[name]["commands"]}
     assert verbs == {"accept", "need-reboot", "evict", "forget", "resume", "group"}, verbs
     assert any(shown[name]["commands"] and not shown[name]["stuck"] for name in names), "no group waits for a health check"
+    assert any(command.endswith("accept --all") for name in names for command in shown[name]["commands"]), "no group shares one cause"

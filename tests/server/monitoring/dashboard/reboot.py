@@ -7,7 +7,7 @@ import json
 import os
 import sys
 
-from agreement import check_agreement
+from agreement import check_agreement, check_status_table
 from harness import Cluster
 from page import NASTY, Page, Store
 from sample import ago
@@ -70,10 +70,13 @@ def main(conclaved, directory=None):
         take_picture(page, directory, "group", 1200)
         add_daemon(store, "web", "web1", "idle")
         page.until("the end of the freeze", lambda: "frozen" not in page.text("#view"))
+        add_daemon(store, "web", "web1", "idle", suspect="the disk is full")
+        page.shows("#places", "not yet a regression: the disk is full")
 
         add_daemon(store, "web", "web1", "waiting", blocked_by=NASTY, detail=NASTY, needed_since_ms=NASTY)
         page.shows("#places", f"{NASTY}: {NASTY}")
         assert page.run("return document.images.length") == 0
+        check_status_table(page, store)
         check_agreement(page, cluster, store)
         assert not page.complaints(), json.dumps(page.complaints())
 

@@ -2,142 +2,179 @@
 
 #include <algorithm>
 #include <cctype>
-#include <initializer_list>
 
+#include "conclave/base/assert.hpp"
 #include "conclave/command_line/text.hpp"
 
 namespace conclave::locksmith::report {
 namespace {
 
 constexpr std::size_t findings_max = 3;
-/// Services and members need some time after a boot.
-constexpr WallMillis settle_millis = 60'000;
+constexpr std::size_t names_shown_max = 3;
 
-bool is_one_of(std::string_view word, std::initializer_list<std::string_view> words) {
-  return std::ranges::find(words, word) != words.end();
-}
+using Statuses = std::vector<MachineStatus>;
 
 bool is_plain_word(const std::string& text) {
   const auto is_plain = [](unsigned char c) { return std::isalnum(c) != 0 || c == '_' || c == '.' || c == '/' || c == '-'; };
   return !text.empty() && text.front() != '-' && std::ranges::all_of(text, is_plain);
 }
 
-bool is_going_down(const MachineStatus& machine) {
-  return is_one_of(machine.stage, {"draining", "warning", "confirming", "rebooting"});
-}
-
-/// A daemon with the strategy `reboot` has no slot.
-bool is_in_progress(const MachineStatus& machine) {
-  return machine.holds_slot || is_going_down(machine) ||
-         is_one_of(machine.stage, {"checking", "restoring", "verifying", "undoing"});
-}
-
-bool fails_after_boot(const MachineStatus& machine) {
-  return is_one_of(machine.stage, {"checking", "verifying"}) && !is_one_of(machine.detail, {"", "after the boot"});
-}
-
-/// Whether the machine waits for something that is neither planned nor likely to pass by itself.
-bool is_obstructed(const GroupView& group, const MachineStatus& machine, WallMillis now) {
-  const std::string& cause = machine.blocked_by;
-  if (is_one_of(cause, {"", "queue", "window", "paused", "frozen", "policy", "inhibitor", "unknown"})) return false;
-  // A daemon retries its drain, and asks for an operator itself. A silent machine without a slot holds up no other.
-  if (is_one_of(cause, {"drain", "away"})) return false;
-  // The other machine's own group shows it if that reboot does not end.
-  if (cause == "service") return machine.detail.find(" is rebooting") == std::string::npos;
-  if (cause == "cluster" && machine.detail.ends_with("holds a reboot slot")) return false;
-  if (!is_one_of(machine.stage, {"checking", "verifying"})) return true;
-  return fails_after_boot(machine) && now - machine_of(group, machine.id)->presence->since >= settle_millis;
+Statuses statuses_where(const Statuses& machines, auto predicate) {
+  Statuses chosen;
+  std::ranges::copy_if(machines, std::back_inserter(chosen), predicate);
+  return chosen;
 }
 
 /// Regressed machines come first. An obstructed waiter counts only if nothing else explains why no machine reboots.
-std::vector<MachineStatus> blockers_of(const GroupView& group, const std::vector<MachineStatus>& machines, WallMillis now) {
-  std::vector<MachineStatus> blockers;
-  std::ranges::copy_if(machines, std::back_inserter(blockers), [&](const MachineStatus& machine) {
-    return machine.has_regressed || machine.needs_operator || machine.is_overdue ||
-           (is_in_progress(machine) && is_obstructed(group, machine, now));
+Statuses blockers_of(const Statuses& machines) {
+  Statuses blockers = statuses_where(machines, [](const MachineStatus& machine) {
+    return machine.outlook == Outlook::stuck || (machine.outlook == Outlook::obstructed && machine.is_in_progress());
   });
   std::ranges::stable_partition(blockers, &MachineStatus::has_regressed);
-  const auto can_go = [](const MachineStatus& machine) { return is_in_progress(machine) || machine.blocked_by == "queue"; };
-  if (blockers.empty() && std::ranges::none_of(machines, can_go))
-    std::ranges::copy_if(machines, std::back_inserter(blockers),
-                         [&](const MachineStatus& machine) { return is_obstructed(group, machine, now); });
-  return blockers;
+  const auto can_go = [](const MachineStatus& machine) {
+    return machine.is_in_progress() || machine.is_blocked_by({Cause::queue});
+  };
+  if (!blockers.empty() || std::ranges::any_of(machines, can_go)) return blockers;
+  return statuses_where(machines, [](const MachineStatus& machine) { return machine.outlook == Outlook::obstructed; });
 }
 
-std::string cause_text(const MachineStatus& machine) {
-  if (machine.has_regressed) return "regressed after its reboot: " + machine.failure;
-  if (machine.blocked_by == "restore") return "stopped after a restore of the cluster";
-  if (machine.blocked_by == "away") return "has not come back from its reboot";
-  const std::string detail = machine.detail.empty() ? "" : ": " + machine.detail;
-  if (machine.blocked_by == "overdue") return "holds its slot past the deadline" + detail;
-  return "cannot go on" + (machine.blocked_by == "unknown" ? "" : " (" + machine.blocked_by + ")") + detail;
+std::string own_text(const MachineStatus& machine) {
+  if (machine.has_regressed) return machine.failure;
+  return machine.is_blocked_by({Cause::restore}) ? "" : machine.detail;
 }
 
-Remedy remedy(const GroupView& group, const std::string& words, const char* purpose) {
+/// own_text() with HOST for the machine's names, which are part of the ids of its instances, for example.
+std::string nameless_text(const MachineStatus& machine) {
+  std::string text = own_text(machine);
+  const auto is_in_word = [&](std::size_t at) {
+    return at < text.size() && std::isalnum(static_cast<unsigned char>(text[at])) != 0;
+  };
+  constexpr std::string_view placeholder = "HOST";
+  for (const std::string& name : {machine.host, machine.host.substr(0, machine.host.find('.')), machine.id}) {
+    if (name.empty()) continue;
+    for (std::size_t at = text.find(name); at != std::string::npos; at = text.find(name, at + 1)) {
+      if ((at > 0 && is_in_word(at - 1)) || is_in_word(at + name.size())) continue;
+      text.replace(at, name.size(), placeholder);
+      at += placeholder.size() - 1;
+    }
+  }
+  return text;
+}
+
+bool have_same_cause(const MachineStatus& one, const MachineStatus& other) {
+  if (one.has_regressed != other.has_regressed || one.remedies != other.remedies) return false;
+  if (!one.has_regressed && one.cause_name != other.cause_name) return false;
+  return own_text(one) == own_text(other) || nameless_text(one) == nameless_text(other);
+}
+
+std::string cause_text(const Statuses& alike) {
+  const MachineStatus& first = alike.front();
+  const bool is_one = alike.size() == 1;
+  const bool is_literal =
+      std::ranges::all_of(alike, [&](const MachineStatus& other) { return own_text(other) == own_text(first); });
+  const std::string text = is_literal ? own_text(first) : nameless_text(first);
+  const std::string detail = text.empty() ? "" : ": " + text;
+  if (first.has_regressed) return (is_one ? "regressed after its reboot" : "regressed after their reboots") + detail;
+  if (first.outlook == Outlook::starting) return "has not passed its health checks yet" + detail;
+  if (first.is_blocked_by({Cause::restore})) return "stopped after a restore of the cluster";
+  if (first.is_blocked_by({InferredCause::away}))
+    return is_one ? "has not come back from its reboot" : "have not come back from their reboots";
+  if (first.is_blocked_by({InferredCause::overdue}))
+    return (is_one ? "holds its slot past the deadline" : "hold their slots past the deadline") + detail;
+  return "cannot go on" + (first.is_blocked_by({InferredCause::unknown}) ? "" : " (" + first.cause_name + ")") + detail;
+}
+
+Advice advice_to_run(const GroupView& group, const std::string& words, const char* purpose) {
   return {"locksmithctl --group " + shell_word(group.name) + " " + words, purpose};
 }
 
-/// The host name, unless that could mean another machine.
-std::string argument_for(const MachineStatus& machine, const std::vector<MachineStatus>& machines) {
-  const auto has_name = [&](const MachineStatus& other) { return other.host == machine.host || other.id == machine.host; };
-  if (is_plain_word(machine.host) && std::ranges::count_if(machines, has_name) == 1) return machine.host;
-  return (machine.id.starts_with('-') ? "-- " : "") + shell_word(machine.id);
+/// Each machine by its host name, unless that could mean another machine. Begins with a space.
+std::string arguments_for(const Statuses& named, const Statuses& all) {
+  std::string words;
+  bool looks_like_flag = false;
+  for (const MachineStatus& machine : named) {
+    const auto has_name = [&](const MachineStatus& other) { return other.host == machine.host || other.id == machine.host; };
+    const std::string& name = is_plain_word(machine.host) && std::ranges::count_if(all, has_name) == 1 ? machine.host : machine.id;
+    looks_like_flag = looks_like_flag || name.starts_with('-');
+    words += " " + shell_word(name);
+  }
+  return (looks_like_flag ? " --" : "") + words;
 }
 
-std::vector<Remedy> remedies_for(const GroupView& group, const MachineStatus& machine, const std::string& name) {
-  const Remedy reboot = remedy(group, "need-reboot " + name, "reboot it with your fix");
-  const Remedy accept = remedy(group, "accept " + name, "go on without a repair");
-  const Remedy evict = remedy(group, "evict --force " + name, "free its slot, if it is not rebooting");
-  const Remedy forget = remedy(group, "forget " + name, "remove it, if it is gone for good");
-  const std::string& cause = machine.blocked_by;
-  if (cause == "restore") return {remedy(group, "resume", "go on, after you have checked pauses and slots")};
-  if (!machine.is_reporting && !machine.holds_slot) return {accept, forget};
-  if (machine.is_reporting && !is_going_down(machine)) {
-    if (machine.holds_slot && is_one_of(cause, {"undrain", "cluster"})) return {reboot, evict};
-    if (machine.has_regressed || cause == "health") return {reboot, accept};
-    if (is_one_of(cause, {"need", "drain", "undrain", "reboot", "window"}))
-      return {remedy(group, "need-reboot " + name, "try again, once the cause is gone")};
+/// `--all` replaces a long list, but must not cover a machine with another cause.
+std::string accept_arguments(const Statuses& alike, const Statuses& all) {
+  const bool is_all =
+      std::ranges::equal(alike, statuses_where(all, is_accepted_with_group), {}, &MachineStatus::id, &MachineStatus::id);
+  return is_all && alike.size() > names_shown_max ? " --all" : arguments_for(alike, all);
+}
+
+std::vector<Advice> advice_for(const GroupView& group, Remedy remedy, const Statuses& alike, const Statuses& all) {
+  const auto for_each = [&](const char* verb, const char* purpose) {
+    std::vector<Advice> advice;
+    for (std::size_t i = 0; i < std::min(alike.size(), names_shown_max); ++i)
+      advice.push_back(advice_to_run(group, verb + arguments_for({alike[i]}, all), purpose));
+    return advice;
+  };
+  switch (remedy) {
+    case Remedy::reboot: return for_each("need-reboot", "reboot it with your fix");
+    case Remedy::retry: return for_each("need-reboot", "try again, once the cause is gone");
+    case Remedy::evict: return for_each("evict --force", "free its slot, if it is not rebooting");
+    case Remedy::forget: return for_each("forget", "remove it, if it is gone for good or has moved");
+    case Remedy::accept: return {advice_to_run(group, "accept" + accept_arguments(alike, all), "go on without a repair")};
+    case Remedy::resume: return {advice_to_run(group, "resume", "go on, after you have checked pauses and slots")};
   }
-  if (machine.holds_slot && (machine.is_overdue || machine.needs_operator)) return {evict};
   return {};
 }
 
-Finding limit_finding(const GroupView& group, WallMillis now) {
+void add_finding(Diagnosis& diagnosis, const GroupView& group, const Statuses& alike, const Statuses& all) {
+  CONCLAVE_ASSERT(!alike.empty());
+  Finding finding{{}, cause_text(alike), {}, !alike.front().passes_by_itself()};
+  for (const MachineStatus& machine : alike) {
+    finding.names.push_back(machine.name());
+    diagnosis.explained.insert(machine.id);
+  }
+  for (const Remedy remedy : alike.front().remedies)
+    for (Advice& advice : advice_for(group, remedy, alike, all)) finding.advice.push_back(std::move(advice));
+  diagnosis.findings.push_back(std::move(finding));
+}
+
+Finding limit_finding(const GroupView& group, const Statuses& all, WallMillis now) {
   const std::vector<std::string> names = unhealthy_names(group, now);
+  // A regressed machine has a finding of its own.
+  const Statuses absent = statuses_where(all, [](const MachineStatus& machine) {
+    return !machine.has_regressed && std::ranges::count(machine.remedies, Remedy::forget) > 0;
+  });
+  std::vector<Advice> advice = advice_for(group, Remedy::forget, absent, all);
+  advice.push_back(advice_to_run(group, "group set unhealthy_max=" + std::to_string(names.size()), "raise the limit"));
   return {{},
           terminal::count_text(names.size(), "machine is", "machines are") + " unhealthy, and the policy allows " +
               amount_text(*group.policy.unhealthy_max) + ": " + names_text(names),
-          {remedy(group, "group set unhealthy_max=" + std::to_string(names.size()), "raise the limit")}};
+          std::move(advice)};
 }
 
 }  // namespace
 
 Diagnosis diagnose(const GroupView& group, WallMillis now) {
   Diagnosis diagnosis;
-  std::vector<Finding>& findings = diagnosis.findings;
-  const std::vector<MachineStatus> machines = machine_statuses(group, now);
-  for (const MachineStatus& machine : blockers_of(group, machines, now)) {
-    Finding own{{}, cause_text(machine), remedies_for(group, machine, argument_for(machine, machines))};
-    const auto same = std::ranges::find_if(
-        findings, [&](const Finding& other) { return other.cause == own.cause && other.remedies == own.remedies; });
-    if (same == findings.end() && findings.size() == findings_max) {
+  const Statuses machines = machine_statuses(group, now);
+  std::vector<Statuses> by_cause;
+  for (const MachineStatus& machine : blockers_of(machines)) {
+    const auto same =
+        std::ranges::find_if(by_cause, [&](const Statuses& alike) { return have_same_cause(alike.front(), machine); });
+    if (same != by_cause.end())
+      same->push_back(machine);
+    else if (by_cause.size() < findings_max)
+      by_cause.push_back({machine});
+    else
       ++diagnosis.omitted;
-      continue;
-    }
-    (same == findings.end() ? findings.emplace_back(std::move(own)) : *same).names.push_back(machine.name());
-    diagnosis.explained.insert(machine.id);
   }
-  if (exceeds_unhealthy_max(group, now)) findings.push_back(limit_finding(group, now));
-  if (group.broken) findings.push_back({{}, explain(group, now), {remedy(group, "group edit policy.json", "replace the policy")}});
-  const auto starting = std::ranges::find_if(
-      machines, [](const MachineStatus& machine) { return machine.blocked_by == "health" && fails_after_boot(machine); });
-  if (findings.empty() && starting != machines.end()) {
-    findings.push_back({{starting->name()},
-                        "has not passed its health checks yet: " + starting->detail,
-                        remedies_for(group, *starting, argument_for(*starting, machines)),
-                        false});
-    diagnosis.explained.insert(starting->id);
-  }
+  for (const Statuses& alike : by_cause) add_finding(diagnosis, group, alike, machines);
+  std::vector<Finding>& findings = diagnosis.findings;
+  if (exceeds_unhealthy_max(group, now)) findings.push_back(limit_finding(group, machines, now));
+  if (group.broken)
+    findings.push_back({{}, explain(group, now), {advice_to_run(group, "group edit policy.json", "replace the policy")}});
+  const auto starting = std::ranges::find(machines, Outlook::starting, &MachineStatus::outlook);
+  if (findings.empty() && starting != machines.end()) add_finding(diagnosis, group, {*starting}, machines);
   return diagnosis;
 }
 
@@ -148,12 +185,12 @@ std::string diagnosis_text(const Diagnosis& diagnosis, const terminal::Look& loo
     const std::string subject = finding.names.empty() ? "" : names_text(finding.names) + " ";
     const std::string title = finding.is_stuck ? toned("Stuck:", Tone::bad, look) : toned("Waiting:", Tone::warning, look);
     out += "\n" + title + " " + terminal::clean(subject + finding.cause, look.unicode) + "\n";
-    if (finding.remedies.size() > 1)
+    if (finding.advice.size() > 1)
       out += std::string(finding.is_stuck ? "Repair" : "If it is not just slow to start, repair") +
-             " it, or run one of these commands:\n";
+             (finding.names.size() == 1 ? " it, or run one of these commands:\n" : " the cause, or choose from these commands:\n");
     std::size_t width = 0;
-    for (const Remedy& one : finding.remedies) width = std::max(width, one.command.size());
-    for (const Remedy& one : finding.remedies)
+    for (const Advice& one : finding.advice) width = std::max(width, one.command.size());
+    for (const Advice& one : finding.advice)
       out += "  " + terminal::clean(one.command, look.unicode) + std::string(width - one.command.size() + 2, ' ') +
              toned("# " + one.purpose, Tone::faint, look) + "\n";
   }
@@ -163,10 +200,9 @@ std::string diagnosis_text(const Diagnosis& diagnosis, const terminal::Look& loo
 }
 
 std::string names_text(const std::vector<std::string>& names) {
-  constexpr std::size_t shown_max = 3;
   std::string text;
-  for (std::size_t i = 0; i < std::min(names.size(), shown_max); ++i) text += (i == 0 ? "" : ", ") + names[i];
-  return names.size() > shown_max ? text + " and " + std::to_string(names.size() - shown_max) + " more" : text;
+  for (std::size_t i = 0; i < std::min(names.size(), names_shown_max); ++i) text += (i == 0 ? "" : ", ") + names[i];
+  return names.size() > names_shown_max ? text + " and " + std::to_string(names.size() - names_shown_max) + " more" : text;
 }
 
 std::string shell_word(const std::string& text) {

@@ -11,16 +11,15 @@
 /// tests/server/monitoring/dashboard/agreement.py compares the two.
 namespace conclave::locksmith::report {
 
-struct Remedy {
+struct Advice {
   std::string command;  ///< quoted for a shell
   std::string purpose;
-  bool operator==(const Remedy&) const = default;
 };
 
 struct Finding {
   std::vector<std::string> names;  ///< of the machines that have this cause; empty if the group has it
   std::string cause;
-  std::vector<Remedy> remedies;
+  std::vector<Advice> advice;
   bool is_stuck = true;  ///< false while the machine may only be slow to start
 };
 

@@ -23,7 +23,7 @@ std::string line(std::string_view name, const std::string& value, Tone tone, con
 std::string slots_text(const GroupView& group) {
   const std::string number = std::to_string(effective_slots(group));
   if (group.policy.slots.kind == Amount::Kind::absolute) return number;
-  return number + " (" + amount_text(group.policy.slots) + " of " + count_text(group.machines.size(), "machine") + ")";
+  return number + " (" + amount_text(group.policy.slots) + " of " + count_text(present_machines(group), "machine") + ")";
 }
 
 std::string window_text(const Policy& policy, const Viewer& viewer, bool open) {
@@ -92,7 +92,7 @@ Cell needed_cell(const MachineStatus& machine, WallMillis now) {
   return {machine.needed_since == 0 ? "needed" : "needed " + span_text(now - machine.needed_since), Tone::warning};
 }
 
-Cell blocked_cell(const MachineStatus& machine) { return or_dash(machine.blocked_by, machine.needs_operator ? Tone::bad : Tone::warning); }
+Cell blocked_cell(const MachineStatus& machine) { return or_dash(machine.cause_name, machine.needs_operator ? Tone::bad : Tone::warning); }
 
 Cell health_cell(const MachineStatus& machine) {
   if (machine.is_failing) return {machine.has_regressed ? "regressed" : "failing", Tone::bad};
@@ -107,14 +107,15 @@ std::string detail_text(const MachineStatus& machine, const Diagnosis& diagnosis
     const bool has_more = machine.has_regressed && machine.needs_reboot && !machine.detail.empty();
     return has_more ? machine.detail : "see below";
   }
-  if (machine.blocked_by == "frozen") return machine.failure;
-  if (machine.detail.find(machine.failure) != std::string::npos) return machine.detail;
-  return machine.detail + (machine.detail.empty() ? "" : "; ") + machine.failure;
+  std::string failure = machine.suspect.empty() ? machine.failure : "not yet a regression: " + machine.suspect;
+  if (machine.is_blocked_by({Cause::frozen})) return failure;
+  if (machine.detail.find(failure) != std::string::npos) return machine.detail;
+  return machine.detail + (machine.detail.empty() ? "" : "; ") + failure;
 }
 
 /// Empty unless daemons have stopped after a restore.
 std::string restore_text(const std::vector<MachineStatus>& machines) {
-  const auto count = static_cast<std::size_t>(std::ranges::count(machines, "restore", &MachineStatus::blocked_by));
+  const auto count = static_cast<std::size_t>(std::ranges::count(machines, StatusCause(Cause::restore), &MachineStatus::cause));
   if (count == 0) return {};
   return count_text(count, "machine has", "machines have") +
          " stopped after a restore of the cluster; check the policy and the slots, then run `locksmithctl resume`";
@@ -153,9 +154,9 @@ std::string warnings_text(const GroupView& group, const Diagnosis& diagnosis, co
     out += line("Warning", "a service fails on " + names_text(failing) + "; see locksmithctl machines", Tone::warning, look);
   for (const MachineStatus& machine : machines) {
     if (!machine.holds_slot || machine.detail.empty()) continue;
-    if (!machine.blocked_by.empty() && !diagnosis.explained.contains(machine.id))
-      out += line("Warning", machine.name() + " is blocked by " + machine.blocked_by + ": " + machine.detail, Tone::warning, look);
-    else if (machine.stage == "draining")
+    if (machine.is_blocked() && !diagnosis.explained.contains(machine.id))
+      out += line("Warning", machine.name() + " is blocked by " + machine.cause_name + ": " + machine.detail, Tone::warning, look);
+    else if (machine.stage == Stage::draining)
       out += line("Draining", machine.name() + ": " + machine.detail, Tone::plain, look);
   }
   return out;
@@ -270,7 +271,7 @@ std::string machines_text(const GroupView& group, const Viewer& viewer, const Lo
                        : !machine.has_daemon    ? Cell("FleetLock")
                        : !machine.is_reporting  ? Cell("away", Tone::warning)
                        : machine.needs_operator ? Cell("needs an operator", Tone::bad)
-                                                : or_dash(machine.stage);
+                                                : or_dash(machine.stage_name);
     const Cell detail = known == nullptr           ? or_dash(wish->wish.reason)
                         : known->was_auto_released ? Cell("lost its slot: unreachable", Tone::warning)
                                                    : or_dash(detail_text(machine, diagnosis));

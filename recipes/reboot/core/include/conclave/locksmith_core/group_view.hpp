@@ -74,6 +74,9 @@ struct GroupView {
 
 [[nodiscard]] const SlotView* slot_of(const GroupView& view, std::string_view machine);
 [[nodiscard]] const MachineView* machine_of(const GroupView& view, std::string_view machine);
+/// What a percentage refers to: the machines that report or hold a slot. FleetLock machines never report, so they count until they
+/// are forgotten.
+[[nodiscard]] std::uint64_t present_machines(const GroupView& view);
 [[nodiscard]] std::uint64_t effective_slots(const GroupView& view);
 /// Slots in use beyond those there are, after these became fewer.
 [[nodiscard]] std::uint64_t over_committed(const GroupView& view);
@@ -84,6 +87,8 @@ struct Failure {
   bool regressed = false;
 };
 [[nodiscard]] std::optional<Failure> failure_of(const GroupView& view, const MachineView& machine);
+/// What a slot that is granted to `machine` now must record, so that a freeze lasts while the machine reboots for its fix.
+[[nodiscard]] std::optional<Failure> failure_at_grant(const GroupView& view, WallMillis now, std::string_view machine);
 /// Machines that are failing, unreachable or unhealthy. A slot that is not overdue excuses the last two.
 [[nodiscard]] std::uint64_t unhealthy_machines(const GroupView& view, WallMillis now);
 /// Their host names, or else their ids.
@@ -92,7 +97,7 @@ struct Failure {
 [[nodiscard]] std::uint64_t machines_that_need_a_person(const GroupView& view);
 /// The machines on which something that worked before their reboot is missing or fails, which includes their reporting.
 [[nodiscard]] std::vector<const MachineView*> regressed_machines(const GroupView& view);
-/// If `machine` is failing, failing machines do not count, because its fix may need a reboot.
+/// A fix may need a reboot. So `machine` itself does not count, and if it is failing, neither do other failing machines.
 [[nodiscard]] bool exceeds_unhealthy_max(const GroupView& view, WallMillis now, std::string_view machine = {});
 /// Another machine than `machine` has regressed, or exceeds_unhealthy_max(). Of several regressed machines one at a time is exempt,
 /// if its reboot was requested after the others regressed or rebooted. Unlike state_of(), it also holds for a paused group.
@@ -106,7 +111,7 @@ struct Failure {
 
 enum class GroupState : std::uint8_t { open, broken, paused, frozen, full, resting };
 [[nodiscard]] std::string_view name_of(GroupState state);
-/// Why no slot is given now to `machine`, or open. Without a machine: to one that is not failing.
+/// Why no slot is given now to `machine`, or open. Without a machine: to a healthy one.
 [[nodiscard]] GroupState state_of(const GroupView& view, WallMillis now, std::string_view machine = {});
 /// The same as a sentence: "2 of 2 slots are taken, by web-1 and web-2".
 [[nodiscard]] std::string explain(const GroupView& view, WallMillis now, std::string_view machine = {});

@@ -18,7 +18,7 @@ inline constexpr std::size_t policy_bytes_max = 64 * 1024;
 /// What is measured by the cluster's own clock can last a day.
 inline constexpr milliseconds spacing_max = std::chrono::hours(24);
 
-/// So many, or so many percent of the machines that the group knows.
+/// So many, or so many percent of the machines that are there, see present_machines().
 struct Amount {
   enum class Kind : std::uint8_t { absolute, percent };
   Kind kind = Kind::absolute;
