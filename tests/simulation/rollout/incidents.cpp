@@ -163,6 +163,13 @@ void Incidents::apply_remedy(Machine& machine) {
   }
   // No fix arrives by a reboot if the machine is dead, or if its services cannot be shown to spare it.
   if (remedy_ == Remedy::repair || is_dead || state.is_gate_closed) return machine.repair();
+  // `accept` does not lift unhealthy_max, so two unhealthy machines hold each other back.
+  const auto is_broken_too = [&](Machine& other) {
+    return &other != &machine && other.state().group == state.group && other.state().broken;
+  };
+  if (has_ended_ && state.is_accepted && state.status.blocked_by == locksmith::Cause::frozen &&
+      std::ranges::any_of(machines_, is_broken_too))
+    return machine.repair();
   if (remedy_ != Remedy::reboot || !state.is_up || (state.is_drained() && state.drained_in_boot == state.boot)) return;
   note(shared_.world, "operator", "installs a fix on " + state.name + " and requests a reboot");
   state.pending = !has_ended_ && prng_.chance(1, 2) ? state.running : Update{};  // the fix may not help
