@@ -1,4 +1,5 @@
 """run.py FOLDER SETTINGS: runs FOLDER/script.chaos in namespaces of its own, and leaves the results there. main.py starts it."""
+import contextlib
 import json
 import os
 import pathlib
@@ -76,7 +77,10 @@ def main(folder: pathlib.Path, programs: Programs, is_busy: bool) -> None:
     try:
         run.play(script.steps)
     except Exception as error:
-        if isinstance(error, (CommandFailed, Failure)):
+        if isinstance(error, Failure) and any(machine.should_run and not machine.runs() for machine in run.world.cluster.members):
+            with contextlib.suppress(CannotGoOn):
+                run.liveness.look()  # reports the death, which explains the wait
+        elif isinstance(error, (CommandFailed, Failure)):
             journal.report("failed-step", "operator", str(error))
         elif not isinstance(error, CannotGoOn):
             journal.report("broken-test", "test", traceback.format_exc())

@@ -169,6 +169,12 @@ TEST_CASE("what only a backup has shown does not count beside a leader, and any 
   CHECK(fate_by(leaderless(own), {std::vector{answer_to(own, member_among(recovered, "3"))}, backup}) == Fate::stops);
   backup.front().recovered = false;
   CHECK(fate_by(leaderless(own), {.backup = backup}) == Fate::serves);
+  std::vector silent{PeerAnswer{.name = "n3", .failure = "no response"}};
+  CHECK(fate_by(leaderless(own), {silent, backup}) == Fate::serves);
+  silent.front().may_run = true;  // as when the restored cluster has revoked this member's key
+  CHECK(fate_by(leaderless(own), {silent, backup}) == Fate::waits);
+  CHECK(fate_by(leaderless(own), {silent}) == Fate::serves);
+  CHECK(fate_by(own, {silent, backup}) == Fate::serves);
 
   peer = leaderless(peer);
   StateCopy& informed = peer.report.copies.front();

@@ -63,6 +63,17 @@ std::optional<Rival> restored_successor_in(const PeerAnswer& answer, const OwnVi
   return Rival{cluster_witness + ("of " + answer.name), revision_for_note(*data), true, reason};
 }
 
+/// A restored cluster that has revoked this machine's key tells it nothing. Then only the backup explains that refusal.
+std::optional<Rival> hidden_successor_in(const PeerAnswer& answer, const OwnView& own, std::span<const StateCopy> backup) {
+  const bool is_member = std::ranges::count(own.membership.members, answer.name, &raft::Member::name) != 0;
+  if (answer.failure.empty() || !answer.may_run || !is_member) return std::nullopt;
+  for (const StateCopy& copy : backup)
+    if (is_child_of(copy, own.report.copies.front()))
+      return Rival{name_of(copy), revision_for_note(copy), true,
+                   "the backup shows a successor, and " + answer.name + " runs but cannot be queried"};
+  return std::nullopt;
+}
+
 /// A cluster that had this machine first, and still counts on it. This member has founded or restored its own beside that one.
 std::optional<Rival> earlier_cluster_in(const PeerAnswer& answer, const OwnView& own) {
   const StateCopy& mine = own.report.copies.front();
@@ -128,6 +139,7 @@ std::optional<Rival> find_rival(const OwnView& own, const Sightings& seen) {
   for (const PeerAnswer& answer : seen.answers) {
     const std::optional<Rival> restored = restored_successor_in(answer, own);
     if (restored && !(restored->is_unconfirmed && has_served_beside(answer, own, seen))) weigh(restored);
+    weigh(hidden_successor_in(answer, own, seen.backup));
     weigh(earlier_cluster_in(answer, own));
   }
   if (has_successor || mine.timeline.is_zero()) return rival;
