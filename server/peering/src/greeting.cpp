@@ -98,8 +98,10 @@ Result<void> Peers::check_caller(MemberId caller, const Reception& reception) co
 void Peers::note_announcement(const protocol::PeerHello& hello, const MemberNow& now) {
   const bool is_peer = hello.cluster == self_.cluster && hello.token_hash == self_.token_hash && hello.member != self_.id;
   if (hello.probe || !is_peer || hello.membership_index <= now.membership || is_other_timeline(hello.timeline, now)) return;
-  // The only voter cannot lag. Its disk was rolled back, and its log must not be mixed with the caller's.
-  if (membership_.voters == std::vector{self_.id}) return;
+  // The only voter cannot lag. Its disk was rolled back, and its log must not be mixed with the caller's. A member that
+  // rejoins does lag, while it replays the time in which its former directory was the only voter.
+  const raft::Member* own = in_membership(self_.id);
+  if (own != nullptr && own->incarnation == self_.incarnation && membership_.voters == std::vector{self_.id}) return;
   if (!announced_.contains(hello.member) && announced_.size() >= protocol::members_max) return;
   if (const raft::Member* record = record_of(hello.member); record != nullptr && !names_directory(*record, hello.incarnation)) {
     // A later index proves a replacement only within one history: the caller has the timeline that this member has applied or has

@@ -36,6 +36,7 @@ OwnView member_among(const StateCopy& copy, std::string_view voters) {
   for (const char digit : voters) list.push_back({std::string("n") + digit, std::string("host:") + digit});
   OwnView view{{list.front().name, "token"}, {.copies = {copy}}, engine::founding_membership("token", list).value()};
   for (raft::Member& member : view.membership.members) member.incarnation = Incarnation(copy.timeline.value());
+  view.self.incarnation = Incarnation(copy.timeline.value());
   return view;
 }
 
@@ -153,7 +154,8 @@ TEST_CASE("only the sole voter learns of a rollback from another leader, and not
   OwnView one_of_three = member_among(founded_copy(1), "123");
   one_of_three.membership.timeline = own.membership.timeline;
   CHECK_FALSE(shows_rollback(one_of_three, leader));
-  leader.membership_index = Index(4);
+  SECTION("a leader that it has removed") { leader.membership_index = Index(4); }
+  SECTION("it rejoins with a new directory") { own.self.incarnation = Incarnation(7); }
   CHECK_FALSE(shows_rollback(own, leader));
 }
 

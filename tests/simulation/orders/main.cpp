@@ -16,22 +16,23 @@ constexpr const char* usage =
     "--examples: how many orders are printed for each broken rule (5).\n";
 
 constexpr std::array past_faults{
-    "members+backup:restore,return",              // old machines served beside a restored cluster
-    "kubeadm+backup:wipe",                        // the first member founded an empty cluster over its backup
-    "kubeadm:stop,wipe,return",                   // and served on when its peers called
-    "members+backup:roll-back",                   // members served behind their backup
-    "members:stop,recover,grow,reuse",            // the recovery of an unrelated cluster stopped production
-    "members:cut,restore,return",                 // two sides met, and both served on
-    "kubeadm:restore,roll-back,return",           // likewise, when the only machine that they shared got its old disk back
-    "kubeadm:stop,recover,grow,roll-back",        // a member that had been the only voter led the same timeline again
-    "kubeadm:wipe,stop,restore-one",              // an earlier alarm made a restore look like a drill
-    "kubeadm+backup:restore,wipe-all,return",     // a peer's other cluster counted as leave to found over the backup
-    "kubeadm+backup:stop,wipe,return,roll-back",  // a follower's word spared two members the look at the backup
-    "kubeadm:restore,restore,restore,return",     // the doctor's default gave up a restore
-    "members:grow,return,grow,drill",             // a removed member took a drill for a successor, and production believed it
-    "lone+backup:restore,return,roll-back",       // rolled-back members waited beside newer voters that had the log
-    "kubeadm:restore,grow,wipe",                  // the doctor waited for a member that would never join
-    "kubeadm:wipe,restore,roll-back,return",      // and did not see that two clusters competed for one machine
+    "members+backup:restore,return",                    // old machines served beside a restored cluster
+    "kubeadm+backup:wipe",                              // the first member founded an empty cluster over its backup
+    "kubeadm:stop,wipe,return",                         // and served on when its peers called
+    "members+backup:roll-back",                         // members served behind their backup
+    "members:stop,recover,grow,reuse",                  // the recovery of an unrelated cluster stopped production
+    "members:cut,restore,return",                       // two sides met, and both served on
+    "kubeadm:restore,roll-back,return",                 // likewise, when the only machine that they shared got its old disk back
+    "kubeadm:stop,recover,grow,roll-back",              // a member that had been the only voter led the same timeline again
+    "kubeadm:wipe,stop,restore-one",                    // an earlier alarm made a restore look like a drill
+    "kubeadm+backup:restore,wipe-all,return",           // a peer's other cluster counted as leave to found over the backup
+    "kubeadm+backup:stop,wipe,return,roll-back",        // a follower's word spared two members the look at the backup
+    "kubeadm:restore,restore,restore,return",           // the doctor's default gave up a restore
+    "members:grow,return,grow,drill",                   // a removed member took a drill for a successor, and production believed it
+    "lone+backup:restore,return,roll-back",             // rolled-back members waited beside newer voters that had the log
+    "short-members+backup:grow,wipe-all,recover,wipe",  // a former sole voter could not rejoin
+    "kubeadm:restore,grow,wipe",                        // the doctor waited for a member that would never join
+    "kubeadm:wipe,restore,roll-back,return",            // and did not see that two clusters competed for one machine
 };
 
 struct Options {

@@ -237,8 +237,9 @@ std::string Examination::why_not_serving(const PeerAnswer& answer) const {
            "`conclavectl member replace " +
            answer.name + "` and start it";
   if (!runs_engine(state)) return " is waiting to start: " + answer.report->waits_for;
-  const bool is_outsider = knows_members() ? !is_expected(answer.name)
-                                           : &answer == &survey_.answers.back() && !answer_of(result_.leader)->report->asker_listed;
+  // A member that surveys the cluster itself may have missed its removal.
+  const bool is_outsider = &answer == &survey_.answers.back() ? !answer_of(result_.leader)->report->asker_listed
+                                                              : knows_members() && !is_expected(answer.name);
   if ((data == nullptr || !data->serves) && is_outsider)
     return " runs, but is no member; stop it, or empty its data directory and run `conclavectl member add` for it";
   const bool has_other_directory = std::ranges::any_of(voters(), [&](const PeerReport::Voter& voter) {

@@ -159,6 +159,8 @@ bool visitor_counts(const OwnView& own, const PeerAnswer& visitor) {
 }
 
 bool shows_rollback(const OwnView& own, const PeerAnswer& answer) {
+  // A member that rejoins may be replaying the time in which its former directory was the only voter.
+  if (std::ranges::count(own.membership.members, own.self.incarnation, &raft::Member::incarnation) == 0) return false;
   const StateCopy* const data = data_in(answer);
   return data != nullptr && answer.report->leads && !data->timeline.is_zero() && data->timeline == own.membership.timeline.id &&
          is_only_voter(own) && answer.membership_index > own.membership_index;

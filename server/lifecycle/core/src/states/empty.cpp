@@ -104,7 +104,11 @@ void Empty::announce(Context& member, const std::string& reason) const {
   member.waiting->report.recovering = is_founder_ && !member.config.restore_from.empty() &&
                                       member.now - began_ < callers_remembered && member.callers.empty() && !member.set_aside &&
                                       backup_ && backup_->obstacle.empty() && std::ranges::all_of(answers_, is_idle);
-  member.announce(reason);
+  // A cluster that does not list this member never calls it.
+  const bool waits_alone = answers_.empty() && backup_ && !backup_->obstacle.empty();
+  member.announce(reason + (waits_alone ? "; if that cluster serves without this member, run `conclavectl member add " +
+                                              member.self.name + "=" + member.config.peer_address + "` there"
+                                        : ""));
 }
 
 Step Empty::decide(Context& member) {
@@ -116,7 +120,8 @@ Step Empty::decide(Context& member) {
   if (const auto* admission = std::get_if<start::RequestAdmission>(&step)) return request(member, *admission);
   const std::string& reason = std::get<start::Wait>(step).reason;
   // It grows slowly, so that members which start together join soon after the first has opened its directory.
-  pause_ = reason == member.announced ? std::clamp(pause_ + pause_ / 8, round_pause_min, round_pause_max) : round_pause_min;
+  pause_ =
+      member.announced.starts_with(reason) ? std::clamp(pause_ + pause_ / 8, round_pause_min, round_pause_max) : round_pause_min;
   announce(member, reason);
   return action::Pause{pause_};
 }

@@ -110,8 +110,7 @@ Step Empty::found_as_listed(Context& member) {
     return Serving();
   }
   if (!member.waiting) member.wait_as({.report = {.state = MemberState::blocked}}, objection);
-  announce(member, objection + "; if that cluster serves without this member, run `conclavectl member add " + member.self.name +
-                       "=" + member.config.peer_address + "` there");
+  announce(member, objection);
   return action::Pause{addition_retry};
 }
 
