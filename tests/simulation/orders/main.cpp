@@ -28,7 +28,7 @@ constexpr std::array past_faults{
     "kubeadm+backup:restore,wipe-all,return",           // a peer's other cluster counted as leave to found over the backup
     "kubeadm+backup:stop,wipe,return,roll-back",        // a follower's word spared two members the look at the backup
     "kubeadm:restore,restore,restore,return",           // the doctor's default gave up a restore
-    "members:grow,return,grow,drill",                   // a removed member took a drill for a successor, and production believed it
+    "members+backup:grow,return,grow,drill",            // a removed member took a drill for a successor, and production believed it
     "lone+backup:restore,return,roll-back",             // rolled-back members waited beside newer voters that had the log
     "short-members+backup:grow,wipe-all,recover,wipe",  // a former sole voter could not rejoin
     "kubeadm:restore,grow,wipe",                        // the doctor waited for a member that would never join

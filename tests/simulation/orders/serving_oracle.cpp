@@ -92,7 +92,11 @@ void ServingOracle::check_founder(const Side& side) const {
 
 void ServingOracle::check_still_serves(const Side& side, const std::vector<Side>& now) const {
   if (!has_quorum(side, settled_) || is_second_founding(*side.life)) return;
-  require(std::ranges::any_of(now, [&](const Side& other) { return meet(side, other) && may_prevail(other, side); }),
+  const auto is_cause = [&](const Side& other) {
+    const auto is_listed = [&](const ListedMachine* machine) { return record_at(side.membership, *machine) != nullptr; };
+    return (meet(side, other) || std::ranges::any_of(other.machines, is_listed)) && may_prevail(other, side);
+  };
+  require(std::ranges::any_of(now, is_cause),
           [&] { return "a quorum that served was stopped without cause: " + describe(*side.life); });
 }
 

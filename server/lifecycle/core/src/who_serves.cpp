@@ -113,7 +113,10 @@ bool has_served_beside(const PeerAnswer& answer, const OwnView& own, const Sight
 void discount_hearsay(std::vector<StateCopy>& copies, const PeerAnswer& peer, const StateCopy& own,
                       const std::vector<ListedMember>& members) {
   const auto is_member = [&](const std::string& name) { return std::ranges::count(members, name, &ListedMember::name) != 0; };
-  if (!peer.report || std::ranges::all_of(peer.report->voters, is_member, &PeerReport::Voter::name)) return;
+  if (!peer.report) return;
+  // Data that was set aside comes without its voters.
+  const std::vector<PeerReport::Voter>& voters = peer.report->voters;
+  if (is_member(peer.name) && !voters.empty() && std::ranges::all_of(voters, is_member, &PeerReport::Voter::name)) return;
   for (StateCopy& copy : copies) {
     if (copy.holder != peer.name || !is_same_history(copy, own) || copy.successor_revision.is_zero()) continue;
     copy.successor_is_unconfirmed = true;

@@ -105,10 +105,10 @@ void Empty::announce(Context& member, const std::string& reason) const {
                                       member.now - began_ < callers_remembered && member.callers.empty() && !member.set_aside &&
                                       backup_ && backup_->obstacle.empty() && std::ranges::all_of(answers_, is_idle);
   // A cluster that does not list this member never calls it.
-  const bool waits_alone = answers_.empty() && backup_ && !backup_->obstacle.empty();
-  member.announce(reason + (waits_alone ? "; if that cluster serves without this member, run `conclavectl member add " +
-                                              member.self.name + "=" + member.config.peer_address + "` there"
-                                        : ""));
+  const bool may_be_unlisted = (is_first_start_ || answers_.empty()) && backup_ && !backup_->obstacle.empty();
+  member.announce(reason + (may_be_unlisted ? "; if that cluster serves without this member, run `conclavectl member add " +
+                                                  member.self.name + "=" + member.config.peer_address + "` there"
+                                            : ""));
 }
 
 Step Empty::decide(Context& member) {
