@@ -78,6 +78,19 @@ TEST_CASE_METHOD(Outage, "a closed directory is a voter only if the membership n
   CHECK(diagnose(survey).step == DoctorStep::recover);
 }
 
+TEST_CASE_METHOD(Outage, "an unrelated cluster is the default only for a member that it lists") {
+  StateCopy stranger = log_ending_at(1, 9);
+  stranger.cluster = ClusterId(7);
+  stranger.timeline = TimelineId(8);
+  stranger.serves = true;
+  const bool is_listed = GENERATE(false, true);
+  PeerReport& leader = has("n2", stranger);
+  leader.leads = true;
+  leader.asker_listed = is_listed;
+  has("n1", log_ending_at(5, 50));
+  CHECK(diagnose(survey).step == (is_listed ? DoctorStep::evict : DoctorStep::choose));
+}
+
 TEST_CASE("a backup that grows shows a quorum of its own history") {
   const std::vector earlier{log_ending_at(5, 50, StateCopy::Kind::backup)};
   const std::vector later{log_ending_at(5, 51, StateCopy::Kind::backup)};

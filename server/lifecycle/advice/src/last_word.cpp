@@ -179,6 +179,10 @@ class Consultation {
       if (address.empty()) continue;
       const Result<Report>* const own = diagnosis_at(address);
       if (own == nullptr) return Diagnose{address};
+      if (*own && (*own)->step == Step::choose) {  // it would refuse the default, of which an older leader knows nothing
+        report_ = **own;
+        return {};
+      }
       if (!*own || (*own)->member(report_.leader) != nullptr) continue;
       report_.problem += "; " + target +
                          " does not know the other members: stop it, move its data directory away, start it with the same options "

@@ -79,6 +79,7 @@ class Examination {
   void without_leader();
   void advise_recovery(const VoterCensus& voters);
   void protect_restore();
+  void protect_from_stranger();
   void offer_choices();
 
   const Survey& survey_;
@@ -423,7 +424,10 @@ void Examination::advise_recovery(const VoterCensus& voters) {
                                   std::to_string(voters.running.size() + voters.stopped.size());
   if (is_replaced()) losses.emplace_back("any write of the timeline that had replaced it");
   if (!silent.empty()) losses.push_back("any later write on " + listing(silent) + ", which did not respond");
-  if (!startable.empty()) problem += "; if you can start " + listing(startable) + " with the old data, do that first";
+  if (!startable.empty() && newest.timeline.is_zero() && !newest.parent.is_zero() && !newest.recovered)
+    problem += "; the restored cluster has not served yet, so restore and start " + listing(startable) + " too";
+  else if (!startable.empty())
+    problem += "; if you can start " + listing(startable) + " with the old data, do that first";
   for (const PeerAnswer& answer : survey_.answers)
     if (answer.report && answer.report->state == MemberState::damaged)
       losses.push_back("any later write on " + answer.name + ", whose data is damaged");
@@ -460,6 +464,16 @@ void Examination::protect_restore() {
   conclude(Step::choose, "there are two histories: " + describe(*restored) + " was restored from revision " +
                              to_string(restored->restored_from) + ", and " + describe(newest) +
                              (result_.leader.empty() ? " has the other" : " serves the other") + "; choose which one to keep");
+}
+
+/// That an unrelated cluster serves on the machines of its peers says nothing against the data of the member that was asked.
+void Examination::protect_from_stranger() {
+  const StateCopy* const own = data_of(survey_.answers.back().name);
+  if (result_.step != Step::evict || result_.leader.empty() || own == nullptr || !own->successor_revision.is_zero()) return;
+  if (relate(*own, *result_.newest) != Relation::unrelated || answer_of(result_.leader)->report->asker_listed) return;
+  result_.loses.clear();
+  conclude(Step::choose, result_.leader + " leads a cluster that is unrelated to that of " + describe(*own) +
+                             "; if it is a test, stop it; otherwise choose which one to keep, and lose all data of the other");
 }
 
 void Examination::offer_choices() {
@@ -510,6 +524,7 @@ Diagnosis Examination::run() && {
   result_.leader.empty() ? without_leader() : with_leader();
   if (survey_.keep.cluster.is_zero()) {
     protect_restore();
+    protect_from_stranger();
     offer_choices();
   }
   for (const PeerAnswer& answer : survey_.answers) {
