@@ -114,6 +114,13 @@ void LocksmithProcess::check_health(locksmith::fleet::HealthScope scope, std::fu
                                    .outcome = fails ? Outcome::failed : Outcome::passed,
                                    .detail = fails ? "'probe' exited with 1" : "",
                                    .is_command = true});
+    if (scope == HealthScope::all || scope == HealthScope::monitored) {
+      const std::set<std::string> before = std::exchange(machine_.failing_checks, {});
+      for (const locksmith::Check& check : checks)
+        if (check.outcome == Outcome::failed) machine_.failing_checks.insert(check.name);
+      machine_.new_failures <<= 1;
+      machine_.new_failures[0] = !std::ranges::includes(before, machine_.failing_checks);
+    }
     if (scope == HealthScope::all && std::ranges::count(checks, Outcome::passed, &locksmith::Check::outcome) == std::ssize(checks))
       machine_.has_passed_under_traffic = true;
     done(std::move(checks));

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <algorithm>
+#include <bitset>
 #include <optional>
 #include <set>
 #include <string>
@@ -80,6 +81,8 @@ struct MachineState {
 
   // Its history, for the oracle.
   std::vector<locksmith::todo::Notify> notices{};
+  std::set<std::string> failing_checks{};
+  std::bitset<120> new_failures{};  ///< for each recent run of all checks: one of them began to fail
   std::uint64_t drained_in_boot = 0;
   Instant drain_began{};
   Instant drain_ended{};

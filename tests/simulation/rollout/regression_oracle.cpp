@@ -60,7 +60,9 @@ void RegressionOracle::watch_blame(const MachineState& machine, Observed& observ
   const Instant now = world_.now();
   const auto is_sick = [now](const Instance& instance) { return now < instance.sick_until; };
   // Between two roles neither may be registered as up, and then the hold that ends a regression begins again.
-  const bool prolongs_failure = (machine.is_in_maintenance || now < machine.changes_role_until) && observed.may_be_regressed;
+  const bool is_in_crash_loop = machine.new_failures.count() >= 4;
+  const bool prolongs_failure =
+      (is_in_crash_loop || machine.is_in_maintenance || now < machine.changes_role_until) && observed.may_be_regressed;
   const bool fails = (machine.broken && !machine.is_accepted) || now < machine.settled_at || machine.is_blamed_for_crashes() ||
                      prolongs_failure || std::ranges::any_of(machine.instances, is_sick);
   if (fails && machine.boot > 1) observed.may_be_regressed = true;

@@ -14,6 +14,8 @@ constexpr std::size_t returning_runs = 10;
 
 }  // namespace
 
+bool FailureHistory::keeps_returning() const { return recent_.count() >= returning_runs; }
+
 void FailureHistory::record_pass(Instant now, Duration hold) {
   has_passed_ = true;
   recent_ <<= 1;
@@ -27,7 +29,7 @@ bool FailureHistory::record_failure(const std::string& detail, Instant now, Dura
   recent_ <<= 1;
   recent_[0] = streak_ <= lasting_runs;
   const bool has_lasted = streak_ >= lasting_runs && now - changed_ >= hold;
-  return has_lasted || recent_.count() >= returning_runs || mutants::count_each_failure;
+  return has_lasted || keeps_returning() || mutants::count_each_failure;
 }
 
 }  // namespace conclave::locksmith

@@ -104,7 +104,7 @@ Safeguards Probation::judge(Safeguards state, const Checks& checks, bool connect
   }
   if (problem || state.regression.empty()) return state;
   if (!passing_since_) passing_since_ = now;
-  if (now - *passing_since_ < hold_) return state;
+  if (now - *passing_since_ < hold_ || failures_.keeps_returning()) return state;
   passing_since_.reset();
   state.regression.clear();
   return begin(std::move(state));

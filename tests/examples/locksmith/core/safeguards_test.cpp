@@ -63,6 +63,9 @@ TEST_CASE_METHOD(Rebooted, "a crash loop is a regression") {
     if (period <= 6) REQUIRE_FALSE(probation.can_vouch());
   }
   CHECK(state.regression == "web fails");
+  for (int run = 0; run < 10; ++run) REQUIRE(after(seconds(5), web_is(passed)) == "web fails");  // longer than the hold
+  for (int run = 10; run < 120; ++run) after(seconds(5), web_is(passed));
+  CHECK(state.regression.empty());
 }
 
 TEST_CASE_METHOD(Rebooted, "health commands count by their results, and not by their texts") {
@@ -93,7 +96,7 @@ TEST_CASE_METHOD(Rebooted, "a regression outlasts the probation, another reboot 
   lasting(web_is(failed));
   state = probation.begin(record_baseline(state, web_is(failed), true));
   for (int round = 0; round < 400; ++round) REQUIRE(after(seconds(20), web_is(round % 3 == 0 ? failed : passed)) == "web fails");
-  after(seconds(0), web_is(passed));
+  for (int run = 0; run < 120; ++run) REQUIRE(after(seconds(0), web_is(passed)) == "web fails");
   CHECK(after(seconds(30), web_is(passed)).empty());
   CHECK(state.on_probation);
 }

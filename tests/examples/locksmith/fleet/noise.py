@@ -85,6 +85,7 @@ class NoisyFleet(FleetTest):
             machine.await_state("lost probe", blocked_by="frozen")
         self.assertEqual({name for name, event in self.events() if event == "reboot"}, {first.name})
         self.fail_every(NEVER, first)
+        self.locksmithctl("accept", "--all")
         wait_for("the rollout goes on", lambda: any(machine.has("reboot") for machine in others))
 
 

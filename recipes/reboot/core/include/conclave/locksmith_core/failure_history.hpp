@@ -18,6 +18,8 @@ class FailureHistory {
 
   [[nodiscard]] bool has_passed() const { return has_passed_; }
   [[nodiscard]] bool is_failing() const { return streak_ != 0; }
+  /// As in a crash loop. It stays so between two crashes.
+  [[nodiscard]] bool keeps_returning() const;
   /// A run has failed, and the checks have not passed for `hold` since.
   [[nodiscard]] bool is_in_doubt() const { return doubts_ != 0; }
   /// What began the doubt, once a second run has failed; otherwise empty. In a large group some machine always has one failed run.
