@@ -123,8 +123,8 @@ class Consultation {
     for (const std::string& endpoint : evidence_.endpoints) {
       const Result<PeerReport>& peer = evidence_.described.at(endpoint);
       const auto is_it = [&](const Report::Member& member) { return describes(*peer, member); };
-      const bool keeps_own = report_.step == Step::none || (report_.step == Step::evict && !report_.leader.empty());
-      if (!keeps_own || !peer || std::ranges::any_of(report_.members, is_it)) continue;
+      const bool has_leader = report_.step == Step::none || !report_.leader.empty();
+      if (!has_leader || !peer || std::ranges::any_of(report_.members, is_it)) continue;
       const Result<Report>* const other = diagnosis_at(endpoint);
       if (other == nullptr) return Diagnose{endpoint};
       if (*other && responds_in(**other, report_.seen_by)) report_ = **other;

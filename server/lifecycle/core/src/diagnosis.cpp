@@ -246,7 +246,7 @@ std::string Examination::why_not_serving(const PeerAnswer& answer) const {
   const bool has_other_directory = std::ranges::any_of(voters(), [&](const PeerReport::Voter& voter) {
     return voter.name == answer.name && !voter.incarnation.is_zero() && voter.incarnation != answer.incarnation;
   });
-  if (data == nullptr && has_other_directory)
+  if (data == nullptr && (has_other_directory || (!answer.cluster.is_zero() && answer.cluster != result_.newest->cluster)))
     return " has lost its data, and cannot join by itself; stop it, empty its data directory, run `conclavectl member replace " +
            answer.name + "`, and start it with the present members in its options";
   if (data == nullptr) return " has joined, but has not received the state from the leader " + result_.leader + " yet";
