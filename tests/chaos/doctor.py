@@ -128,7 +128,7 @@ class Doctor:
             self._replace_lost(report["if_lost"], named[:1])
         elif report["next"] and not named:
             self._run(report)
-        elif report["choices"] and not report["next"]:
+        elif report.get("choices") and not report["next"]:
             # The operator meant each restore, and a restored side has the higher revisions.
             revisions = {copy["member"]: copy["revision"] or 0 for copy in report["copies"] if copy["kind"] == "member"}
             choice = max(report["choices"], key=lambda choice: revisions[choice["command"].split("--keep ")[1].split()[0]])
