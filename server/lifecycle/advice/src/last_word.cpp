@@ -127,7 +127,7 @@ class Consultation {
       if (!has_leader || !peer || std::ranges::any_of(report_.members, is_it)) continue;
       const Result<Report>* const other = diagnosis_at(endpoint);
       if (other == nullptr) return Diagnose{endpoint};
-      if (*other && responds_in(**other, report_.seen_by)) report_ = **other;
+      if (*other && (responds_in(**other, report_.seen_by) || responds_in(**other, report_.leader))) report_ = **other;
     }
     return {};
   }
