@@ -55,6 +55,16 @@ void refuse(Parts& p, MemberId to, EntryId previous) {
   return true;
 }
 
+/// Only a quorum whose disks were rolled back elects a leader that has other entries in the place of committed ones.
+[[nodiscard]] bool contradicts_committed(const Parts& p, const AppendRequest& m) {
+  const Index committed = p.log.committed();
+  if (m.previous.index > committed || committed.is_zero()) return false;
+  // If two logs agree in an entry, they agree in all before it. So the last one that is committed here decides.
+  const std::uint64_t shared = std::min<std::uint64_t>(committed.minus(m.previous.index), m.entries.size());
+  const EntryId theirs = shared == 0 ? m.previous : m.entries[shared - 1]->id;
+  return p.log.term_at(theirs.index).value_or(theirs.term) != theirs.term;
+}
+
 }  // namespace
 
 bool accept_leader(Parts& p, MemberId from) {
@@ -70,8 +80,11 @@ void handle(Parts& p, MemberId from, const AppendRequest& m) {
   std::span<const EntryPtr> entries = m.entries;
   const bool wants_answer = !m.news_only || !entries.empty();
   const Index committed = p.log.committed();
+  if (contradicts_committed(p, m)) {  // applying that leader's later entries would give a state that no other member has
+    p.following.acknowledged = committed;
+    return withdraw(p, from);
+  }
   if (m.previous.index < committed) {
-    // What is committed is the same everywhere; it may be compacted here, so it is not compared.
     const std::uint64_t here = committed.minus(m.previous.index);
     if (entries.size() <= here) return wants_answer ? acknowledge(p, from, committed) : void();
     entries = entries.subspan(here);

@@ -54,6 +54,18 @@ TEST_CASE("a member helps to elect only a log that reaches the end of its backup
   }
 }
 
+TEST_CASE("a member does not continue its committed entries with those of a rolled-back quorum") {
+  Bench bench({.log_terms = {1, 1, 1}, .term = 1});
+  bench.step(2, heartbeat_with_commit(1, 3));
+  bench.settle();
+  const bool is_rolled_back = GENERATE(false, true);
+  const std::uint64_t term = is_rolled_back ? 2 : 1;
+  bench.step(3, AppendRequest{Term(2), at(1, 1), {bench_entry(term, 2), bench_entry(term, 3), bench_entry(2, 4)}, Index(4), {}});
+  bench.settle();
+  CHECK(log_loss(bench.core()).has_value() == is_rolled_back);
+  CHECK(bench.status().committed == Index(is_rolled_back ? 3 : 4));
+}
+
 TEST_CASE("a member with a lost log is replaceable only if a leader outlasts its silence") {
   Bench bench({.log_terms = {1}, .term = 1});
   bench.step(2, heartbeat_with_commit(1, 5));

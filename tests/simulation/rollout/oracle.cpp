@@ -86,9 +86,8 @@ void Oracle::watch_services(const MachineState& machine, Observed& observed) {
   bool is_needed = false;
   bool is_named = false;
   for (const Instance& instance : machine.instances) {
-    if (!instance.passes || machine.is_in_maintenance || may_have_shrunk(instance.service.name) || !is_short(machine, instance))
-      continue;
-    is_needed = true;
+    if (!instance.passes || machine.is_in_maintenance || !is_short(machine, instance)) continue;
+    is_needed = is_needed || !may_have_shrunk(instance.service.name);
     is_named = is_named || mentions(stored_.details[machine.name], "service " + instance.service.name);
   }
   observed.needed_by_service.update(is_needed);

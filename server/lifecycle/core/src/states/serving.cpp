@@ -95,7 +95,8 @@ Step Serving::judge(Context& member) {
   if (auto request = member.record_peers(); request.peers_note != member.peers_note && member.now >= note_due_) return request;
   const OwnDirectory own = directory_in(view_);
   verdict_ = judge_succession(own, answers_);
-  if (!verdict_ && view_.must_replace_log) verdict_ = rejoin::SetAside{"this member lacks log entries that it had acknowledged"};
+  if (!verdict_ && view_.must_replace_log)
+    verdict_ = rejoin::SetAside{"this member lacks log entries that it had acknowledged, or the leader does"};
   if (!verdict_ && !own.copy.serves) {
     if (rejoin::Step step = judge_directory(own, answers_); gives_up(step)) verdict_ = std::move(step);
   }
