@@ -153,10 +153,16 @@ class Round:
         self.outcomes.append("backup refused, alarm")
 
     def found_empty_cluster(self):
-        """The exception to the rule: with --initial-cluster a majority of empty members founds a cluster. It must do no harm."""
+        """The exception to the rule: with --initial-cluster a majority of empty members founds a cluster, unless it sees the backup. It must do no harm."""
         before = fingerprint(self.backup)
         self.site.has_root = False
         self.start(self.lost, option=INITIAL_CLUSTER)
+        assert not rule.await_refusals(self.lost, "holds the backup of a cluster"), "a cluster was founded over the backup"
+        self.site.wipe(self.lost)
+        location = self.location
+        self.use_new_location()
+        self.start(self.lost, option=INITIAL_CLUSTER)
+        self.location = location
         rule.await_serving(self.lost)
         empty = Model(self.site, self.rng)
         empty.put()
@@ -164,7 +170,6 @@ class Round:
         timeline = self.site.await_leader().status()["timeline_id"]
         assert timeline not in (0, self.timeline), f"the empty cluster has the timeline {timeline}"
         self.outcomes.append("empty cluster (--initial-cluster)")
-        self.expect_backup_alarm(self.backup, before)
         self.site.has_root = True
         if self.survivors:
             self.start(self.survivors)
