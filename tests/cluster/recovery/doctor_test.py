@@ -328,13 +328,15 @@ class QuorumServes(Disasters):
         self.write("mistake", endpoints=self.n3.endpoint)
         self.keys.remove("k/mistake")
         self.group.flags = usual
-        self.n1.launch()
-        self.assertEqual(self.await_problem("has later writes")["next_on"], ["n2"])
-        self.n2.launch()
-        self.assertIn("the writes of n3", self.await_problem("another history is on n3")["loses"])
-        wait_for("the alarm", lambda: "split-cluster" in self.group.ctl(*self.login, "status", endpoints=self.n1.endpoint, code=None).stdout)
+        for member in self.n1, self.n2:
+            member.launch()
+            member.await_output("keeps its data but does not serve it")
+        # Nothing shows that the restore was a mistake, so only the operator may undo it.
+        report = self.await_problem("n3 leads the cluster, but another history is on")
+        self.assertIn("the writes after revision 2 of n1", report["loses"])
+        self.assertIn("the writes of n3", report["choices"][0]["loses"])
+        self.assertIn("Done:", self.ctl("recover", "--keep", "n1", "--yes"))
         self.assertIn("k/day", self.ctl("get", "k/day", endpoints=self.n1.endpoint))
-        self.assertIn("Done:", self.ctl("recover", "--yes", endpoints=f"{self.n3.endpoint},{self.n1.endpoint}"))
         self.assertEqual(self.n3.stop(), 0)
         self.n3.start()
         self.assertEqual(self.follow_the_doctor(), [])

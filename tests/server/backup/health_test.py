@@ -73,6 +73,11 @@ class HealthTest(BackupTest):
         shutil.rmtree(cluster.folder / "n1")
         before = content_of(place)
 
+        # No cluster is founded over a backup, so this one gets the location at its second start.
+        flags, cluster.flags = cluster.flags, []
+        cluster.serve().ctl("put", "new/first", "x")
+        cluster.kill()
+        cluster.flags = flags
         cluster.serve()
         problem = await_status(cluster, lambda status: status.get("last_error"), "a refusal")["problem"]
         self.assertEqual(len(set(re.findall("timeline ([0-9]+)", problem))), 2, problem)

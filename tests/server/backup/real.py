@@ -10,7 +10,7 @@ class Members(Cluster):
     """A cluster whose data directories are `folder`/NAME: new ones, or those that conclave-restore has made."""
 
     def __init__(self, programs, folder, names=3, token="before", flags=(), environment=None):
-        # The tests start clusters on backup locations that fail, hang or belong to another cluster. With --members they would wait.
+        # The tests start clusters on backup locations that fail or hang. With --members they would wait.
         super().__init__(programs, names, flags, "--initial-cluster", directory=folder, environment={**os.environ, **(environment or {})})
         self.folder, self.token = self.directory, token
 
