@@ -97,7 +97,7 @@ class Export(TransferCase):
         for lease in issued:
             store.call("lease/revoke", ID=lease)
         restored, _ = self.imported(store.save(self.folder / "conclave.db"))
-        self.assertGreater(grant(restored), max(issued))
+        self.assertEqual(set(issued) & {grant(restored) for _ in range(40)}, set())
 
     def test_downloads_that_are_abandoned_leave_room_for_others(self):
         store = self.client_of(self.started(self.own(Cluster(self.programs, 1))))

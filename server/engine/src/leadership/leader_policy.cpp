@@ -79,7 +79,8 @@ LeaderDecision decide_as_leader(const LeaderFacts& facts) {
     return Stay{};  // Raft ends a leadership once its removal commits
 
   // The leadership would come straight back from a member that the operator has ranked lower.
-  if (is_slow_alone(facts) && successor != nullptr && !successor->lags && rank_of(cluster, *successor) <= rank_of(cluster, *leader)) {
+  if (is_slow_alone(facts) && successor != nullptr && !successor->lags &&
+      rank_of(cluster, *successor) <= rank_of(cluster, *leader)) {
     if (facts.since_last_attempt < facts.election_timeout) return Stay{};
     return Transfer{successor->id, "the followers reach each other much faster than this member", true};
   }

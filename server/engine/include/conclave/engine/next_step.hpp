@@ -27,7 +27,8 @@ struct MemberSeen {
   bool replica = false;
   bool never_leads = false;
   bool unfit_to_lead = false;  ///< it is stopping, or its disk is nearly full, damaged or has stalled lately
-  /// It has acknowledged no entry to this leader, so `answers` may only mean that it is connected. A learner's snapshot does not count.
+  /// It has acknowledged no entry to this leader, so `answers` may only mean that it is connected. A learner's snapshot does not
+  /// count.
   bool unconfirmed = false;
   std::string zone{};    ///< empty: unknown
   bool stalled = false;  ///< it is connected, but counts as silent because it stores no entries
