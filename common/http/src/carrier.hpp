@@ -20,6 +20,8 @@ class Carrier {
   virtual void refuse(const Exchange& exchange, const Refusal& refusal, Fields fields) = 0;
   virtual void begin(const Exchange& exchange, int status, Fields fields) = 0;
   [[nodiscard]] virtual bool write(const Exchange& exchange, std::string_view text) = 0;
+  [[nodiscard]] virtual bool write_deferred(const Exchange& exchange, std::size_t bytes, NextPiece next) = 0;
+  virtual void drop_deferred() = 0;
   virtual void finish(const Exchange& exchange, std::string_view text, const Fields& trailers) = 0;
   virtual void abort() = 0;
   /// The last owner of the exchange is gone.
@@ -28,6 +30,7 @@ class Carrier {
   [[nodiscard]] virtual std::size_t queued_bytes() const = 0;
 
  protected:
+  static Refusal no_memory_for_body() { return {503, "no_memory", "too many large requests are arriving at once; retry later"}; }
   static void notify_gone(Exchange& exchange) { exchange.client_gone(); }
   static void mark_answered(Exchange& exchange) { exchange.answered(); }
 };

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <asio/ip/tcp.hpp>
 #include <cstddef>
 #include <functional>
@@ -10,6 +11,7 @@
 #include <string_view>
 #include <system_error>
 
+#include "conclave/net/client_memory.hpp"
 #include "conclave/net/tls_context.hpp"
 
 namespace conclave::http {
@@ -40,6 +42,11 @@ class Channel {
   [[nodiscard]] virtual std::string common_name() = 0;
   /// Why the connection must be closed, if the client's certificate was revoked after the handshake.
   [[nodiscard]] virtual std::optional<std::string> revocation() = 0;
+
+  /// How much output to prepare for one write.
+  [[nodiscard]] std::size_t write_bytes() const { return std::min(admission.send_bytes, std::size_t{64} << 10U); }
+
+  net::ClientMemory::Admission admission;
 };
 
 [[nodiscard]] std::unique_ptr<Channel> plain_channel(asio::ip::tcp::socket socket);

@@ -57,6 +57,11 @@ void Connection::start(bool in_reserve) {
 }
 
 void Connection::speak_http2() {
+  // Without a word, because gRPC's clients back off only if they get no SETTINGS.
+  if (remote_.in_reserve && *shared_->beyond_limit > (shared_->options.limits.reserve_max + 1) / 2) {
+    shared_->refused("too_many_connections");
+    return close();
+  }
   const auto self = shared_from_this();
   phase_ = Phase::closed;
   const auto next = std::make_shared<Http2Connection>(shared_, std::move(channel_), std::move(remote_));
@@ -298,7 +303,7 @@ void Connection::close() {
   phase_ = Phase::closed;
   present_ = nullptr;
   channel_->close();
-  out_.clear();
+  out_ = {};
   shared_->remove(self);
   if (auto reader = std::exchange(reader_, nullptr)) reader(fail(Errc::connection_lost, "the client disconnected"));
   if (const auto exchange = exchange_.lock()) notify_gone(*exchange);

@@ -38,6 +38,8 @@ class Connection final : public AnyConnection, public Carrier, public std::enabl
   void refuse(const Exchange& exchange, const Refusal& refusal, Fields fields) override;
   void begin(const Exchange& exchange, int status, Fields fields) override;
   [[nodiscard]] bool write(const Exchange& exchange, std::string_view text) override;
+  [[nodiscard]] bool write_deferred(const Exchange& exchange, std::size_t bytes, NextPiece next) override;
+  void drop_deferred() override { close(); }
   void finish(const Exchange& exchange, std::string_view text, const Fields& trailers) override;
   void abort() override { close(); }
   void dropped(const Exchange& exchange, bool begun, bool finished) override;
@@ -81,6 +83,7 @@ class Connection final : public AnyConnection, public Carrier, public std::enabl
   // Bodies (connection_body.cpp).
   void take_body(std::string_view piece);
   void deliver_body();
+  std::string release_body();
   void body_failed(const Refusal& refusal);
   [[nodiscard]] bool body_waits() const;
 
@@ -91,6 +94,7 @@ class Connection final : public AnyConnection, public Carrier, public std::enabl
   void send_head(int status, Fields fields, Framing framing, std::uint64_t length);
   void send_refusal(const Refusal& refusal, Fields fields);
   void end_reply();
+  void add_chunk(std::string_view text);
   void send(std::string_view text);
   void write_some();
   void on_written(std::error_code failed, std::size_t size);
@@ -106,7 +110,7 @@ class Connection final : public AnyConnection, public Carrier, public std::enabl
   bool pumping_ = false;
   bool is_http1_ = false;  // its first bytes have ruled out the other protocols
 
-  std::array<char, 16 * 1024> buffer_{};
+  std::array<char, 16 * 1024> buffer_;  // not cleared, so that its pages cost nothing until they are used
   std::string input_;
   bool reading_ = false;
   bool input_ended_ = false;
@@ -124,13 +128,15 @@ class Connection final : public AnyConnection, public Carrier, public std::enabl
   bool keep_alive_ = true;
   Framing framing_ = Framing::length;
   std::string body_;
+  net::ClientMemory::Claim body_memory_ = shared_->memory.buffer();
   std::optional<Error> body_error_;
   std::function<void(Result<std::string>)> reader_;
   bool reads_whole_ = false;
   Instant body_since_{};
   std::size_t discarded_ = 0;
 
-  std::string out_;
+  OutputQueue out_;
+  net::ClientMemory::Claim out_memory_ = shared_->memory.buffer();
   std::string in_flight_;
   std::size_t written_ = 0;
   Instant wrote_{};

@@ -35,7 +35,13 @@ void Connection::take_body(std::string_view piece) {
     return body_failed(
         {413, "body_too_large", "the request body is larger than " + std::to_string(limits.body_bytes_max) + " bytes"});
   }
+  if (reads_whole_ && !shared_->memory.keep_request(body_memory_, body_.size())) return body_failed(no_memory_for_body());
   deliver_body();
+}
+
+std::string Connection::release_body() {
+  body_memory_.set(0);
+  return std::exchange(body_, {});
 }
 
 void Connection::deliver_body() {
@@ -43,7 +49,7 @@ void Connection::deliver_body() {
   if (body_error_.has_value()) return std::exchange(reader_, nullptr)(fail(*body_error_));
   if (request_ended_ || (!reads_whole_ && !body_.empty())) {
     reads_whole_ = false;
-    std::exchange(reader_, nullptr)(std::exchange(body_, {}));
+    std::exchange(reader_, nullptr)(release_body());
   }
 }
 
@@ -57,7 +63,7 @@ void Connection::body_failed(const Refusal& refusal) {
   keep_alive_ = false;
   reads_whole_ = false;
   body_error_ = Error{Errc::malformed, refusal.text};
-  body_.clear();
+  release_body();
   if (!begun_ && !reply_ended_) {
     send_refusal(refusal, {});
     if (const auto exchange = exchange_.lock()) mark_answered(*exchange);

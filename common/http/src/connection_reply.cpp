@@ -18,7 +18,7 @@ void Connection::send_head(int status, Fields fields, Framing framing, std::uint
   if (family < shared_->counters.replies.size()) ++shared_->counters.replies[family];
   ResponseHead head{status, std::move(fields), framing_, length, keep_alive_, shared_->date, shared_->options.server_name};
   begun_ = true;
-  out_ += render_head(head);
+  out_.add(render_head(head));
 }
 
 void Connection::send_refusal(const Refusal& refusal, Fields fields) {
@@ -33,7 +33,7 @@ void Connection::end_reply() {
   if (reply_ended_) return;
   reply_ended_ = true;
   --shared_->counters.open_replies;
-  body_.clear();
+  release_body();
   body_since_ = shared_->now;
   // The loop that called the handler goes on by itself; otherwise it is started here.
   pump();
@@ -67,13 +67,13 @@ bool Connection::write(const Exchange& exchange, std::string_view text) {
   if (!is_present(exchange) || !begun_) return false;
   const auto self = shared_from_this();
   if (head_only_ || framing_ == Framing::none || text.empty()) return true;
-  if (queued_bytes() + text.size() > shared_->options.limits.queued_bytes_max) {
+  if (out_.buffered() + text.size() > shared_->options.limits.queued_bytes_max) {
     shared_->refused("slow_reader");
     close();
     return false;
   }
   if (framing_ == Framing::chunked) {
-    append_chunk(out_, text);
+    add_chunk(text);
     send({});
   } else {
     send(text);
@@ -81,11 +81,26 @@ bool Connection::write(const Exchange& exchange, std::string_view text) {
   return phase_ == Phase::serving;
 }
 
+bool Connection::write_deferred(const Exchange& exchange, std::size_t bytes, NextPiece next) {
+  if (!is_present(exchange) || !begun_) return false;
+  if (head_only_ || framing_ == Framing::none || bytes == 0) return true;
+  if (framing_ == Framing::chunked) out_.add(chunk_head(bytes));
+  out_.add_deferred(bytes, std::move(next));
+  send(framing_ == Framing::chunked ? "\r\n" : "");
+  return true;
+}
+
+void Connection::add_chunk(std::string_view text) {
+  std::string chunk;
+  append_chunk(chunk, text);
+  out_.add(chunk);
+}
+
 void Connection::finish(const Exchange& exchange, std::string_view text, const Fields&) {
   if (!is_present(exchange) || !begun_) return;
   const auto self = shared_from_this();
   if (!head_only_ && framing_ == Framing::chunked) {
-    append_chunk(out_, text);
+    add_chunk(text);
     send(last_chunk);
   } else if (!head_only_ && framing_ != Framing::none) {
     send(text);
@@ -105,12 +120,15 @@ void Connection::dropped(const Exchange& exchange, bool begun, bool finished) {
 }
 
 void Connection::send(std::string_view text) {
-  out_.append(text);
-  if (!in_flight_.empty() || out_.empty() || phase_ == Phase::closed) return;
-  in_flight_.swap(out_);
-  written_ = 0;
-  wrote_ = shared_->now;
-  write_some();
+  out_.add(text);
+  if (in_flight_.empty() && out_.size() != 0 && phase_ != Phase::closed) {
+    in_flight_.resize(std::min(out_.size(), channel_->write_bytes()));
+    out_.take(in_flight_);
+    written_ = 0;
+    wrote_ = shared_->now;
+    write_some();
+  }
+  out_memory_.set(out_.buffered());
 }
 
 void Connection::write_some() {
@@ -127,6 +145,7 @@ void Connection::on_written(std::error_code failed, std::size_t size) {
   if (written_ < in_flight_.size()) {
     write_some();
   } else {
+    if (out_.size() == 0) std::string().swap(in_flight_);
     in_flight_.clear();
     written_ = 0;
     send({});

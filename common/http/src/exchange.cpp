@@ -63,6 +63,17 @@ bool Exchange::write(std::string_view text) {
   return carrier != nullptr && carrier->write(*this, text);
 }
 
+bool Exchange::write_deferred(std::size_t bytes, NextPiece next) {
+  const auto self = shared_from_this();
+  const auto carrier = carrier_.lock();
+  return carrier != nullptr && carrier->write_deferred(*this, bytes, std::move(next));
+}
+
+void Exchange::drop_deferred() {
+  const auto self = shared_from_this();
+  if (const auto carrier = carrier_.lock()) carrier->drop_deferred();
+}
+
 void Exchange::finish() { finish(std::string_view()); }
 
 void Exchange::finish(std::string_view text, const Fields& trailers) {

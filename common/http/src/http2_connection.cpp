@@ -5,8 +5,10 @@
 namespace conclave::http {
 namespace {
 
-/// The amount of output to collect for one write.
-constexpr std::size_t write_bytes = 64 * 1024;
+/// What an open call takes, with its handler and its state in the engine.
+constexpr std::size_t stream_bytes = 8 * 1024;
+/// The reservation of a connection covers so many, and so a crowd cannot take the room for its renewals.
+constexpr std::size_t covered_streams = 4;
 
 constexpr Duration reading_pause_max = seconds(2);
 constexpr std::size_t reading_factor = 16;
@@ -57,7 +59,11 @@ void Http2Connection::on_request(Http2Session::StreamId id, RequestHead head, st
   // reading its responses. One that reads many large ones at a time may have more queued.
   const std::size_t queued_max = shared_->options.limits.queued_bytes_max;
   const bool is_reading = shared_->now - body_taken_ <= reading_pause_max;
-  if (session_.queued_total() > (is_reading ? reading_factor * queued_max : queued_max)) {
+  if (streams_.size() >= covered_streams && !shared_->memory.admits(net::ClientMemory::Demand::short_call)) {
+    shared_->refused("no_memory");
+    return session_.reset(id, Http2Reset::refused_stream);
+  }
+  if (session_.buffered_total() > (is_reading ? reading_factor * queued_max : queued_max)) {
     shared_->refused("slow_reader");
     return session_.reset(id, Http2Reset::refused_stream);
   }
@@ -83,7 +89,9 @@ void Http2Connection::on_closed(Http2Session::StreamId id) {
 void Http2Connection::on_sent(Http2Session::StreamId id) {
   body_taken_ = shared_->now;
   const auto found = streams_.find(id);
-  if (found != streams_.end() && found->second->has_waiters()) touch(id);
+  if (found == streams_.end()) return;
+  found->second->record_sent();
+  if (found->second->has_waiters()) touch(id);
 }
 
 void Http2Connection::serve_touched() {
@@ -94,7 +102,14 @@ void Http2Connection::serve_touched() {
   }
 }
 
+void Http2Connection::count_memory() {
+  stream_memory_.set((streams_.size() - std::min(streams_.size(), covered_streams)) * stream_bytes);
+  // Rounded, so that small responses do not write to a counter that all threads share.
+  output_memory_.set(session_.buffered_total() / stream_bytes * stream_bytes);
+}
+
 void Http2Connection::send_soon() {
+  count_memory();
   if (sending_soon_ || writing_ || closed_) return;
   sending_soon_ = true;
   asio::post(shared_->io, [self = shared_from_this()] {
@@ -106,13 +121,15 @@ void Http2Connection::send_soon() {
 void Http2Connection::send() {
   if (writing_ || closed_) return;
   const auto self = shared_from_this();
-  session_.output(out_, write_bytes);
+  session_.output(out_, channel_->write_bytes());
+  count_memory();
   if (!out_.empty()) {
     writing_ = true;
     wrote_ = shared_->now;
     write_some();
-  } else if (session_.over()) {
-    linger();
+  } else {
+    std::string().swap(out_);
+    if (session_.over()) linger();
   }
   serve_touched();
 }
@@ -155,6 +172,7 @@ void Http2Connection::sweep() {
   if (lingers_since_ && shared_->now - *lingers_since_ > shared_->options.limits.linger_max) return close();
   std::vector<std::shared_ptr<Http2Stream>> due;  // a copy, because sweep() may remove streams
   for (const auto& [id, stream] : streams_) {
+    if (shared_->memory.is_short()) stream->end_if_stalled();
     if (stream->has_deadline()) due.push_back(stream);
   }
   for (const auto& stream : due) stream->sweep();

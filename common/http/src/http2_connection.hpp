@@ -47,6 +47,7 @@ class Http2Connection final : public AnyConnection,
   void serve_touched();
   void read_more();
   void on_read(std::error_code failed, std::size_t size);
+  void count_memory();
   void send();
   void write_some();
   void on_written(std::error_code failed, std::size_t size);
@@ -59,11 +60,13 @@ class Http2Connection final : public AnyConnection,
   Http2Session session_;
   std::unordered_map<Http2Session::StreamId, std::shared_ptr<Http2Stream>> streams_;
   std::vector<std::shared_ptr<Http2Stream>> touched_;  // streams with pending events, each listed once
+  net::ClientMemory::Claim stream_memory_ = shared_->memory.reserve();
+  net::ClientMemory::Claim output_memory_ = shared_->memory.buffer();
   bool closed_ = false;
   enum class Shutdown : std::uint8_t { none, announced, completed } shutdown_ = Shutdown::none;
   std::optional<Instant> lingers_since_;  // all output is sent; waiting for the client to close
 
-  std::array<char, 16 * 1024> buffer_{};
+  std::array<char, 16 * 1024> buffer_;  // not cleared, so that its pages cost nothing until they are used
   Instant last_read_;
   std::string out_;
   std::size_t written_ = 0;

@@ -41,6 +41,8 @@ void Http2Stream::dispatch() {
 void Http2Stream::begin_exchange(Http2Connection& connection) {
   Request request{std::move(*head_), {}, connection.remote()};
   head_.reset();
+  body_memory_ = connection.shared().memory.buffer();
+  if (!connection.shared().memory.admits(net::ClientMemory::Demand::long_call)) request.remote.in_reserve = true;
   head_only_ = request.head.method == "HEAD";
   expects_continue_ = request.head.expects_continue;
   body_since_ = connection.shared().now;
@@ -103,10 +105,13 @@ void Http2Stream::deliver_body() {
       return body_failed(*connection,
                          {413, "body_too_large", "the request body is larger than " + std::to_string(most) + " bytes"});
     }
+    if (!connection->shared().memory.keep_request(body_memory_, body_.size()))
+      return body_failed(*connection, no_memory_for_body());
     credit_body();
   }
   if (request_ended_ || (!reads_whole_ && !body_.empty())) {
     reads_whole_ = false;
+    body_memory_.set(0);
     credit_body();
     std::exchange(reader_, nullptr)(std::exchange(body_, {}));
   }
@@ -138,6 +143,17 @@ void Http2Stream::sweep() {
 }
 
 // --- The reply
+
+void Http2Stream::end_if_stalled() {
+  const auto connection = connection_.lock();
+  if (queued_bytes() == 0) return;
+  Shared& shared = connection->shared();
+  if (!stalled_since_) stalled_since_ = shared.now;
+  if (shared.now - *stalled_since_ <= shared.options.limits.write_stall_max) return;
+  stalled_since_.reset();
+  shared.refused("slow_reader");
+  connection->session().reset(id_, Http2Reset::internal_error);  // after this code etcd's Go client resumes its watches
+}
 
 void Http2Stream::send_head(Http2Connection& connection, int status, Fields fields, bool last) {
   Shared& shared = connection.shared();
@@ -173,7 +189,8 @@ void Http2Stream::end_reply(Http2Connection& connection) {
   if (std::exchange(reply_ended_, true)) return;
   --connection.shared().counters.open_replies;
   ended_ = connection.shared().now;
-  body_.clear();
+  std::string().swap(body_);
+  body_memory_.set(0);
   credit_body();
   connection.send_soon();
   for (Waiter& waiter : std::exchange(waiters_, {})) asio::post(connection.shared().io, std::move(waiter.then));
@@ -203,7 +220,7 @@ bool Http2Stream::write(const Exchange&, std::string_view text) {
   const auto connection = open();
   if (connection == nullptr || !begun_) return false;
   if (head_only_) return true;
-  if (queued_bytes() > connection->shared().options.limits.queued_bytes_max) {
+  if (connection->session().buffered(id_) > connection->shared().options.limits.queued_bytes_max) {
     connection->shared().refused("slow_reader");
     const auto exchange = exchange_.lock();
     reset_stream(*connection, Http2Reset::enhance_your_calm);
@@ -213,6 +230,18 @@ bool Http2Stream::write(const Exchange&, std::string_view text) {
   connection->session().body(id_, text);
   connection->send_soon();
   return true;
+}
+
+bool Http2Stream::write_deferred(const Exchange&, std::size_t bytes, NextPiece next) {
+  const auto connection = open();
+  if (connection == nullptr || !begun_) return false;
+  if (!head_only_) connection->session().deferred_body(id_, bytes, std::move(next));
+  connection->send_soon();
+  return true;
+}
+
+void Http2Stream::drop_deferred() {
+  if (const auto connection = open()) connection->session().drop_deferred(id_);
 }
 
 void Http2Stream::finish(const Exchange&, std::string_view text, const Fields& trailers) {

@@ -10,6 +10,7 @@
 #include "carrier.hpp"
 #include "conclave/base/time.hpp"
 #include "conclave/http_core/http2_session.hpp"
+#include "conclave/net/client_memory.hpp"
 
 namespace conclave::http {
 
@@ -24,6 +25,7 @@ class Http2Stream final : public Carrier, public std::enable_shared_from_this<Ht
       : connection_(std::move(connection)), id_(id), head_(std::move(head)), refusal_(std::move(refusal)) {}
 
   void record_body(std::string_view piece);
+  void record_sent() { stalled_since_.reset(); }
   void record_end() { request_ended_ = true; }
   void record_close() { lost_ = true; }
   /// Marks the stream for dispatch(). Returns false if it was already marked.
@@ -32,6 +34,8 @@ class Http2Stream final : public Carrier, public std::enable_shared_from_this<Ht
   /// True if sweep() has a deadline to check.
   [[nodiscard]] bool has_deadline() const { return !request_ended_ && (reads_whole_ || reply_ended_); }
   void sweep();
+  /// Called while memory is short. Ends the stream if its client has stopped reading.
+  void end_if_stalled();
   [[nodiscard]] bool has_waiters() const { return !waiters_.empty(); }
 
   void read(const Exchange& exchange, bool whole, std::function<void(Result<std::string>)> then) override;
@@ -39,6 +43,8 @@ class Http2Stream final : public Carrier, public std::enable_shared_from_this<Ht
   void refuse(const Exchange& exchange, const Refusal& refusal, Fields fields) override;
   void begin(const Exchange& exchange, int status, Fields fields) override;
   [[nodiscard]] bool write(const Exchange& exchange, std::string_view text) override;
+  [[nodiscard]] bool write_deferred(const Exchange& exchange, std::size_t bytes, NextPiece next) override;
+  void drop_deferred() override;
   void finish(const Exchange& exchange, std::string_view text, const Fields& trailers) override;
   void abort() override;
   void dropped(const Exchange& exchange, bool begun, bool finished) override;
@@ -78,6 +84,7 @@ class Http2Stream final : public Carrier, public std::enable_shared_from_this<Ht
   bool request_ended_ = false;
   std::string body_;            // received, but not yet read by the handler
   std::size_t uncredited_ = 0;  // body bytes not yet returned to the flow-control window
+  net::ClientMemory::Claim body_memory_;
   std::size_t discarded_ = 0;
   std::optional<Error> body_error_;
   std::function<void(Result<std::string>)> reader_;
@@ -87,6 +94,7 @@ class Http2Stream final : public Carrier, public std::enable_shared_from_this<Ht
   bool begun_ = false;
   bool reply_ended_ = false;
   Instant ended_{};
+  std::optional<Instant> stalled_since_;
   std::vector<Waiter> waiters_;
 };
 

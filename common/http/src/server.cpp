@@ -146,8 +146,6 @@ void Server::Parts::admit(tcp::socket socket, bool tls) {
   if (tls && net::has_hung_up(socket.native_handle())) return;
   std::error_code ignored;
   socket.set_option(tcp::no_delay(true), ignored);
-  // Else the kernel holds megabytes for each slow reader, which count against the memory limit of a container.
-  socket.set_option(asio::detail::socket_option::integer<IPPROTO_TCP, TCP_NOTSENT_LOWAT>(128 * 1024), ignored);
   keep_alive(socket);
   evict_idle();
   std::shared_ptr<Parts> least = shared_from_this();
@@ -157,13 +155,17 @@ void Server::Parts::admit(tcp::socket socket, bool tls) {
     if (other->shared->assigned < least->shared->assigned) least = other;
   }
   const Limits& limits = shared->options.limits;
-  const bool full = all >= limits.connections_max + limits.reserve_max;
-  const bool crowded = all >= limits.connections_max + limits.reserve_max + limits.turned_away_max;
-  const Room room = full ? Room::none : all >= limits.connections_max ? Room::reserve : Room::regular;
+  const bool lacks_memory = !shared->memory.admits(net::ClientMemory::Demand::connection);
+  const bool at_limit = lacks_memory || all >= limits.connections_max;
+  const std::size_t beyond = lacks_memory ? shared->beyond_limit->load() : all - std::min(all, limits.connections_max);
+  const bool full = at_limit && beyond >= limits.reserve_max;
+  const bool crowded = at_limit && beyond >= limits.reserve_max + limits.turned_away_max;
+  const Room room = full ? Room::none : at_limit ? Room::reserve : Room::regular;
   if (room == Room::reserve) shared->refused("only_short_calls");
   if (room != Room::regular && shared->now >= next_warning) {
     next_warning = shared->now + seconds(10);
-    shared->log.warning("limit reached", {{"why", std::to_string(all) + " HTTP connections are open, so further ones " +
+    shared->log.warning("limit reached", {{"why", std::to_string(all) + " HTTP connections are open" +
+                                                      (lacks_memory ? " and the memory allows no more" : "") + ", so further ones " +
                                                       (full ? "are refused" : "may make only short calls")}});
   }
   if (crowded || (full && tls)) return shared->refused("too_many_connections");  // no handshake for saying no
@@ -173,6 +175,10 @@ void Server::Parts::admit(tcp::socket socket, bool tls) {
     socket = std::move(*moved);
   }
   auto channel = tls ? tls_channel(std::move(socket), certificates->accepting()) : plain_channel(std::move(socket));
+  channel->admission = at_limit ? net::ClientMemory::Admission{{*shared->beyond_limit, 1}} : shared->memory.admit_connection();
+  // Else the kernel holds megabytes for each slow reader, which count against the memory limit of a container.
+  const asio::detail::socket_option::integer<IPPROTO_TCP, TCP_NOTSENT_LOWAT> unsent_max(static_cast<int>(channel->admission.send_bytes));
+  channel->socket().set_option(unsent_max, ignored);
   ++least->shared->assigned;
   if (least.get() == this) return serve(std::move(channel), room);
   asio::post(least->shared->io, [least, channel = std::move(channel), room]() mutable { least->serve(std::move(channel), room); });
@@ -203,7 +209,7 @@ void Server::Parts::sweep() {
   swept = now;
   shared->date = date_now();
   if (certificates != nullptr) certificates->sweep();
-  const auto connections = shared->connections;  // some close and leave the set
+  const std::vector connections(shared->connections.begin(), shared->connections.end());  // some close and leave the set
   for (const auto& connection : connections) connection->sweep();
   if (shared->stopping) stopped_when_empty();
   sweep_timer.expires_after(sweep_interval);
@@ -250,6 +256,7 @@ Result<std::unique_ptr<Server>> Server::open(asio::io_context& io, Options optio
 
 std::unique_ptr<Server> Server::add_thread(asio::io_context& io, Handler handler) {
   const auto other = std::make_shared<Parts>(io, parts_->shared->options, std::move(handler), parts_->shared->log);
+  other->shared->beyond_limit = parts_->shared->beyond_limit;
   parts_->others.push_back(other);
   return std::unique_ptr<Server>(new Server(other));
 }
@@ -264,7 +271,7 @@ Server::~Server() { parts_->close(); }
 bool Server::is_at_limit() const {
   std::size_t all = parts_->shared->assigned;
   for (const auto& other : parts_->others) all += other->shared->assigned;
-  return all >= parts_->shared->options.limits.connections_max;
+  return all >= parts_->shared->options.limits.connections_max || !parts_->shared->memory.admits(net::ClientMemory::Demand::connection);
 }
 
 std::uint16_t Server::port() const {
@@ -276,10 +283,7 @@ std::uint16_t Server::port() const {
 
 const Counters& Server::counters() const { return parts_->shared->counters; }
 
-void Server::set_size_limits(std::size_t body_bytes, std::size_t queued_bytes) {
-  parts_->shared->options.limits.body_bytes_max = body_bytes;
-  parts_->shared->options.limits.queued_bytes_max = queued_bytes;
-}
+void Server::set_body_bytes_max(std::size_t bytes) { parts_->shared->options.limits.body_bytes_max = bytes; }
 
 void Server::stop(Duration patience, std::function<void()> then) {
   parts_->stop_accepting();

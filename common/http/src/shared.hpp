@@ -39,6 +39,9 @@ struct Shared {
   Options options;
   Handler handler;
   LogSink& log;
+  net::ClientMemory& memory = net::ClientMemory::or_unlimited(options.memory);
+  /// How many connections of all threads came when the limit was reached.
+  std::shared_ptr<std::atomic<std::size_t>> beyond_limit = std::make_shared<std::atomic<std::size_t>>(0);
   Counters counters;
   std::set<std::shared_ptr<AnyConnection>> connections;
   std::atomic<std::size_t> assigned = 0;  // connections, also those on their way from the thread that accepts

@@ -3,14 +3,11 @@
 #include <sys/socket.h>
 
 #include <array>
-#include <asio/buffer.hpp>
 #include <asio/post.hpp>
 #include <asio/ssl/error.hpp>
-#include <asio/ssl/stream.hpp>
 #include <cerrno>
 
 #include "channel.hpp"
-#include "conclave/base/assert.hpp"
 #include "conclave/net/known_certificates.hpp"
 
 namespace conclave::http {
@@ -26,8 +23,8 @@ std::error_code tls_error(int outcome) {
   return {static_cast<int>(code), asio::error::get_ssl_category()};
 }
 
-/// Asio's stream reads ahead into buffers that it never gives back. So until the first write OpenSSL works on the socket itself,
-/// and the connection can still go to another server.
+/// OpenSSL works on the socket itself. Asio's stream would add 68 KiB of buffers to each connection, and would read ahead into them,
+/// so that the connection could not go to another server.
 class TlsChannel final : public Channel {
  public:
   TlsChannel(asio::ip::tcp::socket socket, net::SslPtr ssl) : socket_(std::move(socket)), ssl_(std::move(ssl)) {
@@ -46,28 +43,43 @@ class TlsChannel final : public Channel {
     then(failed);
   }
   void read_some(std::span<char> into, ThenSize then) override {
-    if (stream_) return stream_->async_read_some(asio::buffer(into.data(), into.size()), std::move(then));
+    if (!socket_.is_open()) return complete(std::move(then), asio::error::operation_aborted, 0);
     ERR_clear_error();
     std::size_t size = 0;
     const int outcome = SSL_get_error(ssl_.get(), SSL_read_ex(ssl_.get(), into.data(), into.size(), &size));
     if (must_wait(outcome))
       return wait(outcome, [this, into, then](std::error_code failed) { failed ? then(failed, 0) : read_some(into, then); });
-    const std::error_code failed = tls_error(outcome);
-    asio::post(socket_.get_executor(), [failed, size, then = std::move(then)] { then(failed, size); });
+    complete(std::move(then), tls_error(outcome), size);
   }
   void write_some(std::string_view from, ThenSize then) override {
-    stream().async_write_some(asio::buffer(from.data(), from.size()), std::move(then));
+    if (!socket_.is_open()) return complete(std::move(then), asio::error::operation_aborted, 0);
+    SSL_set_read_ahead(ssl(), 1);  // the connection stays here now, and a record then costs one read instead of two
+    ERR_clear_error();
+    std::size_t written = 0;
+    int outcome = SSL_ERROR_NONE;
+    while (outcome == SSL_ERROR_NONE && written < from.size()) {
+      std::size_t size = 0;
+      outcome = SSL_get_error(ssl(), SSL_write_ex(ssl(), from.data() + written, from.size() - written, &size));
+      if (outcome == SSL_ERROR_NONE) written += size;
+    }
+    if (!must_wait(outcome)) return complete(std::move(then), tls_error(outcome), written);
+    if (written != 0) return complete(std::move(then), {}, written);
+    wait(outcome, [this, from, then](std::error_code failed) { failed ? then(failed, 0) : write_some(from, then); });
   }
-  void end_sending(Then then) override { stream().async_shutdown(std::move(then)); }
+  void end_sending(Then then) override {
+    if (!socket_.is_open()) return then(asio::error::operation_aborted);
+    ERR_clear_error();
+    const int result = SSL_shutdown(ssl());
+    const int outcome = result < 0 ? SSL_get_error(ssl(), result) : SSL_ERROR_NONE;
+    if (outcome != SSL_ERROR_WANT_WRITE) return then(tls_error(outcome));
+    wait(outcome, [this, then](std::error_code failed) { failed ? then(failed) : end_sending(then); });
+  }
   void close() override {
     std::error_code ignored;
     socket_.close(ignored);
   }
   [[nodiscard]] asio::ip::tcp::socket& socket() override { return socket_; }
-  [[nodiscard]] net::SslPtr release_tls() override {
-    CONCLAVE_ASSERT(!stream_);
-    return std::move(ssl_);
-  }
+  [[nodiscard]] net::SslPtr release_tls() override { return std::move(ssl_); }
   [[nodiscard]] bool is_tls() const override { return true; }
   [[nodiscard]] bool chose_http2() override {
     const unsigned char* name = nullptr;
@@ -95,10 +107,10 @@ class TlsChannel final : public Channel {
   [[nodiscard]] std::optional<std::string> revocation() override { return net::revocation_of(ssl()); }
 
  private:
-  using TlsStream = asio::ssl::stream<asio::ip::tcp::socket&>;
-
-  [[nodiscard]] TlsStream& stream() { return stream_ ? *stream_ : stream_.emplace(socket_, ssl_.release()); }
-  [[nodiscard]] SSL* ssl() { return stream_ ? stream_->native_handle() : ssl_.get(); }
+  [[nodiscard]] SSL* ssl() { return ssl_.get(); }
+  void complete(ThenSize then, std::error_code failed, std::size_t size) {
+    asio::post(socket_.get_executor(), [failed, size, then = std::move(then)] { then(failed, size); });
+  }
   [[nodiscard]] static bool must_wait(int outcome) { return outcome == SSL_ERROR_WANT_READ || outcome == SSL_ERROR_WANT_WRITE; }
   /// After close() OpenSSL must not use its descriptor, whose number may belong to another connection by then.
   void wait(int outcome, Then then) {
@@ -114,8 +126,7 @@ class TlsChannel final : public Channel {
   }
 
   asio::ip::tcp::socket socket_;
-  net::SslPtr ssl_;  // until stream_ owns it
-  std::optional<TlsStream> stream_;
+  net::SslPtr ssl_;
 };
 
 }  // namespace

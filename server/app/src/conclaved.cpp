@@ -183,6 +183,7 @@ class Member final : public lifecycle::RunningMember {
   Reloader& reloader_;
   LogSink& log_;
   Descriptors descriptors_;
+  net::ClientMemory client_memory_{memory_of(options_)};
   EventRelay relay_;
   codec::BatchCodec batches_;
   codec::EventEncoder events_;
@@ -237,7 +238,9 @@ Result<void> Member::start(Index backup_end) {
   config.root_password = std::move(*password);
   if (auto valid = config.validate(); !valid.has_value()) return valid;
   transport::Config links = transport_settings(options_, self_, random_seed());
-  links.limits.connections_max = descriptors_.clients;
+  links.limits.reserve_max = reserve_connections(options_, descriptors_.clients);
+  links.limits.connections_max = descriptors_.clients - links.limits.reserve_max;
+  links.memory = &client_memory_;
   auto transport = transport::Transport::open(links, log_);
   if (!transport.has_value()) return fail(transport.error());
   transport_ = std::move(*transport);
@@ -265,7 +268,7 @@ Result<void> Member::start(Index backup_end) {
   engine_ = std::make_unique<engine::Engine>(config, std::exchange(recovered_, std::nullopt).value(), ports, log_, Prng(random_seed()),
                                              transport::Transport::clock());
   log_.info("memory limit", {{"bytes", config.memory_max}});
-  driver_ = std::make_unique<EngineDriver>(*engine_, *storage_, threads_, meter_, MemoryGuard(config.memory_max), [this] {
+  driver_ = std::make_unique<EngineDriver>(*engine_, *storage_, threads_, meter_, MemoryGuard(config.memory_max), client_memory_, [this] {
     if (metrics_port_ != nullptr) take_over_metrics_port();
     tell_ready();
   });
@@ -298,6 +301,7 @@ Result<void> Member::open_http(std::uint64_t memory_max) {
   if (options_.listen_http.empty()) return {};
   gateway::Config config = http_settings(options_, version_, descriptors_);
   config.cluster = self_.cluster;
+  config.http.memory = &client_memory_;
   config.http.tls.is_approved = [&links = *transport_](const std::string& digest) { return links.has_approved_client_tls(digest); };
   config.http.take_native = std::bind_front(&transport::Transport::adopt_client, transport_.get());
   if (memory_max != 0) config.memory_share = [memory_max] { return static_cast<double>(own_memory()) / static_cast<double>(memory_max); };

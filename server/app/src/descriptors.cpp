@@ -13,7 +13,7 @@ namespace {
 /// The storage's files, two connections to each peer and as many from it, the loop's own, and room for what one forgot.
 constexpr std::uint64_t own_descriptors = 128;
 constexpr std::uint64_t connections_min = 8;
-constexpr std::uint64_t clients_max = 10'000;
+constexpr std::uint64_t clients_max = 10'256;
 constexpr std::uint64_t http_max = 2'320;
 /// Where the system sets no limit.
 constexpr std::uint64_t limit_max = 1'048'576;

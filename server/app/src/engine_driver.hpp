@@ -11,6 +11,7 @@
 #include "conclave/gateway/gateway.hpp"
 #include "conclave/storage/storage.hpp"
 #include "conclave/monitoring/meter.hpp"
+#include "conclave/net/client_memory.hpp"
 #include "conclave/transport/transport.hpp"
 #include "loop_threads.hpp"
 #include "memory_guard.hpp"
@@ -23,12 +24,13 @@ class EngineDriver final : public transport::Driven {
  public:
   /// `started` is called once, when the loop has begun.
   EngineDriver(engine::Engine& engine, storage::Storage& storage, LoopThreads& threads, monitoring::Meter& meter,
-               MemoryGuard memory, std::function<void()> started)
+               MemoryGuard memory, net::ClientMemory& client_memory, std::function<void()> started)
       : engine_(engine),
         storage_(storage),
         threads_(threads),
         meter_(meter),
         memory_(std::move(memory)),
+        client_memory_(client_memory),
         started_(std::move(started)) {
     revoked_keys_.follow(engine_.machine());
   }
@@ -58,8 +60,13 @@ class EngineDriver final : public transport::Driven {
     if (std::exchange(read_asked_, false)) reads_until_ = now + reads_linger;
     if (!engine_.is_applying_long()) memory_.reserve_for_deleting(engine_.machine().key_count(), engine_.machine().key_bytes());
     if (const auto news = memory_.poll(now)) deliver(*news);
+    client_memory_.set_resident(memory_.needed());
     meter_.pass_begins();
+    const std::size_t buffered = client_memory_.buffered();
+    engine_.count_link_memory(client_memory_.reserved(), buffered);
     engine_.run_once(now);
+    const auto [used, capacity] = engine_.reader_memory();
+    client_memory_.set_room(capacity - std::min(capacity, used - buffered), engine_.is_short_of_memory());
     if (!engine_.is_applying_long()) revoked_keys_.follow(engine_.machine());
     if (gateway_ != nullptr) {
       gateway_->set_timeline(engine_.timeline());
@@ -101,6 +108,7 @@ class EngineDriver final : public transport::Driven {
   AuditTap* audit_ = nullptr;  // null: there is no audit log
   monitoring::Meter& meter_;
   MemoryGuard memory_;
+  net::ClientMemory& client_memory_;
   RevokedKeys revoked_keys_;
   std::function<void()> started_;
   std::function<void()> serving_;

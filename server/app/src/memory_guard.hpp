@@ -36,12 +36,15 @@ class MemoryGuard {
   void reserve_for_deleting(std::uint64_t keys, std::uint64_t key_bytes);
   /// Returns the new state if it has changed. Measures ten times a second, and more often just below the mark.
   [[nodiscard]] std::optional<engine::MemorySpace> poll(Instant now);
+  /// What the last measurement has compared with the mark.
+  [[nodiscard]] std::uint64_t needed() const { return needed_; }
 
  private:
   std::uint64_t bytes_max_;
   std::function<std::uint64_t()> used_;
   std::function<void()> give_back_;
   std::uint64_t reserved_ = 0;
+  std::uint64_t needed_ = 0;
   Instant next_poll_{};
   bool low_ = false;
 };

@@ -26,8 +26,6 @@ static_assert(limits::request_bytes_max <= mvcc::Limits{}.value_bytes_max);
 constexpr std::size_t memory_log_bytes = 8 << 20;
 constexpr std::size_t cache_bytes = 16 << 20;
 
-std::uint64_t memory_of(const Options& options) { return options.memory_max == 0 ? memory_limit() : options.memory_max; }
-
 /// The usual size of a cache or queue suits a member with 1 GiB. One that has less `room` gets a smaller one in proportion, but at
 /// least a quarter, which still holds the largest request. A `room` of zero is unknown.
 std::size_t scaled_to(std::uint64_t room, std::size_t usual_bytes) {
@@ -40,6 +38,7 @@ void fit_to_machine(engine::Config& config, const Options& options) {
   config.raft.memory_log_bytes_max = scaled_to(memory, memory_log_bytes);
   config.state_backlog_bytes = scaled_to(memory, config.state_backlog_bytes);
   config.unflushed_bytes_max = scaled_to(memory, config.unflushed_bytes_max);
+  config.watches_max = std::min(config.watches_max, scaled_to(memory, 200 * 1024));
   // Queued writes still enter the log after the disk has become low.
   config.pending_bytes_max = std::min(scaled_to(memory, config.pending_bytes_max), scaled_to(volume, config.pending_bytes_max));
   config.history_bytes_max = options.history_bytes != 0 ? options.history_bytes : std::min(config.history_bytes_max, volume / 8);
@@ -63,6 +62,12 @@ std::string random_secret() {
 }
 
 }  // namespace
+
+std::uint64_t memory_of(const Options& options) { return options.memory_max == 0 ? memory_limit() : options.memory_max; }
+
+std::size_t reserve_connections(const Options& options, std::size_t descriptors) {
+  return std::min(scaled_to(memory_of(options), 1024) / 4, descriptors / 8);
+}
 
 std::vector<http::ListenAddress> http_addresses(const std::vector<std::string>& addresses, bool plain) {
   std::vector<http::ListenAddress> parsed;
@@ -138,7 +143,7 @@ gateway::Config http_settings(const Options& options, const std::string& version
   config.requests = {options.max_request_bytes, options.max_txn_ops};
   config.http.limits.http2.streams_max = static_cast<std::uint32_t>(options.max_concurrent_streams);
   config.http.limits.turned_away_max = std::min(config.http.limits.turned_away_max, descriptors.http / 4);
-  config.http.limits.reserve_max = std::min<std::size_t>(256, descriptors.http / 8);
+  config.http.limits.reserve_max = reserve_connections(options, descriptors.http);
   config.http.limits.connections_max = descriptors.http - config.http.limits.turned_away_max - config.http.limits.reserve_max;
   return config;
 }

@@ -13,6 +13,10 @@
 /// Options for people become the settings of each part.
 namespace conclave::app {
 
+/// The member's limit; zero if it is unknown.
+[[nodiscard]] std::uint64_t memory_of(const Options& options);
+/// How many of a port's descriptors are kept for short connections beyond its limit.
+[[nodiscard]] std::size_t reserve_connections(const Options& options, std::size_t descriptors);
 [[nodiscard]] engine::Config engine_settings(const Options& options, const lifecycle::Identity& self, const std::string& version);
 [[nodiscard]] storage::Options storage_settings(const Options& options, const lifecycle::Identity& self, raft::Membership bootstrap);
 [[nodiscard]] AuditLog::Options audit_settings(const Options& options);

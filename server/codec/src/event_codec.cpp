@@ -7,8 +7,18 @@
 namespace conclave::codec {
 namespace {
 
-KeyValueView read_key_value(const wire::KeyValue& kv) {
-  return {view_of(kv.key()), view_of(kv.value()), {Revision(kv.create()), Revision(kv.mod()), kv.version(), LeaseId(kv.lease())}};
+KeyValueView read_key_value(const wire::KeyValue& kv, std::size_t hidden_key_bytes) {
+  const ByteView key = view_of(kv.key());
+  return {key.substr(std::min(key.size(), hidden_key_bytes)),
+          view_of(kv.value()),
+          {Revision(kv.create()), Revision(kv.mod()), kv.version(), LeaseId(kv.lease())}};
+}
+
+EventView read_event(const wire::Event& event, std::size_t hidden_key_bytes) {
+  EventView view{static_cast<mvcc::EventKind>(event.kind()), static_cast<mvcc::EventCause>(event.cause()),
+                 read_key_value(*event.kv(), hidden_key_bytes), std::nullopt};
+  if (event.prev() != nullptr) view.prev = read_key_value(*event.prev(), hidden_key_bytes);
+  return view;
 }
 
 }  // namespace
@@ -16,7 +26,8 @@ KeyValueView read_key_value(const wire::KeyValue& kv) {
 Bytes EventEncoder::encode(std::span<const mvcc::Event> events, ByteView user, bool want_previous, bool keys_only) const {
   constexpr std::size_t table_bytes = 96;  // roughly, of an event and its key value
   std::size_t bytes = 64;
-  for (const auto& event : events) bytes += table_bytes + event.kv->key().size() + (keys_only ? 0 : event.kv->value().size());
+  const auto size_of = [&](const mvcc::KeyValue& kv) { return table_bytes + kv.key().size() + (keys_only ? 0 : kv.value().size()); };
+  for (const auto& event : events) bytes += size_of(*event.kv) + (want_previous && event.prev ? size_of(*event.prev) : 0);
   Builder builder(bytes);
   std::vector<flatbuffers::Offset<wire::Event>> offsets;
   offsets.reserve(events.size());
@@ -35,6 +46,13 @@ Bytes EventEncoder::encode(std::span<const mvcc::Event> events, ByteView user, b
   return Bytes(std::move(owner), view);
 }
 
+std::size_t EventList::size() const { return flatbuffers::GetRoot<wire::Events>(frame_.data())->events()->size(); }
+
+EventView EventList::operator[](std::size_t index) const {
+  const auto* events = flatbuffers::GetRoot<wire::Events>(frame_.data())->events();
+  return read_event(*events->Get(static_cast<flatbuffers::uoffset_t>(index)), hidden_key_bytes_);
+}
+
 Result<std::vector<EventView>> read_events(ByteView events) {
   if (reinterpret_cast<std::uintptr_t>(events.data()) % 8 != 0) return fail(Errc::malformed, "the event buffer is not aligned");
   const auto* root = verified<wire::Events>(events, protocol::reply_verify);
@@ -45,11 +63,7 @@ Result<std::vector<EventView>> read_events(ByteView events) {
   for (const wire::Event* event : *root->events()) {
     if (event->kv() == nullptr || event->kind() > wire::EventKind::MAX || event->cause() > wire::EventCause::MAX)
       return fail(Errc::malformed, "an event has no key or an unknown type");
-    EventView& view = out.emplace_back();
-    view.kind = static_cast<mvcc::EventKind>(event->kind());
-    view.cause = static_cast<mvcc::EventCause>(event->cause());
-    view.kv = read_key_value(*event->kv());
-    if (event->prev() != nullptr) view.prev = read_key_value(*event->prev());
+    out.push_back(read_event(*event, 0));
   }
   return out;
 }

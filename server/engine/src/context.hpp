@@ -64,6 +64,9 @@ struct Context {
   mutable ClientTable usage{log, now};
   Counters counters;
   MemoryAccount memory;
+  MemoryAccount::Share link_memory{memory};  ///< the buffers of the links before this pass
+  std::uint64_t reserved_for_links = 0;
+  std::optional<Instant> starved_at{};  ///< when a client last had to wait for memory
   HealthMonitor health{*this};
   PeerTable peers{config, core};
   std::optional<Instant> backup_complete{};  ///< writes before this moment are in the backup that this member keeps

@@ -71,7 +71,8 @@ void Engine::run_once(Instant now) {
   CONCLAVE_ASSERT(now >= parts.context.now);
   parts.context.now = now;
   if (!parts.long_apply)
-    parts.context.memory.set_capacity(memory_for_readers(parts.context.config.memory_max, parts.context.machine->data_bytes()));
+    parts.context.memory.set_capacity(
+        memory_for_readers(parts.context.config.memory_max, parts.context.machine->data_bytes() + parts.context.reserved_for_links));
   // What arrived is read before time passes: a process that was stopped hears of a new leader before it acts as the old one.
   std::vector<Event> events = std::exchange(parts.inbox, {});
   for (Event& event : events) parts.handle_or_defer(event);
@@ -400,6 +401,14 @@ ClientList Engine::clients() const {
   return parts_->context.usage.list([this](ConnectionId connection) { return parts_->watches.watch_count(connection); });
 }
 const ScrubStatus& Engine::scrub() const { return parts_->context.health.scrub(); }
+void Engine::count_link_memory(std::uint64_t reserved, std::uint64_t buffered) {
+  parts_->context.reserved_for_links = reserved;
+  parts_->context.link_memory.set_buffers(buffered);
+}
+bool Engine::is_short_of_memory() const {
+  const Context& context = parts_->context;
+  return context.starved_at && context.now - *context.starved_at < seconds(1);
+}
 std::pair<std::uint64_t, std::uint64_t> Engine::reader_memory() const {
   return {parts_->context.memory.used(), parts_->context.memory.capacity()};
 }

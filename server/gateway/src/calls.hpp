@@ -11,7 +11,7 @@
 #include "conclave/gateway_core/kv_answer.hpp"
 #include "conclave/mvcc/limits.hpp"
 #include "link/engine_link.hpp"
-#include "v3/event_forms.hpp"
+#include "shared_texts.hpp"
 
 namespace conclave::gateway {
 
@@ -34,7 +34,6 @@ struct CallSettings {
   MemberUrls urls;
   JsonLimits json;
   std::size_t command_bytes_max = 0;
-  std::size_t json_events_bytes_max = 0;  ///< of one message of a watch
   std::function<double()> memory_share{};
 };
 
@@ -51,7 +50,8 @@ struct RecipeThread;
 struct CallContext {
   EngineLink& link;
   const CallSettings& settings;
-  EventForms& events;
+  net::ClientMemory& memory;
+  SharedTexts& texts;
   RecipeThread& recipes;
   Prng& prng;
 
@@ -60,6 +60,9 @@ struct CallContext {
   }
   [[nodiscard]] Head head(const engine::ReplyHeader& header) const { return head(header, header.revision); }
 };
+
+inline constexpr std::string_view no_memory_for_view =
+    "this member has no memory for the keys that this stream follows; use another member, or give it more memory";
 
 /// The refusal in an answer of the engine, or null.
 [[nodiscard]] const mvcc::Refused* refused_in(const engine::ReplyBody& body);

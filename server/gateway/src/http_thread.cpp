@@ -47,6 +47,13 @@ bool may_wait_long(const http::RequestHead& head) {
   return std::ranges::any_of(endings, [&](const char* ending) { return head.path.ends_with(ending); });
 }
 
+void refuse_to_wait(const http::ExchangePtr& exchange) {
+  if (!grpc::Services::accepts(exchange->request()))
+    return exchange->refuse({503, "too_many_connections", std::string(no_room_to_wait)});
+  const std::string status = std::to_string(static_cast<int>(Code::unavailable));
+  exchange->reply({200, {}, "application/grpc", {{"grpc-status", status}, {"grpc-message", grpc::encode_text(no_room_to_wait)}}});
+}
+
 bool is_dashboard_data(const http::RequestHead& head) { return head.path == "/ui/state" || head.path == "/ui/clients"; }
 
 }  // namespace
@@ -57,11 +64,12 @@ HttpThread::HttpThread(Common& common, std::size_t number)
       io(*thread.io()),
       link(io, number, common.deliver, settings.limits, common.last_header),
       inbox(io, link),
+      memory(net::ClientMemory::or_unlimited(common.config.http.memory)),
       recipe_thread{io, lineage, common.waiting_recipe_calls, core::served::AbandonedWaits([&log = common.log] {
                       log.warning("too many callers have hung up while waiting; further places stay until their leases end");
                     })},
       prng((std::uint64_t{std::random_device()()} << 32U) | std::random_device()()),
-      context{link, settings, events, recipe_thread, prng},
+      context{link, settings, memory, texts, recipe_thread, prng},
       logins(link),
       v2(io, context, common.v2_statistics),
       streams([this](std::function<void()> work) { asio::post(io, std::move(work)); }),
@@ -82,11 +90,8 @@ void HttpThread::set_limits(const engine::RequestLimits& limits) {
   settings.limits = limits.for_decoding();
   settings.command_bytes_max = limits.command_bytes();
   settings.json.message_bytes_max = std::max(JsonLimits().message_bytes_max, 2 * limits.bytes);  // base64, and room
-  services.set_limits({.message_bytes_max = limits.bytes + grpc_room_bytes});
-  // An event cannot be split, and may have two values in base64.
-  settings.json_events_bytes_max = std::max(std::size_t{12} << 20U, 3 * limits.bytes);
-  server->set_size_limits(settings.json.message_bytes_max + body_room_bytes,
-                          settings.json_events_bytes_max + (std::size_t{4} << 20U));
+  services.set_limits({.message_bytes_max = limits.bytes + grpc_room_bytes, .memory = &memory});
+  server->set_body_bytes_max(settings.json.message_bytes_max + body_room_bytes);
 }
 
 void HttpThread::stop() {
@@ -113,8 +118,7 @@ void HttpThread::add_routes() {
 }
 
 void HttpThread::handle(const http::ExchangePtr& exchange) {
-  if (exchange->request().remote.in_reserve && may_wait_long(exchange->request().head))
-    return exchange->refuse({503, "too_many_connections", std::string(no_room_to_wait)});
+  if (exchange->request().remote.in_reserve && may_wait_long(exchange->request().head)) return refuse_to_wait(exchange);
   if (grpc::Services::accepts(exchange->request())) return services(exchange);
   const http::RequestHead& head = exchange->request().head;
   const std::string* const origin = head.fields.find("Origin");
@@ -170,7 +174,7 @@ void HttpThread::call(const http::ExchangePtr& exchange, const std::string& path
     return std::make_shared<JsonStream>(context, *method, io, streams, exchange)->start(timeout);
   const Method* const method = method_at(path);
   if (method == nullptr) return refuse(exchange, {Code::not_found, "Not Found"});
-  const auto caller = std::make_shared<JsonCaller>(exchange, io);
+  const auto caller = std::make_shared<JsonCaller>(exchange, io, memory);
   if (timeout) caller->set_timeout(*timeout);
   exchange->read_body([this, method, caller](const Result<std::string>& body) {
     if (body.has_value()) answer(*method, caller, *body);

@@ -49,7 +49,8 @@ class HttpThread {
   asio::io_context& io;
   EngineLink link;
   Inbox inbox;
-  EventForms events;
+  net::ClientMemory& memory;
+  SharedTexts texts{memory};
   RecipeThread recipe_thread;
   Prng prng;
   CallContext context;

@@ -63,7 +63,7 @@ http::Reply Services::Parts::unknown(const std::string& path) const {
 }
 
 void Services::Parts::run(const Method& method, const http::ExchangePtr& exchange, std::optional<Duration> timeout) {
-  const auto call = std::make_shared<WireCall>(exchange, method.counters, deadlines, limits.message_bytes_max);
+  const auto call = std::make_shared<WireCall>(exchange, method.counters, deadlines, limits);
   call->start(timeout);
   guard(call, [&] { method.handler(call); });
 }

@@ -1,18 +1,19 @@
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <functional>
-#include <list>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include "conclave/grpc/call.hpp"
 #include "conclave/grpc/counters.hpp"
+#include "conclave/grpc/services.hpp"
 #include "conclave/http_core/grpc_wire.hpp"
+#include "conclave/net/client_memory.hpp"
 #include "deadlines.hpp"
 
 namespace conclave::grpc {
@@ -21,7 +22,7 @@ namespace conclave::grpc {
 class WireCall final : public Call, private Deadlines::Owner {
  public:
   /// `counters` and `deadlines` outlive the call.
-  WireCall(http::ExchangePtr exchange, MethodCounters& counters, Deadlines& deadlines, std::size_t message_bytes_max);
+  WireCall(http::ExchangePtr exchange, MethodCounters& counters, Deadlines& deadlines, const Limits& limits);
   ~WireCall() override;
 
   /// The call is aborted after `timeout`.
@@ -44,24 +45,20 @@ class WireCall final : public Call, private Deadlines::Owner {
   [[nodiscard]] bool over() const override { return over_; }
 
  private:
-  /// A response message that waits for the client to read.
-  struct Outgoing {
-    std::size_t bytes = 0;
-    NextPiece next;
-    std::size_t written = 0;
-  };
   struct Stall final : Deadlines::Owner {
     explicit Stall(WireCall& owner) : call(owner) {}
     void deadline_passed() override;
     WireCall& call;
     std::optional<Deadlines::Handle> handle;
+    std::size_t taken_bytes = 0;  ///< at the last check
+    Duration lasted{};
+    std::uint64_t resident_before = 0;
   };
 
   void deadline_passed() override;
-  void send_later(Outgoing message);
-  void pump();
-  [[nodiscard]] bool is_within_message() const { return !outbox_.empty() && outbox_.front().written > 0; }
-  void end_stall_timer();
+  void check_progress();
+  [[nodiscard]] std::size_t taken_bytes() const { return written_ - std::min(written_, exchange_->queued_bytes()); }
+  [[nodiscard]] bool is_within_message() const { return taken_bytes() < deferred_end_; }
   void take(Result<std::string> piece);
   void deliver();
   void read_more();
@@ -76,7 +73,9 @@ class WireCall final : public Call, private Deadlines::Owner {
   http::ExchangePtr exchange_;
   MethodCounters& counters_;
   Deadlines& deadlines_;
+  net::ClientMemory& memory_;
   MessageReader reader_;
+  net::ClientMemory::Claim request_memory_ = memory_.buffer();
   std::chrono::steady_clock::time_point started_ = std::chrono::steady_clock::now();
   std::function<void(Incoming)> waiting_;  // the pending read
   bool reading_ = false;                   // a read of the exchange is pending
@@ -86,10 +85,9 @@ class WireCall final : public Call, private Deadlines::Owner {
   std::function<void()> on_gone_;
   std::optional<Duration> timeout_;
   std::optional<Deadlines::Handle> deadline_;
-  std::list<Outgoing> outbox_;
-  std::size_t small_bytes_waiting_ = 0;                                      // in outbox_
-  std::optional<Status> final_status_;                                       // to be sent after outbox_
-  std::vector<std::pair<std::size_t, std::function<void()>>> after_outbox_;  // of when_queued_below()
+  std::size_t written_ = 0;       // bytes of all response messages
+  std::size_t deferred_end_ = 0;  // what written_ was after the last message in pieces
+  bool replied_ = false;          // the status follows when the client has taken that message
   Stall stall_{*this};
 };
 

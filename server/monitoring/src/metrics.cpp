@@ -126,8 +126,8 @@ void add_state(MetricsPage& page, const engine::StatusReply& status, const engin
     page.gauge("conclave_history_window_bytes", "Size of the revision history kept in memory", number(engine.machine().window_bytes()));
   }
   const auto [reader_bytes, reader_bytes_max] = engine.reader_memory();
-  page.gauge("conclave_reader_memory_bytes", "Memory of reads of the past and of watches that catch up", number(reader_bytes));
-  page.gauge("conclave_reader_memory_limit_bytes", "Memory that reads of the past and watches that catch up may take", number(reader_bytes_max));
+  page.gauge("conclave_reader_memory_bytes", "Memory of the events, responses and requests that wait for clients", number(reader_bytes));
+  page.gauge("conclave_reader_memory_limit_bytes", "Memory that the events and responses that wait for clients may take", number(reader_bytes_max));
   const engine::ScrubStatus& scrub = engine.scrub();
   page.gauge("conclave_scrub_last_timestamp_seconds", "End of the last complete scrub; 0 if there was none", static_cast<double>(scrub.ended_millis) / 1000);
   page.gauge("conclave_scrub_read_bytes", "Bytes read by the running scrub, or else by the last", number(scrub.read_bytes));

@@ -13,9 +13,9 @@ using protocol::FrameKind;
 
 namespace {
 
-constexpr std::size_t rows_frame_bytes = 128 << 10;
-/// A large reply is encoded this far ahead of the socket. Other replies wait behind no more of it.
-constexpr std::size_t large_reply_ahead_bytes = 512 << 10;
+constexpr std::string_view operators_program = "conclavectl";
+/// A large reply is encoded so many frames ahead of the socket. Other replies wait behind no more of it.
+constexpr std::size_t large_reply_frames_ahead = 4;
 /// Each holds a pointer for every row, and keeps replaced values alive. Further reads are refused, and the client repeats them.
 constexpr std::size_t large_replies_max = 8;
 /// A link that is backed up reads this far to find renewals. That is room for all the reads that a client may have in flight.
@@ -35,21 +35,46 @@ void allow_large_reply(engine::ClientBody& body) {
   auto* read = std::get_if<engine::ReadRequest>(&body);
   if (read == nullptr) return;
   const auto* range = std::get_if<mvcc::RangeOp>(&read->query);
+  read->copied_bytes_max = mvcc::Limits().response_bytes_max;
   read->streamed = range == nullptr || range->sort_target != mvcc::SortTarget::key || range->sort_order != mvcc::SortOrder::ascending;
 }
 
 }  // namespace
 
-ClientLink::ClientLink(Hub& hub, ClientTable& table, engine::ConnectionId id, Stream stream)
+ClientLink::ClientLink(Hub& hub, ClientTable& table, engine::ConnectionId id, Stream stream, net::ClientMemory::Admission admission,
+                       bool in_reserve)
     : Link(hub, std::move(stream),
            {.port = "client",
             .accepted = true,
             .queue_bytes_max = hub.config.limits.queued_bytes_max,
             .ping_interval = hub.config.limits.client_ping_interval,
             .silence_max = hub.config.limits.client_silence_max,
-            .handshake_deadline = hub.config.limits.client_handshake_deadline}),
+            .handshake_deadline = hub.config.limits.client_handshake_deadline,
+            .batch_bytes = 2 * admission.send_bytes}),
       table_(table),
-      id_(id) {}
+      id_(id),
+      admission_(std::move(admission)),
+      in_reserve_(in_reserve) {}
+
+void ClientLink::on_partial_input(std::size_t bytes) {
+  if (hub_.memory.keep_request(input_memory_, wants_input() ? bytes : 0)) return;
+  const Error why{Errc::overloaded, "too many large requests are arriving at once"};
+  refuse(Refusal::too_many, why.context, why);
+}
+
+void ClientLink::on_sweep(Duration age) {
+  if (!large_replies_.empty() && hub_.memory.has_outgrown(resident_before_))
+    return refuse(Refusal::slow, "there is no memory for the values that were overwritten while the client read its response");
+  if (in_reserve_ && age > hub_.config.limits.reserve_time)
+    refuse(Refusal::too_many, table_.limit_text(), ClientTable::too_many_connections());
+}
+
+/// Only on_written() clears lacks_memory_, so that no request overtakes those that are held.
+void ClientLink::count_output() {
+  // Rounded, so that small responses do not write to a counter that all threads share.
+  output_memory_.set((queued_bytes() - std::min(queued_bytes(), credit_owed_)) / 4096 * 4096);
+  if (!hub_.memory.may_queue_more(output_memory_.amount())) lacks_memory_ = true;
+}
 
 bool ClientLink::wants_input() const {
   return !is_backed_up() || (read_ahead_bytes_ < read_ahead_bytes_max && queued_urgent_frames() < urgent_frames_max);
@@ -77,6 +102,8 @@ void ClientLink::greet(const protocol::Frame& frame) {
   const auto hello = protocol::decode_client_hello(frame.payload);
   if (!hello.has_value()) return refuse(refusal_of(hello.error().code), hello.error().context, hello.error());
   if (hub_.waiting) return close(Error{Errc::no_leader, hub_.config.name + " is waiting to start: " + hub_.waiting->reason});
+  if (in_reserve_ && hello->name != operators_program && hub_.clients_in_reserve > hub_.config.limits.reserve_max / 2)
+    return refuse(Refusal::too_many, table_.limit_text(), ClientTable::too_many_connections());
   const auto version = protocol::judge(*hello, hub_.identity());
   if (!version.has_value() && version.error().code == Errc::no_leader) return close(version.error());
   if (!version.has_value()) return refuse(refusal_of(version.error().code), version.error().context, version.error());
@@ -194,22 +221,22 @@ void ClientLink::reply(engine::RequestId request, const engine::ReplyHeader& hea
       in_flight_.erase(asked);
       return answer_refused(request, {Errc::overloaded, "too many large responses are waiting on this connection"});
     }
+    if (large_replies_.empty()) resident_before_ = hub_.memory.resident();
     large_replies_.emplace_back(request, header, std::get<mvcc::ResponsePtr>(body));
     return continue_large_replies();
   }
   in_flight_.erase(request);
   Bytes frame = hub_.client_encoder.reply(request, header, body);
-  if (const auto* response = std::get_if<mvcc::ResponsePtr>(&body); response != nullptr && frame.size() > rows_frame_bytes)
-    unsent_bytes_ += unsent_.emplace_back(*response, frame.size()).second;
   // Behind large responses on a slow link, the response to a renewal would come after the client has given up its lease.
   if (is_open() && !send({std::move(frame), {}}, {.urgent = answers_renewal(body)}))
     refuse(Refusal::slow, "the client is not reading its responses");
+  count_output();
 }
 
 void ClientLink::continue_large_replies() {
-  while (is_open() && !large_replies_.empty() && queued_bytes() < large_reply_ahead_bytes) {
+  while (is_open() && !large_replies_.empty() && queued_bytes() < large_reply_frames_ahead * admission_.send_bytes) {
     codec::LargeReply& first = large_replies_.front();
-    Bytes frame = first.next(hub_.client_encoder, rows_frame_bytes);
+    Bytes frame = first.next(hub_.client_encoder, admission_.send_bytes);
     if (first.done()) {
       in_flight_.erase(first.request());
       large_replies_.pop_front();
@@ -220,9 +247,9 @@ void ClientLink::continue_large_replies() {
 
 /// Not at once: a client that reads as fast as this writes would keep the pass from ending.
 void ClientLink::on_written() {
+  lacks_memory_ = false;
+  count_output();
   if (!is_backed_up()) release_held_requests();
-  for (; !unsent_.empty() && unsent_bytes_ - unsent_.front().second >= queued_bytes(); unsent_.pop_front())
-    unsent_bytes_ -= unsent_.front().second;
   if (large_replies_.empty() || std::exchange(will_continue_, true)) return;
   asio::post(hub_.io, [this, self = shared_from_this()] {
     will_continue_ = false;
@@ -237,6 +264,8 @@ std::size_t ClientLink::push(protocol::OutFrame frame, bool with_credit, Outbox:
     refuse(Refusal::slow, "the client is not reading its responses");
     return 0;
   }
+  if (with_credit) credit_owed_ += bytes;
+  count_output();
   return with_credit ? bytes : 0;
 }
 
@@ -250,14 +279,18 @@ std::size_t ClientLink::push_events(std::span<const engine::WatchId> watches, Re
   return 0;
 }
 
-void ClientLink::on_credit(std::size_t bytes) { hub_.emit(engine::ClientWritten{id_, bytes}); }
+void ClientLink::on_credit(std::size_t bytes) {
+  credit_owed_ -= bytes;
+  count_output();
+  hub_.emit(engine::ClientWritten{id_, bytes});
+}
 
 void ClientLink::on_closed(bool, const std::string& why) {
   hub_.log.debug("client gone", {{"remote", remote()}, {"why", why}});
   if (is_established() && !is_operators_) hub_.emit(engine::ClientClosed{id_});
   held_requests_.clear();
   large_replies_.clear();
-  unsent_.clear();
+  admission_.claim.set(0);
   table_.forget(id_);
 }
 

@@ -16,7 +16,7 @@ class ClientTable;
 /// A client's connection: its hello, then requests in and replies and pushes out.
 class ClientLink final : public Link {
  public:
-  ClientLink(Hub& hub, ClientTable& table, engine::ConnectionId id, Stream stream);
+  ClientLink(Hub& hub, ClientTable& table, engine::ConnectionId id, Stream stream, net::ClientMemory::Admission admission, bool in_reserve);
 
   void reply(engine::RequestId request, const engine::ReplyHeader& header, const engine::ReplyBody& body);
   /// Queues a frame or, when the client is so slow that its queue is full, ends the link. Gives the bytes queued.
@@ -31,9 +31,12 @@ class ClientLink final : public Link {
   void on_closed(bool by_other_side, const std::string& why) override;
   void on_credit(std::size_t bytes) override;
   void on_written() override;
+  void on_partial_input(std::size_t bytes) override;
+  void on_sweep(Duration age) override;
+  void count_output();
   [[nodiscard]] bool wants_input() const override;
   /// So much waits for the client that only its renewals and pings are served.
-  [[nodiscard]] bool is_backed_up() const { return queued_bytes() >= hub_.config.limits.queued_bytes_pause; }
+  [[nodiscard]] bool is_backed_up() const { return lacks_memory_ || queued_bytes() >= hub_.config.limits.queued_bytes_pause; }
 
   void greet(const protocol::Frame& frame);
   void serve_operator(const protocol::Frame& frame);
@@ -53,13 +56,17 @@ class ClientLink final : public Link {
   std::size_t frame_bytes_max_ = 0;
   absl::flat_hash_map<engine::RequestId, protocol::FrameKind> in_flight_;  // reads and writes that wait for their reply
   std::list<codec::LargeReply> large_replies_;        // the first is being sent
-  /// With their sizes. The engine counts the memory of a response for as long as it lives.
-  std::list<std::pair<mvcc::ResponsePtr, std::size_t>> unsent_;
-  std::size_t unsent_bytes_ = 0;
+  net::ClientMemory::Admission admission_;
+  bool in_reserve_;
+  std::uint64_t resident_before_ = 0;  // when large_replies_ was last empty
+  net::ClientMemory::Claim input_memory_ = hub_.memory.buffer();
+  net::ClientMemory::Claim output_memory_ = hub_.memory.buffer();
+  std::size_t credit_owed_ = 0;  // queued bytes of events, which the engine counts itself
   std::vector<engine::ClientAsked> held_requests_;  // in their order; empty unless the link is backed up
   std::size_t read_ahead_bytes_ = 0;                // the cost of the requests that were held or refused since it is backed up
   bool will_continue_ = false;                        // a call of continue_large_replies() is posted
   std::future<Result<protocol::OperatorReply>> operator_reply_;
+  bool lacks_memory_ = false;
   bool is_operators_ = false;  // the engine does not know this connection
 };
 

@@ -22,20 +22,30 @@ void ClientTable::adopt(net::AcceptedConnection& connection) {
 
 void ClientTable::admit(Stream stream) {
   ++hub_.counters.accepted;
-  if (links_.size() >= hub_.config.limits.connections_max) {
-    hub_.refused(Refusal::too_many, "client", stream.remote(), "limit of " + std::to_string(links_.size()) + " connections reached");
+  const Limits& limits = hub_.config.limits;
+  const bool at_limit = links_.size() - hub_.clients_in_reserve >= limits.connections_max || !hub_.memory.admits(net::ClientMemory::Demand::connection);
+  if (at_limit && hub_.clients_in_reserve >= limits.reserve_max) {
+    hub_.refused(Refusal::too_many, "client", stream.remote(), limit_text());
     if (!stream.needs_handshake()) {
-      const Bytes farewell = protocol::encode_farewell({Errc::overloaded, "this member has too many connections"});
+      const Bytes farewell = protocol::encode_farewell(too_many_connections());
       const ByteView chunk = farewell.view();
       static_cast<void>(stream.write({&chunk, 1}));
     }
     return stream.close();
   }
   last_id_ = last_id_.next();
-  auto link = std::make_shared<ClientLink>(hub_, *this, last_id_, std::move(stream));
+  auto admission = at_limit ? net::ClientMemory::Admission{{hub_.clients_in_reserve, 1}} : hub_.memory.admit_connection();
+  stream.limit_unsent(admission.send_bytes);
+  auto link = std::make_shared<ClientLink>(hub_, *this, last_id_, std::move(stream), std::move(admission), at_limit);
   links_.emplace(last_id_, link);
   hub_.counters.client_connections = links_.size();
   link->start();
+}
+
+std::string ClientTable::limit_text() const {
+  const std::size_t count = links_.size() - hub_.clients_in_reserve;
+  const bool is_memory = count < hub_.config.limits.connections_max;
+  return "limit of " + std::to_string(count) + " connections reached" + (is_memory ? "; the memory allows no more" : "");
 }
 
 void ClientTable::forget(ConnectionId id) {

@@ -24,6 +24,9 @@ class ClientTable final : public engine::ClientLinks {
   /// Tells the connected clients of a new timeline or request limit.
   void repeat_hellos();
   void forget(engine::ConnectionId id);
+  /// Why a connection is refused, for the log and for the client.
+  [[nodiscard]] std::string limit_text() const;
+  [[nodiscard]] static Error too_many_connections() { return {Errc::overloaded, "this member has too many connections"}; }
 
   void reply(engine::ConnectionId connection, engine::RequestId request, const engine::ReplyHeader& header,
              const engine::ReplyBody& body) override;

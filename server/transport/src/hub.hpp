@@ -13,6 +13,7 @@
 #include "conclave/codec/client_codec.hpp"
 #include "conclave/codec/peer_codec.hpp"
 #include "conclave/engine/event.hpp"
+#include "conclave/net/client_memory.hpp"
 #include "conclave/net/lookups.hpp"
 #include "conclave/protocol/handshake.hpp"
 #include "conclave/transport/config.hpp"
@@ -63,6 +64,8 @@ class Hub {
   const Config& config;
   LogSink& log;
   Counters& counters;
+  net::ClientMemory& memory = net::ClientMemory::or_unlimited(config.memory);
+  std::atomic<std::size_t> clients_in_reserve = 0;  ///< the total of their claims
   asio::io_context io{1};
   net::Lookups lookups{io};
   Prng prng;

@@ -98,6 +98,7 @@ bool Link::take_input(std::size_t& total) {
   heard_ = hub_.patience();
   parser_.received(result.bytes);
   take_frames();
+  if (open_) on_partial_input(parser_.buffered());
   // A short read of a plain socket has emptied it: asking again would only cost a call.
   if (open_ && wants_input() && stream_.ssl() == nullptr && result.bytes < space.size()) {
     wait_readable();
@@ -247,6 +248,8 @@ void Link::check_deadlines(Instant now) {
       refuse(Refusal::handshake_timeout, "the handshake timed out");
     return;
   }
+  on_sweep(now - opened_);
+  if (!open_) return;
   if (!outbox_.empty() && now - progressed_ > limits.write_stall_max) return refuse(Refusal::slow, "the remote side has stopped reading");
   if (input_held_) return;  // its silence is our doing
   if (now - heard_ > options_.silence_max) return refuse(Refusal::silent, "no response to a ping");

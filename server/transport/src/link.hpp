@@ -22,6 +22,7 @@ class Link : public std::enable_shared_from_this<Link> {
     Duration silence_max{};
     bool times_round_trips = false;  ///< it pings every ping_interval even while it hears the other side
     std::optional<Duration> handshake_deadline{};  ///< empty: that of peers
+    std::size_t batch_bytes = 256 * 1024;          ///< of the Outbox
   };
   Link(Hub& hub, Stream stream, Options options);
   virtual ~Link() = default;
@@ -57,6 +58,10 @@ class Link : public std::enable_shared_from_this<Link> {
   virtual void on_credit(std::size_t) {}
   /// Some of the queue has left for the network.
   virtual void on_written() {}
+  /// After a read: so many bytes have arrived that are no whole frame yet.
+  virtual void on_partial_input(std::size_t) {}
+  /// Some times a second, with the age of the link, once it is established.
+  virtual void on_sweep(Duration) {}
   /// False while the input has to wait.
   [[nodiscard]] virtual bool wants_input() const { return true; }
 
@@ -95,7 +100,7 @@ class Link : public std::enable_shared_from_this<Link> {
   Options options_;
   Stream stream_;
   protocol::FrameParser parser_;
-  Outbox outbox_;
+  Outbox outbox_{options_.batch_bytes};
   Instant opened_{};
   Instant heard_{};
   Instant pinged_{};

@@ -5,7 +5,6 @@
 namespace conclave::transport {
 namespace {
 
-constexpr std::size_t batch_bytes = 256 * 1024;      // a batch is closed at this; also how long an urgent frame may have to wait
 constexpr std::size_t gathered_part_max = 8 * 1024;  // larger parts are not copied
 
 }  // namespace
@@ -34,7 +33,7 @@ void Outbox::compose() {
   batch_next_ = 0;
   chunk_offset_ = 0;
   std::size_t size = 0;
-  while (size < batch_bytes) {
+  while (size < batch_bytes_) {
     std::deque<Item>& from = urgent_.empty() ? queued_ : urgent_;
     if (from.empty()) break;
     const Item& item = from.front();

@@ -24,6 +24,9 @@ class Outbox {
     std::size_t credit_bytes = 0;  ///< handed back by take_credit() when the frame has left
   };
 
+  /// A batch is closed at `batch_bytes`, which is also how long an urgent frame may have to wait.
+  explicit Outbox(std::size_t batch_bytes) : batch_bytes_(batch_bytes) {}
+
   void push(protocol::OutFrame frame, Options options);
   /// Writes until everything left, the socket is full or `bytes_max` were written. `done` means nothing is left or the bound was
   /// met.
@@ -44,6 +47,7 @@ class Outbox {
   void seal();
   void advance(std::size_t count);
 
+  std::size_t batch_bytes_;
   std::deque<Item> urgent_;
   std::deque<Item> queued_;
   // What is being written: large parts as they are, small ones gathered.

@@ -42,11 +42,16 @@ Stream::Stream(asio::ip::tcp::socket socket, SslPtr ssl, std::string input)
   std::error_code ignored;  // a socket that is gone already shows that at the first read
   socket_.native_non_blocking(true, ignored);
   socket_.set_option(asio::ip::tcp::no_delay(true), ignored);
-  // Else the kernel holds megabytes for each slow reader, which count against the memory limit of a container.
   asio::detail::socket_option::integer<IPPROTO_TCP, TCP_NOTSENT_LOWAT> unsent_max;
   socket_.get_option(unsent_max, ignored);
-  if (unsent_max.value() == 0) socket_.set_option(unsent_max = 256 * 1024, ignored);
+  if (unsent_max.value() == 0) limit_unsent(256 * 1024);
   if (ssl_ != nullptr) SSL_set_fd(ssl_.get(), socket_.native_handle());
+}
+
+/// Else the kernel holds megabytes for each slow reader, which count against the memory limit of a container.
+void Stream::limit_unsent(std::size_t bytes) {
+  std::error_code ignored;
+  socket_.set_option(asio::detail::socket_option::integer<IPPROTO_TCP, TCP_NOTSENT_LOWAT>(static_cast<int>(bytes)), ignored);
 }
 
 IoResult Stream::tls_result(int result) {

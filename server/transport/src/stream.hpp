@@ -38,6 +38,8 @@ class Stream {
   [[nodiscard]] IoResult write(std::span<const ByteView> chunks);
   /// Tells the other side that nothing more comes, as far as that is possible without waiting, and closes.
   void close();
+  /// How much output the kernel takes that it cannot send yet.
+  void limit_unsent(std::size_t bytes);
 
   [[nodiscard]] asio::ip::tcp::socket& socket() { return socket_; }
   [[nodiscard]] bool needs_handshake() const { return ssl_ != nullptr && SSL_in_before(ssl_.get()) == 1; }

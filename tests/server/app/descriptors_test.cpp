@@ -17,7 +17,7 @@ TEST_CASE("HTTP gets at most half of the descriptors that a member does not need
 
 TEST_CASE("where there are enough descriptors every kind of connection has its own bound") {
   const Descriptors mine = divide(65'536);
-  CHECK(mine.clients == 10'000);
+  CHECK(mine.clients == 10'256);
   CHECK(mine.http == 2'320);
 }
 

@@ -85,6 +85,10 @@ std::optional<std::string> MessageReader::next() {
   if (refusal_ || bytes_.size() - at_ - prefix_bytes < size) return {};
   std::string message = bytes_.substr(at_ + prefix_bytes, size);
   at_ += prefix_bytes + size;
+  if (at_ == bytes_.size()) {
+    std::string().swap(bytes_);
+    at_ = 0;
+  }
   return message;
 }
 

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cstring>
 #include <span>
 #include <unordered_map>
 #include <utility>
@@ -45,44 +44,6 @@ class TokenBucket {
   Instant filled_{};
 };
 
-/// A FIFO queue of bytes.
-class ByteQueue {
- public:
-  void add(std::string_view piece) {
-    if (taken_ > kept_bytes_max && taken_ > bytes_.size() / 2) {
-      bytes_.erase(0, taken_);
-      taken_ = 0;
-    }
-    bytes_.append(piece);
-  }
-
-  /// Moves bytes to `into` and returns their number.
-  [[nodiscard]] std::size_t take(std::span<std::uint8_t> into) {
-    const std::size_t size = std::min(into.size(), this->size());
-    if (size > 0) std::memcpy(into.data(), bytes_.data() + taken_, size);
-    taken_ += size;
-    if (taken_ == bytes_.size()) clear();
-    return size;
-  }
-
-  [[nodiscard]] std::size_t size() const { return bytes_.size() - taken_; }
-
- private:
-  static constexpr std::size_t kept_bytes_max = 64 * 1024;  // a larger buffer is freed when it runs empty
-
-  void clear() {
-    taken_ = 0;
-    if (bytes_.capacity() > kept_bytes_max) {
-      bytes_ = std::string();
-    } else {
-      bytes_.clear();
-    }
-  }
-
-  std::string bytes_;
-  std::size_t taken_ = 0;
-};
-
 /// One request and its response.
 struct Http2Exchange {
   std::optional<Http2Head> head;           // until the headers are complete
@@ -91,7 +52,7 @@ struct Http2Exchange {
   bool too_long = false;                   // the body exceeds its Content-Length; the rest is ignored
   bool request_ended = false;
   bool begun = false;
-  ByteQueue body;
+  OutputQueue body;
   bool waits_for_body = false;  // nghttp2 has deferred the body until resume_body()
   bool body_ended = false;
   Fields trailers;
@@ -152,7 +113,7 @@ struct Http2Session::Parts {
   Instant last_ping{};
   std::size_t early_pings = 0;
   bool has_bandwidth_probe = false;  // that is not acknowledged yet
-  std::size_t queued = 0;            // response bytes of all streams
+  std::size_t buffered = 0;          // response bytes of all streams
   std::size_t pings_outstanding = 0;
   TokenBucket resets;
   std::string_view goaway_reason;  // empty until an error GOAWAY is submitted
@@ -294,7 +255,7 @@ int Http2Session::Parts::stream_closed(nghttp2_session*, std::int32_t id, std::u
   if (stream == nullptr) return 0;
   // Return unread bytes to the connection's window, or other streams would lose them for good.
   if (stream->unread > 0) nghttp2_session_consume_connection(parts.session, stream->unread);
-  parts.queued -= stream->body.size();
+  parts.buffered -= stream->body.buffered();
   const bool was_announced = !stream->head;
   parts.streams.erase(id);
   if (was_announced) parts.listener.on_closed(id);
@@ -311,8 +272,9 @@ int Http2Session::Parts::frame_sent(nghttp2_session*, const nghttp2_frame* frame
 ssize_t Http2Session::Parts::fill(StreamId id, std::span<std::uint8_t> into, std::uint32_t& flags) {
   Http2Exchange* const stream = find(id);
   if (stream == nullptr) return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
-  const std::size_t size = stream->body.take(into);
-  queued -= size;
+  buffered -= stream->body.buffered();
+  const std::size_t size = stream->body.take({reinterpret_cast<char*>(into.data()), into.size()});
+  buffered += stream->body.buffered();
   if (size > 0) listener.on_sent(id);
   if (stream->body.size() == 0 && stream->body_ended) {
     flags |= NGHTTP2_DATA_FLAG_EOF;
@@ -390,8 +352,23 @@ void Http2Session::body(StreamId id, std::string_view piece) {
   Http2Exchange* const stream = parts_->find(id);
   if (stream == nullptr || stream->body_ended || piece.empty()) return;
   stream->body.add(piece);
-  parts_->queued += piece.size();
+  parts_->buffered += piece.size();
   parts_->resume_body(id, *stream);
+}
+
+void Http2Session::deferred_body(StreamId id, std::size_t bytes, NextPiece next) {
+  Http2Exchange* const stream = parts_->find(id);
+  if (stream == nullptr || stream->body_ended) return;
+  stream->body.add_deferred(bytes, std::move(next));
+  parts_->resume_body(id, *stream);
+}
+
+void Http2Session::drop_deferred(StreamId id) {
+  Http2Exchange* const stream = parts_->find(id);
+  if (stream == nullptr) return;
+  parts_->buffered -= stream->body.buffered();
+  stream->body.drop_deferred();
+  parts_->buffered += stream->body.buffered();
 }
 
 void Http2Session::end(StreamId id, const Fields& trailers) {
@@ -411,7 +388,12 @@ std::size_t Http2Session::queued(StreamId id) const {
   return stream == nullptr ? 0 : stream->body.size();
 }
 
-std::size_t Http2Session::queued_total() const { return parts_->queued; }
+std::size_t Http2Session::buffered(StreamId id) const {
+  const Http2Exchange* const stream = parts_->find(id);
+  return stream == nullptr ? 0 : stream->body.buffered();
+}
+
+std::size_t Http2Session::buffered_total() const { return parts_->buffered; }
 
 void Http2Session::consumed(StreamId id, std::size_t bytes) {
   Http2Exchange* const stream = parts_->find(id);

@@ -114,12 +114,15 @@ std::string render_head(const ResponseHead& head) {
   return text;
 }
 
-void append_chunk(std::string& to, std::string_view text) {
-  if (text.empty()) return;
+std::string chunk_head(std::size_t bytes) {
   std::array<char, 16> size{};
-  const auto [end, error] = std::to_chars(size.data(), size.data() + size.size(), text.size(), 16);
+  const auto [end, error] = std::to_chars(size.data(), size.data() + size.size(), bytes, 16);
   static_cast<void>(error);  // sixteen digits are enough for every size
-  to.append(size.data(), end).append("\r\n").append(text).append("\r\n");
+  return std::string(size.data(), end).append("\r\n");
+}
+
+void append_chunk(std::string& to, std::string_view text) {
+  if (!text.empty()) to.append(chunk_head(text.size())).append(text).append("\r\n");
 }
 
 std::string http_date(std::int64_t seconds_since_1970) {

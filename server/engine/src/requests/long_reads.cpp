@@ -12,8 +12,19 @@ constexpr unsigned restarts_max = 3;
 /// What they bring is counted only when it has come.
 constexpr std::size_t overlays_asked_max = 4;
 constexpr Duration memory_patience = seconds(20);
-/// What the link and the socket hold of a response that is encoded as the client reads.
-constexpr std::size_t streamed_buffer_bytes = std::size_t{512} << 10U;
+/// A smaller response is always sent, so that locks and the operator's commands work however full the account is.
+constexpr std::size_t counted_response_bytes_min = 2048;
+/// A row of the present is a pointer into the store, in a vector that grows by doubling.
+constexpr std::size_t row_pointer_bytes = 2 * sizeof(mvcc::KeyValuePtr);
+
+template <class Body>
+std::size_t row_count(const Body& body) {
+  if (const auto* range = std::get_if<mvcc::RangeResult>(&body)) return range->kvs.size();
+  std::size_t count = 0;
+  if (const auto* txn = std::get_if<mvcc::TxnResult>(&body))
+    for (const mvcc::OpResult& each : txn->results) count += row_count(each.body);
+  return count;
+}
 
 std::string in_mebibytes(std::uint64_t bytes) { return std::to_string((bytes + (1U << 20U) - 1) >> 20U) + " MiB"; }
 
@@ -32,6 +43,31 @@ Result<void> may_read(const Context& context, ConnectionId connection, const Rea
   return machine.permits(caller);
 }
 
+std::uint64_t LongReads::buffers_of(const ReadRequest& read, const mvcc::Response& response, std::size_t bytes) const {
+  if (bytes < counted_response_bytes_min) return 0;
+  const std::size_t copied = bytes <= read.copied_bytes_max ? bytes : read.copied_bytes_max / 4;
+  return std::min(copied + row_count(response.body) * row_pointer_bytes, buffers_max());
+}
+
+bool LongReads::admit_at_once(const ReadRequest& read, const mvcc::ResponsePtr& response, std::size_t bytes) {
+  const std::uint64_t buffers = buffers_of(read, *response, bytes);
+  if (buffers == 0) return true;
+  auto memory = std::make_unique<MemoryAccount::Share>(context_.memory);
+  if (!memory->fits(buffers)) return false;
+  memory->set_buffers(buffers);
+  sent_.push_back({response, std::move(memory)});
+  return true;
+}
+
+bool LongReads::count_progress(Read& read) const {
+  MemoryAccount::Share& memory = *read.memory;
+  const std::uint64_t unused = read.reserved - std::min(read.reserved, memory.version_bytes());
+  memory.set_buffers(std::max(unused, std::min(read.slices * context_.config.slice_keys * row_pointer_bytes, buffers_max())));
+  if (memory.bytes() <= read.reserved || memory.fits()) return true;
+  starve(read);
+  return false;
+}
+
 void LongReads::begin(ConnectionId connection, RequestId request, ReadRequest read) {
   const ClientTable::ClientPtr& client = context_.usage.client_of(connection);
   const auto position = reads_
@@ -48,6 +84,8 @@ void LongReads::start(Read& read) {
   const mvcc::Op op = range != nullptr ? mvcc::Op{*range} : mvcc::Op{std::get<mvcc::TxnOp>(read.asked.query)};
   mvcc::SliceLimits limits{context_.config.slice_keys};
   if (read.asked.streamed) limits.whole_bytes_max = context_.config.machine.limits.streamed_bytes_max;
+  if (!read.memory) read.memory = std::make_unique<MemoryAccount::Share>(context_.memory);
+  read.slices = 0;
   read.sliced.emplace(op, *context_.machine, limits, counts_);
 }
 
@@ -83,6 +121,7 @@ bool LongReads::admit(Position position) {
     read.memory->set_buffers(read.reserved);
     return restart(position);
   }
+  if (can_fit) context_.starved_at = context_.now;
   if (can_fit && context_.now - *read.starved_since < memory_patience) return false;
   ++context_.counters.refused_overload;
   refuse(position, {can_fit ? Errc::overloaded : Errc::too_large,
@@ -127,15 +166,15 @@ void LongReads::step(Position position) {
   Read& read = position->second;
   if (std::optional<mvcc::OverlayQuery> query = read.sliced->step(*context_.machine)) {
     read.overlay_at = query->at;
-    if (!read.memory) read.memory = std::make_unique<MemoryAccount::Share>(context_.memory);
     read.memory->trim();
     // A crowd of new reads must delay neither one that holds memory already nor a look at a single key.
     const bool is_urgent = read.memory->bytes() != 0 || query->keys.end == query->keys.begin + '\0';
     overlays_[is_urgent ? 0 : 1].emplace_back(position->first, std::move(*query));
     return ask_for_overlays();
   }
-  can_go_on_ = can_go_on_ || !read.sliced->result();
-  finish_if_done(position);
+  if (read.sliced->result()) return finish_if_done(position);
+  ++read.slices;
+  if (count_progress(read)) can_go_on_ = true;
 }
 
 void LongReads::ask_for_overlays() {
@@ -165,9 +204,7 @@ void LongReads::on_overlay(OverlayRead read) {
   MemoryAccount::Share& memory = *position->second.memory;
   for (auto& [key, kv] : read.overlay.rows)
     if (kv) memory.add(kv);
-  const std::uint64_t reserved = position->second.reserved;
-  memory.set_buffers(reserved - std::min(reserved, memory.version_bytes()));
-  if (memory.bytes() > reserved && !memory.fits()) return starve(position->second);
+  if (!count_progress(position->second)) return;
   sliced.take(std::move(read.overlay));
   finish_if_done(position);
 }
@@ -192,12 +229,10 @@ void LongReads::finish(Position position, Result<mvcc::OpResult> result, bool ma
   mvcc::ResponseBody body =
       std::visit([](auto&& each) { return mvcc::ResponseBody(std::forward<decltype(each)>(each)); }, std::move(result->body));
   const auto response = std::make_shared<const mvcc::Response>(mvcc::Response{read.sliced->revision(), std::move(body)});
-  if (read.memory) {
-    read.memory->trim();
-    read.memory->set_buffers(std::min(mvcc::size_of(*response), read.asked.streamed ? streamed_buffer_bytes : SIZE_MAX));
-    if (read.memory->bytes() > read.reserved && !read.memory->fits()) return starve(read);
-    sent_.push_back({response, std::move(read.memory)});
-  }
+  read.memory->trim();
+  read.memory->set_buffers(buffers_of(read.asked, *response, mvcc::size_of(*response)));
+  if (read.memory->bytes() > read.reserved && !read.memory->fits()) return starve(read);
+  sent_.push_back({response, std::move(read.memory)});
   const auto done = reads_.extract(position);
   context_.usage.on_served(read.connection, "read", read.since);
   context_.reply(read.connection, read.request, response);

@@ -20,7 +20,7 @@ namespace conclave::engine {
 
 /// Reads that are too large for one pass, or that need history from disk. Each is answered as of the revision at which it began.
 ///
-/// Versions from disk take memory until the response has been sent. A read that does not fit into the MemoryAccount gives back
+/// A response, and its versions from disk, take memory until it is sent. A read that does not fit into the MemoryAccount gives back
 /// what it has, and begins again when there is room.
 class LongReads {
  public:
@@ -28,6 +28,8 @@ class LongReads {
 
   /// `read` is a range or a transaction, is permitted, and may be answered from the machine as it is now.
   void begin(ConnectionId connection, RequestId request, ReadRequest read);
+  /// Counts a response of `bytes` that needed no long read. False if it does not fit; begin() then waits for memory.
+  [[nodiscard]] bool admit_at_once(const ReadRequest& read, const mvcc::ResponsePtr& response, std::size_t bytes);
   void on_overlay(OverlayRead read);
   void on_connection_closed(ConnectionId connection);
   void refuse_all(Errc code);
@@ -49,8 +51,9 @@ class LongReads {
     std::optional<mvcc::SlicedRead> sliced{};
     std::optional<Revision> overlay_at{};  ///< it waits for an overlay of this revision
     unsigned restarts = 0;
-    std::unique_ptr<MemoryAccount::Share> memory{};  ///< null: it has not used the disk
-    std::uint64_t needed = 0;                        ///< at least; without `sliced` it waits for that
+    std::unique_ptr<MemoryAccount::Share> memory{};
+    std::uint64_t slices = 0;  ///< that `sliced` has read
+    std::uint64_t needed = 0;  ///< at least; without `sliced` it waits for that
     std::uint64_t reserved = 0;
     std::optional<Instant> starved_since{};
   };
@@ -60,6 +63,12 @@ class LongReads {
     std::unique_ptr<MemoryAccount::Share> memory;
   };
 
+  /// What the response takes beside its versions.
+  [[nodiscard]] std::uint64_t buffers_of(const ReadRequest& read, const mvcc::Response& response, std::size_t bytes) const;
+  /// No more is counted, so that a read of the present always fits into an empty account.
+  [[nodiscard]] std::uint64_t buffers_max() const { return context_.memory.capacity() / 4; }
+  /// False: it does not fit any more, and waits.
+  [[nodiscard]] bool count_progress(Read& read) const;
   void start(Read& read);
   /// False: it has been refused.
   bool restart(Position position);

@@ -70,7 +70,6 @@ void MemoryAccount::Share::trim() {
 
 void MemoryAccount::Share::set_buffers(std::uint64_t bytes) {
   account_.used_ = account_.used_ - buffers_ + bytes;
-  if (growing_) account_.growing_bytes_ = account_.growing_bytes_ - buffers_ + bytes;
   buffers_ = bytes;
 }
 
@@ -78,11 +77,15 @@ void MemoryAccount::Share::set_growing(bool growing) {
   if (std::exchange(growing_, growing) == growing) return;
   if (growing) {
     account_.growing_.push_back(this);
-    account_.growing_bytes_ += buffers_;
   } else {
     account_.growing_.remove(this);
-    account_.growing_bytes_ -= buffers_;
+    account_.growing_bytes_ -= std::exchange(grown_, 0);
   }
+}
+
+void MemoryAccount::Share::grow(std::uint64_t bytes) {
+  grown_ += bytes;
+  account_.growing_bytes_ += bytes;
 }
 
 bool MemoryAccount::Share::fits(std::uint64_t more) const {
@@ -90,12 +93,12 @@ bool MemoryAccount::Share::fits(std::uint64_t more) const {
   std::uint64_t used = account_.used_;
   if (growing_) {
     const Share& oldest = *account_.growing_.front();
-    const std::uint64_t of_younger = account_.growing_bytes_ - oldest.buffers_;
+    const std::uint64_t of_younger = account_.growing_bytes_ - oldest.grown_;
     if (this != &oldest && of_younger + more > std::min(capacity / 16, younger_bytes_max)) return false;
     // They wait for the oldest, so it must not wait for them, even if the capacity has shrunk.
     if (this == &oldest) used -= of_younger - std::min(of_younger, capacity / 16);
   }
-  return used + more + std::min(4 * (bytes() + more), capacity / 8) <= capacity;
+  return used + more + std::min(4 * (bytes() + grown_ + more), capacity / 8) <= capacity;
 }
 
 }  // namespace conclave::engine

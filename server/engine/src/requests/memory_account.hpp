@@ -9,7 +9,8 @@
 
 namespace conclave::engine {
 
-/// What reads of the past and watches that catch up may take together. `memory_max` zero: there is no limit.
+/// What the events and responses that wait for clients may take together. `memory_max` zero: there is no limit.
+/// `data_bytes` includes what is reserved for connections.
 [[nodiscard]] std::uint64_t memory_for_readers(std::uint64_t memory_max, std::uint64_t data_bytes);
 
 /// The one account of that memory (docs/decisions/0241). A share fits only if it leaves room for smaller ones, so slow readers
@@ -37,6 +38,9 @@ class MemoryAccount {
     void set_buffers(std::uint64_t bytes);
     /// For one that can give nothing back until it has grown to an unknown size. Only the oldest of these may grow far.
     void set_growing(bool growing);
+    /// Notes that growth. The bytes themselves are counted by another share.
+    void grow(std::uint64_t bytes);
+    [[nodiscard]] std::uint64_t grown_bytes() const { return grown_; }
 
     [[nodiscard]] std::uint64_t version_bytes() const { return small_bytes_ + large_bytes_; }
     [[nodiscard]] std::uint64_t bytes() const { return version_bytes() + buffers_; }
@@ -54,6 +58,7 @@ class MemoryAccount {
     std::uint64_t small_bytes_ = 0;
     std::uint64_t large_bytes_ = 0;
     std::uint64_t buffers_ = 0;
+    std::uint64_t grown_ = 0;
     bool growing_ = false;
   };
 

@@ -250,7 +250,9 @@ void Reads::execute(Waiting& waiting) {
   const auto reply = [&](const ReplyBody& body) { context_.reply(waiting.connection, waiting.request, body); };
   const auto respond = [&](mvcc::ResponseBody body) {
     const auto response = std::make_shared<const mvcc::Response>(mvcc::Response{machine.revision(), std::move(body)});
-    if (const std::size_t bytes = mvcc::size_of(*response); bytes >= large_result_bytes) served_bytes_[waiting.seat.client->number] += bytes;
+    const std::size_t bytes = mvcc::size_of(*response);
+    if (bytes >= large_result_bytes) served_bytes_[waiting.seat.client->number] += bytes;
+    if (!long_.admit_at_once(waiting.read, response, bytes)) return long_.begin(waiting.connection, waiting.request, std::move(waiting.read));
     context_.usage.on_served(waiting.connection, "read", waiting.since);
     reply(response);
   };

@@ -11,12 +11,7 @@ namespace {
 
 constexpr std::size_t catch_up_steps_max = 1024;  // looks at a watch and batches given to one, in one pass
 constexpr std::size_t events_per_step = 16'384;  // of one revision
-constexpr std::size_t window_growth_max = 8;  // an HTTP stream is closed with 16 MiB queued
 constexpr Duration young_catch_up = seconds(60);
-
-std::size_t size_of(const mvcc::Event& event, const mvcc::WatchSpec& spec) {
-  return event.kv->size() + (spec.want_previous && event.prev ? event.prev->size() : 0);
-}
 
 }  // namespace
 
@@ -38,7 +33,7 @@ bool WatchFeed::may_add(Connection& connection, RequestId request, ConnectionId 
 }
 
 void WatchFeed::create(ConnectionId id, RequestId request, const WatchCreate& create) {
-  Connection& connection = connections_[id];
+  Connection& connection = connection_of(id);
   if (!may_add(connection, request, id, create.id)) return;
   const mvcc::KeySelector keys{create.spec.kind, create.spec.begin, create.spec.end};
   if (!may_watch(id, request, keys) || !quota_admits(id, request, create.spec.begin)) return;
@@ -63,7 +58,7 @@ void WatchFeed::create(ConnectionId id, RequestId request, const WatchCreate& cr
 }
 
 void WatchFeed::cancel(ConnectionId id, RequestId request, WatchId watch) {
-  Connection& connection = connections_[id];
+  Connection& connection = connection_of(id);
   if (const auto it = connection.watches.find(watch); it != connection.watches.end()) {
     forget({id, watch}, it->second);
     connection.watches.erase(it);
@@ -73,14 +68,13 @@ void WatchFeed::cancel(ConnectionId id, RequestId request, WatchId watch) {
   context_.reply(id, request, Acknowledged{});  // one that has ended already is as good as cancelled
 }
 
-void WatchFeed::on_connected(ConnectionId connection) { connections_[connection]; }
+void WatchFeed::on_connected(ConnectionId connection) { connections_.try_emplace(connection, memory_); }
 
 void WatchFeed::on_closed(ConnectionId id) {
   const auto it = connections_.find(id);
   if (it == connections_.end()) return;
   for (auto& [watch_id, watch] : it->second.watches) forget({id, watch_id}, watch);
   forget_turns(id, it->second);
-  count_memory(it->second, 0);
   can_go_on_.erase(id);
   starved_.erase(id);
   connections_.erase(it);
@@ -100,8 +94,7 @@ void WatchFeed::forget(const Key& key, Watch& watch) {
   connection.to_serve.erase(key.second);
   if (connection.mid_revision == key.second) {
     connection.mid_revision.reset();
-    connection.memory->set_growing(false);
-    count_memory(connection, connection.past_bytes);
+    connection.queue.end_collecting();
     can_go_on_.insert(key.first);
   }
   if (watch.ahead) ahead_.erase({watch.next, key});
@@ -132,8 +125,8 @@ void WatchFeed::make_live(const Key& key, Watch& watch) {
   behind_.erase(key);
   live_[watch.group][key.first].push_back(key.second);
   if (!watch.bookmark_when_caught_up) return;
-  connections_.at(key.first).queued_bytes +=
-      context_.ports.clients.push_bookmark(key.first, std::span(&key.second, 1), context_.machine->revision());
+  connections_.at(key.first).queue.add(
+      context_.ports.clients.push_bookmark(key.first, std::span(&key.second, 1), context_.machine->revision()));
 }
 
 void WatchFeed::make_lagging(const Key& key, Watch& watch, Revision next) {
@@ -183,22 +176,22 @@ void WatchFeed::deliver_live(mvcc::WatchGroupId group, const mvcc::EventBatchPtr
   const mvcc::WatchSpec& spec = index_->spec(group);
   const std::optional<std::vector<mvcc::Event>> events = one_frame_of(*batch, spec);
   if (events && events->empty()) return;
-  const Bytes frame = events ? encode(*events, batch->user, spec) : Bytes();
+  std::optional<EventFrame> frame;
+  if (events) frame.emplace(memory_, *batch, *events, spec);
   std::vector<Key> slow;
   for (auto& [id, watches] : members->second) {
     Connection& connection = connections_.at(id);
-    if (!events || !has_room(connection) || connection.mid_revision) {
+    const EventQueue& queue = connection.queue;
+    if (frame && !connection.mid_revision && queue.has_room() && queue.fits(queue.need_of(*frame, watches.size()))) {
+      push(id, connection, watches, *frame, false);
+    } else {
       for (const WatchId watch : watches) slow.emplace_back(id, watch);
-      continue;
     }
-    push(id, connection, watches, batch->revision, frame, events->size(), false);
   }
   for (const Key& key : slow) {
     Watch& watch = connections_.at(key.first).watches.at(key.second);
     ++context_.counters.watchers_lagged;
-    const auto mine = live_.at(group).find(key.first);
-    std::erase(mine->second, key.second);
-    if (mine->second.empty()) live_.at(group).erase(mine);
+    members->second.erase(key.first);
     make_lagging(key, watch, batch->revision);
     if (!events) watch.partial = std::make_unique<Partial>(Partial{batch});  // the window may be too small for it
   }
@@ -210,40 +203,27 @@ std::optional<std::vector<mvcc::Event>> WatchFeed::one_frame_of(const mvcc::Even
   std::size_t bytes = 0;
   for (const mvcc::Event& event : batch.events) {
     if (!spec.wants(event)) continue;
-    bytes += size_of(event, spec);
+    bytes += EventFrame::size_of(event, spec);
     if (!events.empty() && bytes > context_.config.event_frame_bytes) return std::nullopt;
     events.push_back(event);
   }
   return events;
 }
 
-Bytes WatchFeed::encode(const std::vector<mvcc::Event>& events, ByteView user, const mvcc::WatchSpec& spec) {
-  ++context_.counters.event_encodings;
-  return context_.ports.events.encode(events, user, spec.want_previous, spec.keys_only);
-}
-
-void WatchFeed::push(ConnectionId id, Connection& to, std::span<const WatchId> watches, Revision revision, const Bytes& frame,
-                     std::size_t events, bool more) {
-  to.queued_bytes += context_.ports.clients.push_events(id, watches, revision, frame, more);
-  context_.usage.on_pushed(id, frame.size() * watches.size());
+void WatchFeed::push(ConnectionId id, Connection& to, std::span<const WatchId> watches, EventFrame& frame, bool more) {
+  const Bytes& bytes = frame.encoded();
+  to.queue.add(frame, watches.size(), context_.ports.clients.push_events(id, watches, frame.revision(), bytes, more));
+  context_.usage.on_pushed(id, bytes.size() * watches.size());
   ++context_.counters.event_frames_pushed;
-  context_.counters.events_pushed += events * watches.size();
-}
-
-/// One round of writes can bring megabytes of events, so a fixed window would leave a fast reader behind (decision 0322).
-std::size_t WatchFeed::window_of(const Connection& connection) const {
-  const std::size_t least = context_.config.watch_queue_bytes_max;
-  return std::clamp(std::min(connection.written.at(context_.now), step_bytes()), least, window_growth_max * least);
+  context_.counters.events_pushed += frame.event_count() * watches.size();
 }
 
 void WatchFeed::on_written(ConnectionId id, std::size_t bytes) {
   const auto it = connections_.find(id);
   if (it == connections_.end()) return;
   Connection& connection = it->second;
-  connection.written.add(bytes, context_.now);
-  connection.queued_bytes -= std::min(bytes, connection.queued_bytes);
-  count_memory(connection, connection.past_bytes - std::min(bytes, connection.past_bytes));
-  if (has_room(connection) && !connection.to_serve.empty()) can_go_on_.insert(id);
+  connection.queue.on_written(bytes);
+  if (connection.queue.has_room() && !connection.to_serve.empty()) can_go_on_.insert(id);
 }
 
 // --- Catching up
@@ -278,8 +258,8 @@ void WatchFeed::catch_up() {
 bool WatchFeed::catch_up_one_of(ConnectionId id, Connection& connection, std::size_t& budget) {
   --budget;
   if (connection.to_serve.empty()) return false;
-  if (connection.mid_revision && connection.collected_bytes + 4 * context_.config.event_frame_bytes > context_.memory.share_max() &&
-      connection.memory->is_growing()) {
+  if (connection.mid_revision && connection.queue.is_collecting() &&
+      connection.queue.collected_bytes() + 4 * context_.config.event_frame_bytes > context_.memory.share_max()) {
     end({id, *connection.mid_revision}, {Errc::too_large, {}});
     return true;
   }
@@ -343,38 +323,42 @@ bool WatchFeed::deliver_partial(const Key& key, Connection& connection, Watch& w
   const mvcc::WatchSpec& spec = index_->spec(watch.group);
   const std::size_t frame_bytes_max = watch.collects ? context_.config.event_frame_bytes : std::min(context_.config.event_frame_bytes, step_bytes());
   const auto send = [&](bool more) {
-    if (more && watch.collects && !connection.memory->is_growing()) {
+    if (more && watch.collects) {
       connection.mid_revision = key.second;
-      connection.memory->set_growing(true);
-      if (!may_catch_up(key.first, connection)) return false;
+      if (!connection.queue.begin_collecting()) return false;
     }
-    const Bytes frame = encode(partial.frame, batch.user, spec);
-    push(key.first, connection, std::span(&key.second, 1), batch.revision, frame, partial.frame.size(), more);
+    EventFrame frame(memory_, batch, partial.frame, spec);
+    connection.need = connection.queue.need_of(frame, 1);
+    if (!may_catch_up(key.first, connection)) return false;
+    push(key.first, connection, std::span(&key.second, 1), frame, more);
+    connection.need = 0;
     connection.mid_revision = more ? std::optional(key.second) : std::nullopt;
     partial.frame.clear();
     partial.frame_bytes = 0;
-    if (connection.memory->is_growing()) connection.collected_bytes += frame.size();
-    if (!more) connection.memory->set_growing(false);
-    count_memory(connection, connection.queued_bytes);
+    partial.is_begun = true;
+    if (!more) connection.queue.end_collecting();
     return true;
   };
   for (const std::size_t end = std::min(batch.events.size(), partial.next + events_per_step); partial.next < end; ++partial.next) {
     const mvcc::Event& event = batch.events[partial.next];
     if (!spec.wants(event)) continue;
-    if (!partial.frame.empty() && partial.frame_bytes + size_of(event, spec) > frame_bytes_max) {
+    if (!partial.frame.empty() && partial.frame_bytes + EventFrame::size_of(event, spec) > frame_bytes_max) {
       send(true);
       return false;
     }
-    partial.frame_bytes += size_of(event, spec);
+    partial.frame_bytes += EventFrame::size_of(event, spec);
     partial.frame.push_back(event);
   }
   if (partial.next < batch.events.size()) return false;
+  if (!partial.frame.empty() && !send(partial.rest.has_value())) {
+    if (!partial.is_begun) watch.partial.reset();  // what cannot be sent now is read again, rather than kept
+    return false;
+  }
   if (partial.rest) {
-    if (send(true)) watch.position = *partial.rest;
+    watch.position = *partial.rest;
     watch.partial.reset();
     return false;
   }
-  if (!partial.frame.empty()) send(false);
   watch.next = batch.revision.next();
   watch.position = {};
   watch.partial.reset();
@@ -425,8 +409,8 @@ void WatchFeed::send_bookmarks() {
     std::vector<WatchId> watches;
     for (const auto& [watch_id, watch] : connection.watches)
       if (watch.live && watch.bookmarks) watches.push_back(watch_id);
-    if (watches.empty() || !has_room(connection)) continue;
-    connection.queued_bytes += context_.ports.clients.push_bookmark(id, watches, context_.machine->revision());
+    if (watches.empty() || !connection.queue.has_room()) continue;
+    connection.queue.add(context_.ports.clients.push_bookmark(id, watches, context_.machine->revision()));
   }
 }
 

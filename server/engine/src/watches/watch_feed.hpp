@@ -12,13 +12,14 @@
 #include "context.hpp"
 #include "requests/lag_grace.hpp"
 #include "long_apply.hpp"
-#include "requests/recent_bytes.hpp"
+#include "watch_memory.hpp"
 
 namespace conclave::engine {
 
 /// Delivery of events to watches (architecture, section 8): ordered, without gap or repeat, resumable, bounded. A live watch gets
-/// each batch as it is applied, encoded once for its group. A watch that starts in the past, or whose connection has too much
-/// queued, catches up from the window in memory or from history on disk. A writer never waits for a watch.
+/// each batch as it is applied, encoded once for its group. A watch that starts in the past, or whose events do not fit into its
+/// connection's window or the member's memory, catches up from the window in memory or from history on disk.
+/// A writer never waits for a watch.
 class WatchFeed {
  public:
   explicit WatchFeed(Context& context);
@@ -86,6 +87,7 @@ class WatchFeed {
     std::vector<mvcc::Event> frame{};  ///< held back until it is known whether more follow
     std::size_t frame_bytes = 0;
     std::optional<EventPosition> rest{};  ///< of the revision, on disk
+    bool is_begun = false;                ///< a frame of `batch` has been pushed
   };
   struct Watch {
     mvcc::WatchGroupId group;
@@ -105,17 +107,16 @@ class WatchFeed {
     TurnWatch watch;
   };
   struct Connection {
+    explicit Connection(WatchMemory& memory) : queue(memory) {}
+
     std::map<WatchId, Watch> watches;
     std::map<WatchId, mvcc::TurnId> turns;
     std::map<WatchId, PlannedTurn> planned;
-    std::size_t queued_bytes = 0;
-    RecentBytes written;
+    EventQueue queue;
     std::set<WatchId> to_serve;  ///< who lags and waits for nothing but room
     WatchId served_last;
     std::optional<WatchId> mid_revision;  ///< it has had some frames of a revision; other watches wait for the last
-    std::unique_ptr<MemoryAccount::Share> memory;  ///< null until a watch catches up
-    std::size_t past_bytes = 0;                    ///< of queued_bytes, up to the last frame of such a watch
-    std::size_t collected_bytes = 0;               ///< of the revision that the link collects
+    std::size_t need = 0;                 ///< the memory of a frame that did not fit
   };
   using Key = std::pair<ConnectionId, WatchId>;
   struct TurnOwner {
@@ -137,9 +138,8 @@ class WatchFeed {
   void deliver_live(mvcc::WatchGroupId group, const mvcc::EventBatchPtr& batch);
   /// The events that `spec` wants; nothing if they are more than a frame.
   [[nodiscard]] std::optional<std::vector<mvcc::Event>> one_frame_of(const mvcc::EventBatch& batch, const mvcc::WatchSpec& spec) const;
-  void push(ConnectionId connection, Connection& to, std::span<const WatchId> watches, Revision revision, const Bytes& frame,
-            std::size_t events, bool more);
-  [[nodiscard]] Bytes encode(const std::vector<mvcc::Event>& events, ByteView user, const mvcc::WatchSpec& spec);
+  void push(ConnectionId connection, Connection& to, std::span<const WatchId> watches, EventFrame& frame, bool more);
+  [[nodiscard]] Connection& connection_of(ConnectionId id) { return connections_.try_emplace(id, memory_).first->second; }
   /// One step of one watch of the connection; false if there is no room or nobody to serve.
   bool catch_up_one_of(ConnectionId id, Connection& connection, std::size_t& budget);
   /// One step of one watch; false if it waits for history or does not lag any more.
@@ -156,13 +156,9 @@ class WatchFeed {
   [[nodiscard]] std::size_t step_bytes() const;
   /// False: it goes on when its client has read, or when there is memory.
   [[nodiscard]] bool may_catch_up(ConnectionId id, Connection& connection);
-  void count_memory(Connection& connection, std::size_t past_bytes);
 
   void answer_progress();
   [[nodiscard]] bool is_behind(ConnectionId connection) const;
-  [[nodiscard]] bool has_room(const Connection& connection) const { return connection.queued_bytes <= window_of(connection); }
-  /// How much may be queued for the connection.
-  [[nodiscard]] std::size_t window_of(const Connection& connection) const;
   void serve(const Key& key);
   void end_waiting_ahead();
   void make_live(const Key& key, Watch& watch);
@@ -175,6 +171,7 @@ class WatchFeed {
   [[nodiscard]] bool may_add(Connection& connection, RequestId request, ConnectionId id, WatchId watch);
 
   Context& context_;
+  WatchMemory memory_{context_};
   std::shared_ptr<mvcc::WatchIndex> index_ = std::make_shared<mvcc::WatchIndex>();
   mvcc::TurnIndex turns_;
   std::map<mvcc::TurnId, TurnOwner> turn_owners_;
@@ -189,7 +186,6 @@ class WatchFeed {
   std::map<std::uint64_t, HistoryAsked> history_reads_;  ///< by token
   std::deque<Key> history_wanted_;                       ///< not asked yet
   std::set<ConnectionId> starved_;
-  std::size_t sending_past_ = 0;  ///< connections with past_bytes
   std::uint64_t next_token_ = 1;
   ConnectionId served_last_;  ///< round robin
   std::size_t watch_count_ = 0;

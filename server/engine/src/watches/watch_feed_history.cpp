@@ -1,5 +1,6 @@
 /// What a WatchFeed reads from disk for watches that catch up, and the memory that they take.
 #include <algorithm>
+#include <bit>
 
 #include "watch_feed.hpp"
 
@@ -9,32 +10,18 @@ namespace {
 /// What they bring is counted only when it has come.
 constexpr std::size_t history_reads_max = 16;
 constexpr std::uint64_t step_bytes_min = std::uint64_t{32} << 10U;
-/// The frames in the link, in the socket, and the events that they were made of.
-constexpr std::size_t copies_of_frame = 2;
 
 }  // namespace
 
-std::size_t WatchFeed::step_bytes() const {
-  return std::max(context_.memory.capacity() / 64 / (sending_past_ + 1), step_bytes_min);
-}
+/// A power of two, so that watches mostly cut a revision alike and share its frames.
+std::size_t WatchFeed::step_bytes() const { return std::max(std::bit_floor(memory_.fair_bytes()), step_bytes_min); }
 
 bool WatchFeed::may_catch_up(ConnectionId id, Connection& connection) {
-  if (!connection.memory) connection.memory = std::make_unique<MemoryAccount::Share>(context_.memory);
-  const bool sends_collected = connection.collected_bytes != 0 && !connection.memory->is_growing();
-  if (!has_room(connection) || sends_collected || connection.past_bytes > step_bytes()) return false;
-  if (connection.memory->fits(std::min<std::uint64_t>(context_.config.event_frame_bytes, context_.memory.capacity() / 16)))
-    return true;
+  if (!connection.queue.has_room()) return false;
+  if (connection.queue.fits(connection.need)) return true;
   starved_.insert(id);
+  context_.starved_at = context_.now;
   return false;
-}
-
-void WatchFeed::count_memory(Connection& connection, std::size_t past_bytes) {
-  if (!connection.memory) return;
-  if (connection.past_bytes != 0) --sending_past_;
-  if (past_bytes != 0) ++sending_past_;
-  connection.past_bytes = past_bytes;
-  if (past_bytes == 0 && !connection.memory->is_growing()) connection.collected_bytes = 0;
-  connection.memory->set_buffers(copies_of_frame * past_bytes + connection.collected_bytes);
 }
 
 WatchFeed::Watch* WatchFeed::reading_watch(const Key& key) {
@@ -57,7 +44,7 @@ void WatchFeed::ask_for_history() {
     }
     // The reads for one connection must fit into its queue together, or all but the first would be discarded and repeated.
     const std::size_t shares = std::min(2 * connection.watches.size() - 1, 2 * history_reads_max);
-    const std::size_t queue_share = std::max(window_of(connection) / shares, step_bytes_min);
+    const std::size_t queue_share = std::max(connection.queue.window() / shares, step_bytes_min);
     const std::size_t bytes = std::min({context_.config.history_read_bytes, step_bytes(), queue_share});
     const std::size_t frame_bytes = context_.config.event_frame_bytes;
     const Revision to = std::max(watch->next, context_.machine->window_start().prev());

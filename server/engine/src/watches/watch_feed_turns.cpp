@@ -6,7 +6,7 @@
 namespace conclave::engine {
 
 void WatchFeed::create_turn(ConnectionId id, RequestId request, const TurnWatch& create) {
-  Connection& connection = connections_[id];
+  Connection& connection = connection_of(id);
   if (!may_add(connection, request, id, create.id)) return;
   if (!may_watch(id, request, {mvcc::KeySelector::Kind::prefix, create.spec.prefix, {}})) return;
   if (!turns_.accepts(create.spec, *context_.machine))
@@ -20,7 +20,7 @@ void WatchFeed::create_turn(ConnectionId id, RequestId request, const TurnWatch&
 }
 
 void WatchFeed::plan_turn(ConnectionId id, RequestId request, const TurnWatch& watch) {
-  Connection& connection = connections_[id];
+  Connection& connection = connection_of(id);
   if (!may_add(connection, request, id, watch.id)) return;
   if (!plans_.try_emplace({id, watch.with}, watch.id).second)
     return context_.refuse(id, request, Errc::invalid_argument, "another watch is already attached to request " + to_string(watch.with));

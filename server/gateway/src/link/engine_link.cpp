@@ -59,22 +59,6 @@ Result<engine::ClientBody> request_with_prefix(const KeyNamespace& space, engine
   return codec::decode_request(protocol::FrameKind::write, bytes, limits);
 }
 
-/// Strips the prefix from encoded events. Bytes that cannot be decoded are returned unchanged.
-Bytes events_without_prefix(const KeyNamespace& space, const Bytes& events) {
-  const auto views = codec::read_events(events.view());
-  if (!views.has_value()) return events;
-  std::vector<mvcc::Event> out;
-  out.reserve(views->size());
-  for (const codec::EventView& view : *views) {
-    mvcc::Event& event = out.emplace_back();
-    event.kind = view.kind;
-    event.cause = view.cause;
-    event.kv = space.strip_prefix(view.kv.key, view.kv.value, view.kv.versions);
-    if (view.prev) event.prev = space.strip_prefix(view.prev->key, view.prev->value, view.prev->versions);
-  }
-  return codec::EventEncoder().encode(out, {}, true, false);
-}
-
 /// The answer for the client where it differs from the engine's. To who came with a token, not being known means that the token is
 /// not valid any more.
 std::optional<engine::ReplyBody> retold(const EngineLine& line, const engine::ReplyBody& body, EngineLink::Rows rows) {
@@ -263,7 +247,7 @@ void EngineLink::on_events(ConnectionId connection, const PushedEvents& pushed) 
   const auto& [line, sink] = found->second;
   if (!line->key_namespace) return sink->on_events(pushed);
   PushedEvents out = pushed;
-  out.events = events_without_prefix(*line->key_namespace, pushed.events);
+  out.events = codec::EventList(pushed.events.frame(), line->key_namespace->prefix_bytes());
   sink->on_events(out);
 }
 

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "conclave/codec/event_codec.hpp"
 #include "conclave/engine/event.hpp"
 #include "conclave/engine/ports.hpp"
 #include "conclave/gateway_core/key_namespace.hpp"
@@ -38,9 +39,9 @@ struct EngineLine {
 
 /// Events of one revision for watches of one stream.
 struct PushedEvents {
-  std::vector<engine::WatchId> watches;
+  std::span<const engine::WatchId> watches;
   Revision revision;
-  Bytes events;
+  codec::EventList events;
   bool more = false;       ///< further ones of the same revision follow
   std::size_t credit = 0;  ///< what EngineLink::written gives back when they have left for the network
 };

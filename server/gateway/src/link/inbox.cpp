@@ -5,6 +5,16 @@
 
 namespace conclave::gateway {
 
+void Inbox::add_events(engine::ConnectionId connection, std::span<const engine::WatchId> watches, Revision revision,
+                       const Bytes& events, bool more) {
+  const FanOut* const last = added_.empty() ? nullptr : std::get_if<FanOut>(&added_.back().news);
+  if (last == nullptr || last->pushed.events.frame().data() != events.data() || last->pushed.more != more)
+    add({}, FanOut{{{}, revision, codec::EventList(events), more}});
+  auto& fan_out = std::get<FanOut>(added_.back().news);
+  fan_out.streams.push_back({connection, watches.size()});
+  fan_out.watches.insert(fan_out.watches.end(), watches.begin(), watches.end());
+}
+
 void Inbox::flush() {
   if (added_.empty()) return;
   bool wake = false;
@@ -26,10 +36,20 @@ void Inbox::drain() {
   for (const Item& item : all) hand_on(item);
 }
 
+void Inbox::hand_on(const FanOut& events) {
+  PushedEvents pushed = events.pushed;
+  std::span<const engine::WatchId> watches = events.watches;
+  for (const FanOut::Stream& stream : events.streams) {
+    pushed.watches = std::exchange(watches, watches.subspan(stream.watches)).first(stream.watches);
+    pushed.credit = credit_of(pushed.events.frame().size(), stream.watches);
+    link_.on_events(stream.connection, pushed);
+  }
+}
+
 void Inbox::hand_on(const Item& item) {
   if (const auto* answer = std::get_if<Answer>(&item.news))
     return link_.on_reply(item.connection, answer->request, answer->header, answer->body);
-  if (const auto* events = std::get_if<PushedEvents>(&item.news)) return link_.on_events(item.connection, *events);
+  if (const auto* events = std::get_if<FanOut>(&item.news)) return hand_on(*events);
   StreamSink* const sink = link_.sink_of(item.connection);
   if (sink == nullptr) return;
   if (const auto* bookmark = std::get_if<PushedBookmark>(&item.news)) return sink->on_bookmark(*bookmark);

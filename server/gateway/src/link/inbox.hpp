@@ -28,13 +28,28 @@ class Inbox {
     engine::WatchId watch;
     mvcc::TurnFired fired;
   };
-  using News = std::variant<Answer, PushedEvents, PushedBookmark, Ended, LeaderNews, Turn>;
+  /// One frame for watches of many streams, of which those of one stream are adjacent.
+  struct FanOut {
+    struct Stream {
+      engine::ConnectionId connection;
+      std::size_t watches = 0;
+    };
+    PushedEvents pushed;  ///< without watches and credit
+    std::vector<Stream> streams{};
+    std::vector<engine::WatchId> watches{};
+  };
+  using News = std::variant<Answer, FanOut, PushedBookmark, Ended, LeaderNews, Turn>;
 
   /// `io` is that of the HTTP thread; both outlive this.
   Inbox(asio::io_context& io, EngineLink& link) : io_(io), link_(link) {}
 
-  // Both for the loop thread. The HTTP thread is woken once for all that was added before a flush.
+  /// About the size on the wire of a frame for so many watches.
+  [[nodiscard]] static std::size_t credit_of(std::size_t frame_bytes, std::size_t watches) { return (frame_bytes + 64) * watches; }
+
+  // For the loop thread. The HTTP thread is woken once for all that was added before a flush.
   void add(engine::ConnectionId connection, News news) { added_.push_back({connection, std::move(news)}); }
+  void add_events(engine::ConnectionId connection, std::span<const engine::WatchId> watches, Revision revision, const Bytes& events,
+                  bool more);
   void flush();
 
  private:
@@ -45,6 +60,7 @@ class Inbox {
 
   void drain();
   void hand_on(const Item& item);
+  void hand_on(const FanOut& events);
 
   asio::io_context& io_;
   EngineLink& link_;

@@ -4,14 +4,8 @@
 #include <utility>
 
 namespace conclave::gateway {
-namespace {
 
 using engine::ConnectionId;
-
-/// What bytes of the engine become as JSON, about: base64, and the fields around.
-std::size_t credit_of(std::size_t bytes, std::size_t watches) { return (bytes + bytes / 2 + 256) * watches; }
-
-}  // namespace
 
 void LoopLinks::tell(ConnectionId connection, Inbox::News news) {
   inboxes_[EngineLink::thread_of(connection)]->add(connection, std::move(news));
@@ -35,14 +29,14 @@ void LoopLinks::reply(ConnectionId connection, engine::RequestId request, const 
 
 std::size_t LoopLinks::push_events(ConnectionId connection, std::span<const engine::WatchId> watches, Revision revision,
                                    const Bytes& events, bool more) {
-  const std::size_t credit = credit_of(events.size(), watches.size());
   header_.revision = std::max(header_.revision, revision);
-  tell(connection, PushedEvents{{watches.begin(), watches.end()}, revision, events, more, credit});
-  return credit;
+  inboxes_[EngineLink::thread_of(connection)]->add_events(connection, watches, revision, events, more);
+  has_news_ = true;
+  return Inbox::credit_of(events.size(), watches.size());
 }
 
 std::size_t LoopLinks::push_bookmark(ConnectionId connection, std::span<const engine::WatchId> watches, Revision revision) {
-  const std::size_t credit = credit_of(0, watches.size());
+  const std::size_t credit = Inbox::credit_of(0, watches.size());
   tell(connection, PushedBookmark{{watches.begin(), watches.end()}, revision, credit});
   return credit;
 }

@@ -133,17 +133,15 @@ engine::WatchCreate engine_watch(engine::WatchId id, WatchOptions options) {
   return {id, std::move(spec), options.from, false};
 }
 
-Result<void> append_client_events(const Bytes& events, std::vector<conclave::Event>& to) {
-  const auto views = codec::read_events(events.view());
-  if (!views) return fail(views.error());
-  for (const codec::EventView& view : *views) {
+void append_client_events(const codec::EventList& events, std::vector<conclave::Event>& to) {
+  for (std::size_t index = 0; index < events.size(); ++index) {
+    const codec::EventView view = events[index];
     to.push_back({static_cast<EventKind>(view.kind),
                   static_cast<EventCause>(view.cause),
                   ToClient::row(view.kv.key, view.kv.value, view.kv.versions),
                   {}});
     if (view.prev) to.back().previous = ToClient::row(view.prev->key, view.prev->value, view.prev->versions);
   }
-  return {};
 }
 
 }  // namespace conclave::gateway

@@ -12,6 +12,6 @@ namespace conclave::gateway {
                                                       const CallSettings& settings);
 [[nodiscard]] Result<Reply> client_reply(const engine::ReplyHeader& header, const engine::ReplyBody& body);
 [[nodiscard]] engine::WatchCreate engine_watch(engine::WatchId id, WatchOptions options);
-[[nodiscard]] Result<void> append_client_events(const Bytes& events, std::vector<conclave::Event>& to);
+void append_client_events(const codec::EventList& events, std::vector<conclave::Event>& to);
 
 }  // namespace conclave::gateway

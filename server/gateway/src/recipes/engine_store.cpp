@@ -55,6 +55,10 @@ client::OperationId EngineStore::submit(conclave::Request request, Instant deadl
   Operation& operation = operations_[id] = {std::move(done)};
   if (auto* write = std::get_if<Write>(&request); write != nullptr && changes_keys(*write))
     for (const GuardFields& guard : guards_) write->guards.push_back({guard.lease, guard.key, guard.create_revision});
+  if (const auto* read = std::get_if<Read>(&request)) {
+    const auto* range = std::get_if<RangeOp>(&read->query);
+    operation.reads_present = range != nullptr && range->at.is_zero();
+  }
   auto make = closed_ ? fail(call_is_over()) : engine_request(std::move(request), write_id_, context_.settings);
   if (!make) {
     post([this, id, why = make.error()] { complete(id, fail(why)); });
@@ -64,9 +68,24 @@ client::OperationId EngineStore::submit(conclave::Request request, Instant deadl
     operation.deadline = call_at(deadline, [this, id] { complete(id, fail(Errc::timeout, "no response")); });
   context_.link.ask_patiently(identity_, std::move(*make),
                               [weak = weak_from_this(), id](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
-                                if (const auto self = weak.lock()) self->complete(id, client_reply(header, body));
+                                if (const auto self = weak.lock()) self->on_response(id, header, body);
                               });
   return client::OperationId(id);
+}
+
+template <class Keys>
+bool EngineStore::admit(const Keys& keys) {
+  if (!view_ || view_->admit(keys)) return true;
+  close({Errc::overloaded, std::string(no_memory_for_view)});
+  return false;
+}
+
+void EngineStore::on_response(std::uint64_t operation, const engine::ReplyHeader& header, const engine::ReplyBody& body) {
+  const mvcc::Response* const response = response_in(body);
+  const auto* rows = response == nullptr ? nullptr : std::get_if<mvcc::RangeResult>(&response->body);
+  const auto asked = operations_.find(operation);
+  if (rows != nullptr && asked != operations_.end() && asked->second.reads_present) view_revision_ = response->revision;
+  if (rows == nullptr || admit(*rows)) complete(operation, client_reply(header, body));
 }
 
 void EngineStore::cancel(client::OperationId operation) {
@@ -125,10 +144,12 @@ void EngineStore::on_reply(engine::RequestId request, const engine::ReplyHeader&
 void EngineStore::on_events(const PushedEvents& pushed) {
   const auto self = shared_from_this();
   context_.link.written(*stream_, pushed.credit);
+  if (!admit(pushed.events)) return;
+  view_revision_ = pushed.revision;
   for (const engine::WatchId id : pushed.watches) {
     const auto found = watches_.find(id.value());
     if (found == watches_.end()) continue;
-    if (const auto read = append_client_events(pushed.events, found->second.events); !read) return close(read.error());
+    append_client_events(pushed.events, found->second.events);
     const Notice notice = found->second.notice;  // it may end its own watch
     if (!pushed.more) notice(WatchEvents{pushed.revision, std::exchange(found->second.events, {})});
   }

@@ -6,6 +6,7 @@
 #include "calls.hpp"
 #include "conclave/client/store.hpp"
 #include "conclave/codec/command_codec.hpp"
+#include "view_memory.hpp"
 
 namespace conclave::gateway {
 
@@ -24,6 +25,10 @@ class EngineStore final : public client::Store, private StreamSink, public std::
   [[nodiscard]] engine::ReplyHeader last_header() const { return context_.link.last_header(); }
   /// Further guards for every write that changes keys.
   void guard_writes(std::vector<GuardFields> guards) { guards_ = std::move(guards); }
+  /// For a stream that keeps all keys that it reads and watches. The store closes if they do not fit.
+  void count_view() { view_.emplace(context_.memory); }
+  /// The revision of its last read of the present, or of the last events after that.
+  [[nodiscard]] Revision view_revision() const { return view_revision_; }
   /// For a call that makes a single write, which must not be applied twice. The writes of all other calls can be repeated.
   void identify_write(const codec::WriteId& id) { write_id_ = id; }
 
@@ -48,6 +53,7 @@ class EngineStore final : public client::Store, private StreamSink, public std::
   struct Operation {
     Callback done;
     client::TimerId deadline{};
+    bool reads_present = false;
   };
   struct Watch {
     Notice notice;
@@ -65,6 +71,10 @@ class EngineStore final : public client::Store, private StreamSink, public std::
   void on_leader_news(bool has_leader) override;
   void on_turn(engine::WatchId watch, const mvcc::TurnFired& turn) override;
 
+  /// False: the store has closed.
+  template <class Keys>
+  bool admit(const Keys& keys);
+  void on_response(std::uint64_t operation, const engine::ReplyHeader& header, const engine::ReplyBody& body);
   void post(std::function<void()> work);
   void complete(std::uint64_t operation, Result<Reply> reply);
   client::LocalWatchId begin_watch(std::uint64_t id, engine::ClientBody request, Notice notice);
@@ -77,6 +87,8 @@ class EngineStore final : public client::Store, private StreamSink, public std::
   codec::WriteId write_id_;
   std::optional<engine::ConnectionId> stream_;  // for the watches
   std::optional<Error> closed_;
+  std::optional<ViewMemory> view_;
+  Revision view_revision_;
   std::string warning_;
   bool had_unknown_outcome_ = false;
   std::uint64_t last_id_ = 0;

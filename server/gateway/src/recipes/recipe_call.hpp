@@ -13,6 +13,10 @@ namespace conclave::gateway {
 namespace core = recipes::core;
 namespace api = recipes::v1;
 
+class StateFeed;
+/// The handler, the name of the recipe, and the caller's certificate and token.
+using StateFeedKey = std::tuple<std::uintptr_t, std::string, std::string, std::string>;
+
 /// What the served calls of one HTTP thread share.
 struct RecipeThread {
   asio::io_context& io;
@@ -20,6 +24,7 @@ struct RecipeThread {
   std::atomic<std::size_t>& waiting_calls;  ///< of all threads
   core::served::AbandonedWaits abandoned_waits;
   std::map<Identity, std::shared_ptr<core::Receipts>> receipts{};
+  std::map<StateFeedKey, std::weak_ptr<StateFeed>> state_feeds{};
 };
 
 /// One call of the service, as its handler sees it.
@@ -43,7 +48,6 @@ class RecipeCall {
   core::served::Attempt attempt;
   bool may_be_partly_applied = false;  ///< even if it fails with a definite error
   /// Of a stream. Each message is a whole state, so a slow reader gets only the newest, and `make` runs only for that.
-  /// It runs again whenever an idle stream repeats its state.
   std::function<void(std::function<std::unique_ptr<google::protobuf::Message>()> make)> publish;
 
  private:

@@ -2,6 +2,7 @@
 
 #include "conclave/recipes_core/names.hpp"
 #include "handlers.hpp"
+#include "state_feed.hpp"
 #include "v3/guard_check.hpp"
 
 namespace conclave::gateway {
@@ -104,7 +105,9 @@ Method recipe(const std::string& name, std::string_view kind, const char* verb,
 }
 
 template <class Request, served::ServedStream (*handler)(RecipeCall&, const Request&)>
-class RecipeStream final : public StreamTask, public std::enable_shared_from_this<RecipeStream<Request, handler>> {
+class RecipeStream final : public StreamTask,
+                           private StateReader,
+                           public std::enable_shared_from_this<RecipeStream<Request, handler>> {
  public:
   RecipeStream(const CallContext& context, const StreamOpening& opening, MessageSink& out)
       : context_(context), identity_(opening.identity), call_(context, opening.identity), out_(&out) {}
@@ -122,7 +125,10 @@ class RecipeStream final : public StreamTask, public std::enable_shared_from_thi
     request_ = static_cast<const Request&>(request);
     const auto valid = read_common_fields(*request_, call_).and_then([&] { return call_.admit_waiter(); });
     if (!valid) return out_->fail(call_.to_api_error(valid.error()));
-    if (!std::is_same_v<Request, api::JoinRequest>) return start();  // the other streams only read
+    if constexpr (std::is_same_v<Request, api::NameRequest>) {  // these streams only read
+      feed_ = StateFeed::of(context_, identity_, handler, *request_);
+      return feed_->add(*this);
+    }
     check_guards(context_, identity_, [weak = this->weak_from_this()](const Problem& problem) {
       const auto self = weak.lock();
       if (self == nullptr || self->out_ == nullptr) return;
@@ -139,18 +145,20 @@ class RecipeStream final : public StreamTask, public std::enable_shared_from_thi
   }
   void stop() override {
     out_ = nullptr;
+    if (feed_) std::exchange(feed_, nullptr)->remove(*this);
     call_.end();
   }
 
  private:
-  using Make = std::function<std::unique_ptr<google::protobuf::Message>()>;
+  void show(std::shared_ptr<PublishedState> state, bool has_changed) override {
+    newest_ = std::move(state);
+    if (has_changed) send_newest();
+  }
+  void fail(const ApiError& why) override { out_->fail(why); }
 
   void start() {
-    call_.publish = [weak = this->weak_from_this()](Make make) {
-      const auto self = weak.lock();
-      if (self == nullptr) return;
-      self->newest_ = std::move(make);
-      self->send_newest();
+    call_.publish = [weak = this->weak_from_this()](PublishedState::Make make) {
+      if (const auto self = weak.lock()) self->show(std::make_shared<PublishedState>(self->call_.store, std::move(make)), true);
     };
     core::start(handler(call_, *request_), [self = this->shared_from_this()](const Result<bool>& ended) {
       if (self->out_ != nullptr) self->out_->fail(self->call_.to_api_error(ended.error()));
@@ -163,7 +171,7 @@ class RecipeStream final : public StreamTask, public std::enable_shared_from_thi
     if (std::exchange(is_busy_, true)) return;
     call_.store->call_at(call_.store->now(), [self = this->shared_from_this()] {
       self->is_unsent_ = false;
-      if (self->out_ != nullptr) self->out_->send(*self->newest_());
+      if (self->out_ != nullptr) self->newest_->send(*self->out_);
       if (self->out_ != nullptr) self->out_->owe(1);
     });
   }
@@ -173,7 +181,8 @@ class RecipeStream final : public StreamTask, public std::enable_shared_from_thi
   RecipeCall call_;
   MessageSink* out_;
   std::optional<Request> request_;
-  Make newest_;
+  std::shared_ptr<StateFeed> feed_;
+  std::shared_ptr<PublishedState> newest_;
   bool is_unsent_ = false;
   bool is_busy_ = false;
 };

@@ -52,7 +52,7 @@ void V2Feed::admit(std::shared_ptr<V2Wait> wait) {
   if (from <= position_ && from < kept_from_) return wait->watch_alone(from);
   wait->begin(header, now);
   for (auto change = std::ranges::lower_bound(kept_, from, {}, &Change::index); change != kept_.end(); ++change) {
-    if (concerns(change->event, *wait) && !wait->take(change->index, v2::event_json(change->event, wall_clock_ms()))) return;
+    if (concerns(change->event, *wait) && !wait->take(change->index, line_of(*change))) return;
   }
   if (!wait->closed()) listeners_.push_back({from, std::move(wait)});
 }
@@ -68,29 +68,29 @@ void V2Feed::on_reply(engine::RequestId, const engine::ReplyHeader& header, cons
 }
 
 void V2Feed::on_events(const PushedEvents& pushed) {
-  const auto views = codec::read_events(pushed.events.view());
-  if (views.has_value()) {
-    for (const codec::EventView& view : *views) {
-      auto event = v2::decode_event(view.kv.value, pushed.revision.value());
-      if (!event) continue;
-      Change change{pushed.revision.value(), view.kv.value.size(), std::move(*event)};
-      tell(change);
-      keep(std::move(change));
-    }
+  for (std::size_t index = 0; index < pushed.events.size(); ++index) {
+    const ByteView value = pushed.events[index].kv.value;
+    auto event = v2::decode_event(value, pushed.revision.value());
+    if (!event) continue;
+    Change change{pushed.revision.value(), value.size(), std::move(*event)};
+    tell(change);
+    keep(std::move(change));
   }
   reached(pushed.revision);
   if (stream_) context_.link.written(*stream_, pushed.credit);
 }
 
+Bytes V2Feed::line_of(const Change& change) const { return context_.texts.share(v2::event_json(change.event, wall_clock_ms())); }
+
 void V2Feed::tell(const Change& change) {
-  std::string line;  // made when the first needs it
+  Bytes line;  // made when the first needs it
   // Somebody may join from within: whoever was told asks again at once.
   std::vector<Listener> all = std::exchange(listeners_, {});
   std::erase_if(all, [&](const Listener& listener) {
     V2Wait& wait = *listener.wait;
     if (wait.closed()) return true;
     if (change.index < listener.from || !concerns(change.event, wait)) return false;
-    if (line.empty()) line = v2::event_json(change.event, wall_clock_ms());
+    if (line.empty()) line = line_of(change);
     return !wait.take(change.index, line);
   });
   all.insert(all.end(), std::make_move_iterator(listeners_.begin()), std::make_move_iterator(listeners_.end()));

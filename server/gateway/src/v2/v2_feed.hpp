@@ -47,6 +47,7 @@ class V2Feed final : public StreamSink {
 
   void open();
   void admit(std::shared_ptr<V2Wait> wait);
+  [[nodiscard]] Bytes line_of(const Change& change) const;
   void tell(const Change& change);
   void keep(Change change);
   /// Everybody's wait ends, and the next who comes begins anew.

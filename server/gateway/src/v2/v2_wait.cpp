@@ -6,7 +6,6 @@
 namespace conclave::gateway {
 namespace {
 
-constexpr std::size_t wait_low_water_bytes = 64 * 1024;
 /// A stream whose client is this far behind takes no more from the feed: a watch of its own goes on only when it reads.
 constexpr std::size_t behind_bytes_max = 256 * 1024;
 
@@ -30,19 +29,22 @@ void V2Wait::begin(const engine::ReplyHeader& header, std::uint64_t index) {
   exchange_->begin(200, std::move(fields));
 }
 
-void V2Wait::send(const std::string& line) {
+void V2Wait::send(const Bytes& line) {
   if (request_.stream) {
-    if (!exchange_->write(line)) close();
+    if (!write_shared(*exchange_, line)) close();
     return;
   }
-  exchange_->finish(line);
+  const bool is_shared = line.size() >= SharedTexts::shared_bytes_min;
+  if (is_shared) write_shared(*exchange_, line);
+  exchange_->finish(is_shared ? ByteView() : line.view());
   close();
 }
 
-bool V2Wait::take(std::uint64_t index, const std::string& line) {
+bool V2Wait::take(std::uint64_t index, const Bytes& line) {
   if (closing_) return false;
   send(line);
-  if (!closing_ && exchange_->queued_bytes() > behind_bytes_max) watch_alone(index + 1);
+  const std::size_t queued = exchange_->queued_bytes();
+  if (queued > behind_bytes_max || !context_.memory.may_queue_more(queued)) watch_alone(index + 1);
   return !closing_ && !alone_;
 }
 
@@ -84,12 +86,11 @@ void V2Wait::on_reply(engine::RequestId, const engine::ReplyHeader& header, cons
 }
 
 void V2Wait::on_events(const PushedEvents& pushed) {
-  const auto views = codec::read_events(pushed.events.view());
-  if (!views.has_value()) return;
-  for (const codec::EventView& view : *views) {
+  for (std::size_t index = 0; index < pushed.events.size(); ++index) {
     if (closing_) return;
-    const auto event = v2::decode_event(view.kv.value, pushed.revision.value());
-    if (event && v2::concerns(*event, request_.path, request_.recursive)) send(v2::event_json(*event, wall_clock_ms()));
+    const auto event = v2::decode_event(pushed.events[index].kv.value, pushed.revision.value());
+    if (event && v2::concerns(*event, request_.path, request_.recursive))
+      send(context_.texts.share(v2::event_json(*event, wall_clock_ms())));
   }
   owe(pushed.credit);
 }
@@ -98,7 +99,7 @@ void V2Wait::owe(std::size_t credit) {
   if (closing_) return;
   owed_ += credit;
   if (std::exchange(waiting_for_room_, true)) return;
-  exchange_->when_queued_below(wait_low_water_bytes, [weak = weak_from_this()] {
+  exchange_->when_queued_below(1, [weak = weak_from_this()] {
     const auto self = weak.lock();
     if (self == nullptr) return;
     self->waiting_for_room_ = false;

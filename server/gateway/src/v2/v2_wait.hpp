@@ -35,7 +35,7 @@ class V2Wait final : public StreamSink, public std::enable_shared_from_this<V2Wa
   /// Status and headers go out; `index` is what the tree was at when the wait began.
   void begin(const engine::ReplyHeader& header, std::uint64_t index);
   /// A change that concerns it, as a line of JSON. False: it will hear of no more this way.
-  bool take(std::uint64_t index, const std::string& line);
+  bool take(std::uint64_t index, const Bytes& line);
   /// Goes on with a watch of its own, from that index on; zero: from now on.
   void watch_alone(std::uint64_t from);
   /// Tells the client that it cannot wait; the body just ends if it has begun, and the client asks again from where it was.
@@ -48,7 +48,7 @@ class V2Wait final : public StreamSink, public std::enable_shared_from_this<V2Wa
   void on_leader_news(bool has_leader) override;
 
  private:
-  void send(const std::string& line);
+  void send(const Bytes& line);
   void owe(std::size_t credit);
   void close();
 

@@ -9,6 +9,9 @@
 
 namespace conclave::gateway {
 
+/// A JSON response up to this size is sent in one piece, with its length.
+inline constexpr std::size_t whole_json_bytes_max = std::size_t{256} << 10U;
+
 /// The client of a unary call, in gRPC or JSON. Only the first respond() or refuse() has an effect.
 class Caller {
  public:

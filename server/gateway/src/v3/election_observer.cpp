@@ -10,6 +10,7 @@ namespace conclave::gateway {
 namespace {
 
 constexpr std::size_t contenders_max = 10'000;
+constexpr std::size_t contender_bytes = 768;  // with a usual value; large ones are shared
 
 }  // namespace
 
@@ -66,7 +67,7 @@ void ElectionObserver::watch(Revision from) {
 void ElectionObserver::put(const KeyValueFields& kv) {
   const std::string key(kv.key);
   created_[key] = kv.versions.create;
-  queue_[{kv.versions.create, key}] = {key, std::string(kv.value), kv.versions};
+  queue_[{kv.versions.create, key}] = {key, context_.texts.share(std::string(kv.value)), kv.versions};
 }
 
 void ElectionObserver::on_idle() {
@@ -77,13 +78,15 @@ void ElectionObserver::on_idle() {
 
 void ElectionObserver::tell(Revision revision) {
   complete_at_ = revision;
+  if (!context_.memory.keep_for_call(memory_, queue_.size() * contender_bytes))
+    return out_.fail({Code::resource_exhausted, "conclave: " + std::string(no_memory_for_view)});
   if (queue_.empty()) return;
   const Contender& leader = queue_.begin()->second;
   // A new leader's key may be older than what was told last: it waited. So not the order counts but the difference.
   if (leader.versions.mod == told_) return;
   told_ = leader.versions.mod;
   auto answer = answer_of<v3electionpb::LeaderResponse>(context_.head(context_.link.last_header(), revision));
-  write(KeyValueFields{leader.key, leader.value, leader.versions}, *answer.mutable_kv());
+  write(KeyValueFields{leader.key, leader.value.view(), leader.versions}, *answer.mutable_kv());
   show_proclaimed_value(*answer.mutable_kv());
   out_.send(answer);
 }
@@ -93,10 +96,9 @@ void ElectionObserver::on_reply(engine::RequestId, const engine::ReplyHeader&, c
 }
 
 void ElectionObserver::on_events(const PushedEvents& pushed) {
-  const auto views = codec::read_events(pushed.events.view());
-  if (!views.has_value()) return out_.fail({Code::internal, "conclave: internal error: cannot decode watch events"});
   complete_at_.reset();
-  for (const codec::EventView& view : *views) {
+  for (std::size_t index = 0; index < pushed.events.size(); ++index) {
+    const codec::EventView view = pushed.events[index];
     if (view.kind == mvcc::EventKind::put) {
       put({view.kv.key, view.kv.value, view.kv.versions});
     } else if (const auto gone = created_.find(std::string(view.kv.key)); gone != created_.end()) {

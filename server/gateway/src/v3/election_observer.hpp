@@ -40,7 +40,7 @@ class ElectionObserver final : public StreamTask, public StreamSink {
  private:
   struct Contender {
     std::string key;
-    std::string value;
+    Bytes value;
     mvcc::KeyValue::Versions versions;
   };
 
@@ -53,6 +53,7 @@ class ElectionObserver final : public StreamTask, public StreamSink {
   Identity identity_;
   MessageSink& out_;
   std::shared_ptr<bool> alive_;  // asked for by answers that come late
+  net::ClientMemory::Claim memory_ = context_.memory.reserve();
   std::string prefix_;
   std::optional<engine::ConnectionId> stream_;
   std::map<std::pair<Revision, std::string>, Contender> queue_;  // by the revision that created the key: the first leads

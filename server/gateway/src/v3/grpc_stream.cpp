@@ -1,14 +1,12 @@
 #include "grpc_stream.hpp"
 
-#include <absl/strings/str_join.h>
 #include <google/protobuf/message.h>
 
 #include <utility>
 
+#include "watch_message.hpp"
+
 namespace conclave::gateway {
-namespace {
-constexpr std::size_t joined_bytes_max = 2 << 20;
-}  // namespace
 
 void GrpcStream::begin() {
   Identity identity = identity_of(*call_);
@@ -57,22 +55,22 @@ void GrpcStream::take(const std::string& request) {
   task().take(*message);
 }
 
-void GrpcStream::write(std::string message) {
-  if (!closing() && !call_->write(std::move(message))) close();
+Bytes GrpcStream::encode(const google::protobuf::Message& message) const {
+  return context_.texts.share(message.SerializeAsString());
 }
 
-void GrpcStream::send(const google::protobuf::Message& message) { write(message.SerializeAsString()); }
+void GrpcStream::send_encoded(const Bytes& message) {
+  if (closing()) return;
+  const bool is_shared = message.size() >= SharedTexts::shared_bytes_min;
+  if (!(is_shared ? call_->write_in_pieces(message.size(), pieces_of(message)) : call_->write(std::string(message.view()))))
+    close();
+}
 
-/// Concatenated protobuf messages parse as one merged message, so the encoded events can simply be appended.
-void GrpcStream::send_events(const etcdserverpb::WatchResponse& rest, std::vector<std::string> batch) {
-  static_cast<void>(rest.AppendToString(&batch.back()));  // only a message of 2 GiB fails
-  if (batch.size() == 1) return write(std::move(batch.back()));
-  std::size_t bytes = 0;
-  for (const std::string& piece : batch) bytes += piece.size();
-  if (bytes <= joined_bytes_max) return write(absl::StrJoin(batch, ""));
-  // Joining them would need the memory twice.
-  auto next = [batch = std::move(batch), at = std::size_t{0}](std::size_t) mutable { return std::move(batch[at++]); };
-  if (!closing() && !call_->write_in_pieces(bytes, std::move(next))) close();
+void GrpcStream::send_events(const etcdserverpb::WatchResponse& rest, std::vector<codec::EventList> frames) {
+  if (closing()) return;
+  WatchMessage message(Encoding::protobuf, rest, std::move(frames));
+  const std::size_t bytes = message.size();
+  if (!call_->write_in_pieces(bytes, std::move(message))) close();
 }
 
 void GrpcStream::finish() {

@@ -17,20 +17,19 @@ class GrpcStream final : public StreamSession {
   /// Starts a call with a single request.
   void start(const std::string& request);
 
-  void send(const google::protobuf::Message& message) override;
-  [[nodiscard]] std::string encode_events(EventForms& events) const override { return std::string(events.wire()); }
-  void send_events(const etcdserverpb::WatchResponse& rest, std::vector<std::string> batch) override;
-  [[nodiscard]] std::size_t batch_bytes_max() const override { return context_.settings.limits.streamed_bytes_max - 1024; }
+  [[nodiscard]] Bytes encode(const google::protobuf::Message& message) const override;
+  [[nodiscard]] Encoding encoding() const override { return Encoding::protobuf; }
+  void send_encoded(const Bytes& message) override;
+  void send_events(const etcdserverpb::WatchResponse& rest, std::vector<codec::EventList> frames) override;
   void finish() override;
   void fail(const ApiError& why) override;
 
  private:
-  void when_taken(std::function<void()> then) override { call_->when_queued_below(stream_low_water_bytes, std::move(then)); }
+  void when_taken(std::function<void()> then) override { call_->when_queued_below(1, std::move(then)); }
   void begin();
   void read_all();
   void on_message(const grpc::Call::Incoming& message);
   void take(const std::string& request);
-  void write(std::string message);
 
   const CallContext& context_;
   const StreamMethod& method_;

@@ -9,9 +9,7 @@
 namespace conclave::gateway {
 namespace {
 
-/// A response up to this size is sent in one piece, with its length.
-constexpr std::size_t whole_bytes_max = 256 << 10;
-constexpr std::size_t json_piece_bytes = 64 << 10;
+constexpr std::size_t json_piece_bytes = 32 << 10;
 constexpr Duration json_stall_max = seconds(30);
 
 }  // namespace
@@ -31,31 +29,39 @@ void JsonCaller::respond(const google::protobuf::Message& response) { reply(200,
 
 void JsonCaller::stream(google::protobuf::Message& response, const DeferredRows& rows, mvcc::ResponsePtr result) {
   if (exchange_->begun()) return;
-  const bool is_small = mvcc::size_of(*result) <= whole_bytes_max;
-  pieces_.emplace(StreamedResponse::Encoding::json, response, rows, std::move(result));
+  const bool is_small = mvcc::size_of(*result) <= whole_json_bytes_max;
+  pieces_.emplace(Encoding::json, response, rows, std::move(result));
   if (is_small) {
     std::string body;
     while (!pieces_->done()) body += pieces_->next(json_piece_bytes);
     return reply(200, std::move(body.append("\n")));
   }
   exchange_->begin(200, {{"Content-Type", "application/json"}});
+  watch_progress(memory_.resident());
   write_more();
+}
+
+void JsonCaller::watch_progress(std::uint64_t resident_before) {
+  static constexpr Duration interval = milliseconds(100);
+  deadline_.expires_after(interval);
+  deadline_.async_wait([weak = weak_from_this(), resident_before](const std::error_code& failed) {
+    const auto self = weak.lock();
+    if (failed || self == nullptr || self->exchange_->finished()) return;
+    self->stalled_ += interval;
+    if (self->stalled_ >= json_stall_max || self->memory_.has_outgrown(resident_before)) return self->exchange_->abort();
+    self->watch_progress(resident_before);
+  });
 }
 
 /// One piece for each turn of the thread, so that other clients get theirs in between.
 void JsonCaller::write_more() {
   if (exchange_->gone() || exchange_->finished()) return;
   const bool taken = exchange_->write(pieces_->next(json_piece_bytes));
-  deadline_.cancel();
+  stalled_ = {};
   if (!taken) return;
   if (pieces_->done()) return exchange_->finish("\n");
-  deadline_.expires_after(json_stall_max);
-  deadline_.async_wait([weak = weak_from_this()](const std::error_code& failed) {
-    if (const auto self = weak.lock(); !failed && self != nullptr) self->exchange_->abort();
-  });
-  exchange_->when_queued_below(json_piece_bytes, [self = shared_from_this()] {
-    asio::post(self->deadline_.get_executor(), [self] { self->write_more(); });
-  });
+  exchange_->when_queued_below(
+      1, [self = shared_from_this()] { asio::post(self->deadline_.get_executor(), [self] { self->write_more(); }); });
 }
 
 void JsonCaller::refuse(const ApiError& why) {

@@ -10,14 +10,15 @@
 #include "conclave/base/time.hpp"
 #include "conclave/gateway_core/streamed_response.hpp"
 #include "conclave/http/exchange.hpp"
+#include "conclave/net/client_memory.hpp"
 
 namespace conclave::gateway {
 
 /// The client of a unary JSON call.
 class JsonCaller final : public Caller, public std::enable_shared_from_this<JsonCaller> {
  public:
-  JsonCaller(http::ExchangePtr exchange, asio::io_context& io)
-      : identity_(identity_of(exchange->request())), exchange_(std::move(exchange)), deadline_(io) {}
+  JsonCaller(http::ExchangePtr exchange, asio::io_context& io, const net::ClientMemory& memory)
+      : identity_(identity_of(exchange->request())), exchange_(std::move(exchange)), memory_(memory), deadline_(io) {}
 
   /// After `timeout` the call fails with DEADLINE_EXCEEDED, and the handler sees the client as gone.
   void set_timeout(Duration timeout);
@@ -31,10 +32,13 @@ class JsonCaller final : public Caller, public std::enable_shared_from_this<Json
  private:
   void reply(int status, std::string body);
   void write_more();
+  void watch_progress(std::uint64_t resident_before);
 
   Identity identity_;
   http::ExchangePtr exchange_;
+  const net::ClientMemory& memory_;
   asio::steady_timer deadline_;
+  Duration stalled_{};
   std::function<void()> on_gone_;
   std::optional<StreamedResponse> pieces_;
 };

@@ -2,6 +2,7 @@
 
 #include "conclave/gateway_core/message_json.hpp"
 #include "timeline_header.hpp"
+#include "watch_message.hpp"
 
 namespace conclave::gateway {
 
@@ -74,24 +75,30 @@ void JsonStream::take(const std::string& object) {
   task().take(*request);
 }
 
-void JsonStream::send(const google::protobuf::Message& message) { send_line(to_json(message)); }
-
-void JsonStream::send_events(const etcdserverpb::WatchResponse& rest, std::vector<std::string> batch) {
-  std::string line = to_json(rest);
-  line.pop_back();  // drop the closing brace; the header is always there, so a comma may follow
-  line.append(",\"events\":[");
-  for (const std::string& events : batch) line.append(&events == batch.data() ? "" : ",").append(events);
-  send_line(line.append("]}"));
+Bytes JsonStream::encode(const google::protobuf::Message& message) const {
+  return context_.texts.share("{\"result\":" + to_json(message) + "}\n");
 }
 
-void JsonStream::send_line(std::string_view message) {
+void JsonStream::send_encoded(const Bytes& message) {
   if (closing()) return;
+  begin_line();
+  if (!write_shared(*exchange_, message)) close();
+}
+
+void JsonStream::send_events(const etcdserverpb::WatchResponse& rest, std::vector<codec::EventList> frames) {
+  if (closing()) return;
+  begin_line();
+  WatchMessage line(Encoding::json, rest, std::move(frames));
+  const std::size_t bytes = line.size();
+  if (!exchange_->write_deferred(bytes, std::move(line))) close();
+}
+
+void JsonStream::begin_line() {
   if (!exchange_->begun()) exchange_->begin(200, fields());
   idle_since_ = asio::steady_timer::clock_type::now();
-  if (!exchange_->write(std::string("{\"result\":").append(message).append("}\n"))) close();
 }
 
-void JsonStream::when_taken(std::function<void()> then) { exchange_->when_queued_below(stream_low_water_bytes, std::move(then)); }
+void JsonStream::when_taken(std::function<void()> then) { exchange_->when_queued_below(1, std::move(then)); }
 
 void JsonStream::finish() {
   if (closing()) return;

@@ -29,11 +29,10 @@ class JsonStream final : public StreamSession {
   void start(std::optional<Duration> timeout);
   void release() override;
 
-  void send(const google::protobuf::Message& message) override;
-  [[nodiscard]] std::string encode_events(EventForms& events) const override { return std::string(events.json()); }
-  void send_events(const etcdserverpb::WatchResponse& rest, std::vector<std::string> batch) override;
-  /// A line must fit into the connection's queue, beside those before it.
-  [[nodiscard]] std::size_t batch_bytes_max() const override { return context_.settings.json_events_bytes_max; }
+  [[nodiscard]] Bytes encode(const google::protobuf::Message& message) const override;
+  [[nodiscard]] Encoding encoding() const override { return Encoding::json; }
+  void send_encoded(const Bytes& message) override;
+  void send_events(const etcdserverpb::WatchResponse& rest, std::vector<codec::EventList> frames) override;
   void finish() override;
   void fail(const ApiError& why) override;
 
@@ -43,7 +42,7 @@ class JsonStream final : public StreamSession {
   void read_next();
   void on_piece(const Result<std::string>& piece);
   void take(const std::string& object);
-  void send_line(std::string_view message);
+  void begin_line();
   /// Without the second, nginx holds the lines back until its buffer is full.
   [[nodiscard]] static http::Fields fields() { return {{"Content-Type", "application/json"}, {"X-Accel-Buffering", "no"}}; }
 

@@ -30,8 +30,14 @@ void respond(const CallerPtr& caller, const Head& head, const mvcc::ResponsePtr&
 template <class Query, class Then>
 void read_whole(const CallContext& context, const CallerPtr& caller, std::shared_ptr<const void> keep, const Query& query,
                 bool serializable, Then then) {
+  const std::size_t copied_bytes_max = caller->identity().speaks_grpc ? built_bytes_max : whole_json_bytes_max;
+  auto make = [keep = std::move(keep), query, serializable, copied_bytes_max] {
+    engine::ClientBody read = read_of(keep, query, serializable);
+    std::get<engine::ReadRequest>(read).copied_bytes_max = copied_bytes_max;
+    return read;
+  };
   context.link.ask_patiently(
-      caller->identity(), [keep = std::move(keep), query, serializable] { return read_of(keep, query, serializable); },
+      caller->identity(), std::move(make),
       [&context, caller, then = std::move(then)](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
         if (const auto* refused = refused_in(body)) return caller->refuse(api_error(*refused));
         const auto* result = std::get_if<mvcc::ResponsePtr>(&body);

@@ -103,7 +103,7 @@ class GrpcCaller final : public Caller {
   [[nodiscard]] const Identity& identity() const override { return identity_; }
   void respond(const google::protobuf::Message& response) override { call_->reply(response.SerializeAsString()); }
   void stream(Message& response, const DeferredRows& rows, mvcc::ResponsePtr result) override {
-    const auto pieces = std::make_shared<StreamedResponse>(StreamedResponse::Encoding::protobuf, response, rows, std::move(result));
+    const auto pieces = std::make_shared<StreamedResponse>(Encoding::protobuf, response, rows, std::move(result));
     call_->reply_in_pieces(pieces->size(), [pieces](std::size_t bytes) { return pieces->next(bytes); });
   }
   void refuse(const ApiError& why) override { call_->finish(why.status()); }

@@ -35,7 +35,6 @@ void RangeStream::take(const google::protobuf::Message& request) {
 }
 
 void RangeStream::written(std::size_t credit) {
-  if (credit != 0) sending_.reset();
   if (credit != 0 && out_ != nullptr) read_part();
 }
 
@@ -50,7 +49,6 @@ void RangeStream::read_part() {
     if (const auto* refused = refused_in(body)) return self->out_->fail(api_error(*refused));
     const mvcc::Response* response = response_in(body);
     if (response == nullptr) return self->out_->fail(unexpected_reply());
-    self->sending_ = std::get<mvcc::ResponsePtr>(body);
     self->send_part(self->context_.head(header, response->revision), std::get<mvcc::RangeResult>(response->body));
   };
   context_.link.ask_patiently(

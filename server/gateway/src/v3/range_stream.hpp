@@ -36,7 +36,6 @@ class RangeStream final : public StreamTask, public std::enable_shared_from_this
   Identity identity_;
   MessageSink* out_;
   etcdserverpb::RangeRequest rest_;  // what is still to be read
-  mvcc::ResponsePtr sending_;        // the engine counts its memory for as long as it lives
   std::optional<Whole> whole_;
 };
 

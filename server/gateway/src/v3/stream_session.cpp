@@ -12,6 +12,10 @@ void StreamSessions::remove(const std::shared_ptr<StreamSession>& session) {
   });
 }
 
+void StreamSessions::clear() {
+  for (const auto& session : std::exchange(open_, {})) session->stop_task();
+}
+
 void StreamSessions::on_leader_lost() {
   for (const auto& session : open_) session->on_leader_lost();
 }

@@ -21,7 +21,7 @@ class StreamSessions {
   void remove(const std::shared_ptr<StreamSession>& session);
   /// Ends those that were opened with `hasleader`.
   void on_leader_lost();
-  void clear() { open_.clear(); }
+  void clear();
 
  private:
   std::function<void(std::function<void()>)> post_;
@@ -47,7 +47,7 @@ class StreamSession : public MessageSink, public std::enable_shared_from_this<St
   [[nodiscard]] bool closing() const { return closing_; }
   /// Nothing will come of the session any more.
   void close();
-  /// Calls `then` when the client has taken nearly everything, or is gone.
+  /// Calls `then` when the client has taken everything, or is gone.
   virtual void when_taken(std::function<void()> then) = 0;
 
  private:
@@ -60,8 +60,5 @@ class StreamSession : public MessageSink, public std::enable_shared_from_this<St
   bool closing_ = false;
   bool needs_leader_ = false;
 };
-
-/// Messages count as sent when less than this waits: then the engine may push on.
-inline constexpr std::size_t stream_low_water_bytes = 64 * 1024;
 
 }  // namespace conclave::gateway

@@ -7,6 +7,8 @@
 #include <string_view>
 
 #include "calls.hpp"
+#include "conclave/gateway_core/row_writer.hpp"
+#include "etcd/watch.pb.h"
 
 namespace conclave::gateway {
 
@@ -14,12 +16,13 @@ namespace conclave::gateway {
 class MessageSink {
  public:
   virtual ~MessageSink() = default;
-  virtual void send(const google::protobuf::Message& message) = 0;
-  /// The events in this stream's encoding.
-  [[nodiscard]] virtual std::string encode_events(EventForms& events) const = 0;
-  /// Sends `rest` together with results of encode_events(), of at most batch_bytes_max() in all.
-  virtual void send_events(const etcdserverpb::WatchResponse& rest, std::vector<std::string> batch) = 0;
-  [[nodiscard]] virtual std::size_t batch_bytes_max() const = 0;
+  void send(const google::protobuf::Message& message) { send_encoded(encode(message)); }
+  /// The result suits every stream of this thread that has the same encoding().
+  [[nodiscard]] virtual Bytes encode(const google::protobuf::Message& message) const = 0;
+  [[nodiscard]] virtual Encoding encoding() const = 0;
+  virtual void send_encoded(const Bytes& message) = 0;
+  /// Sends `rest` with these events as one message.
+  virtual void send_events(const etcdserverpb::WatchResponse& rest, std::vector<codec::EventList> frames) = 0;
   /// Records the flow-control credit of the messages sent so far. StreamTask::written() gets it back once they have been written.
   virtual void owe(std::size_t credit) = 0;
   /// Ends the stream successfully.

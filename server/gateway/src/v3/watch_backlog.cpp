@@ -6,12 +6,13 @@
 
 namespace conclave::gateway {
 
-void WatchBacklog::add(std::int64_t watch, Revision revision, std::string events) {
+void WatchBacklog::add(std::int64_t watch, Revision revision, const codec::EventList& events, bool merges) {
   Message*& message = newest_[watch];
-  if (message == nullptr || message->bytes + events.size() > message_bytes_max) message = &messages_.emplace_back(Message{watch});
+  if (!merges || message == nullptr || message->bytes + events.frame().size() > message_bytes_max)
+    message = &messages_.emplace_back(Message{watch});
   message->last = revision;
-  message->bytes += events.size();
-  message->events.push_back(std::move(events));
+  message->bytes += events.frame().size();
+  message->events.push_back(events);
 }
 
 WatchBacklog::Message WatchBacklog::take() {

@@ -3,10 +3,10 @@
 #include <cstdint>
 #include <list>
 #include <map>
-#include <string>
 #include <vector>
 
 #include "conclave/base/ids.hpp"
+#include "conclave/codec/event_codec.hpp"
 
 namespace conclave::gateway {
 
@@ -21,13 +21,13 @@ class WatchBacklog {
   struct Message {
     std::int64_t watch = 0;
     Revision last{};
-    std::vector<std::string> events{};  ///< encoded, one element for each revision
+    std::vector<codec::EventList> events{};  ///< one element for each revision
     std::size_t bytes = 0;
     std::size_t credit = 0;  ///< to return to the engine when it has been written
   };
 
-  /// `events` are all that the watch gets of this revision.
-  void add(std::int64_t watch, Revision revision, std::string events);
+  /// `events` are all that the watch gets of this revision. Without `merges` they get a message of their own.
+  void add(std::int64_t watch, Revision revision, const codec::EventList& events, bool merges);
   /// For what has been added. The backlog must not be empty, here and in take().
   void add_credit(std::size_t credit) { messages_.back().credit += credit; }
   /// The message that was begun first.

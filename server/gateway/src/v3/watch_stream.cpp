@@ -1,6 +1,7 @@
 #include "watch_stream.hpp"
 
 #include <algorithm>
+#include <asio/post.hpp>
 #include <utility>
 
 #include "conclave/gateway_core/kv_request.hpp"
@@ -10,6 +11,7 @@ namespace {
 
 constexpr std::size_t watches_max = 10'000;  // of one stream
 constexpr std::size_t held_max = 4 * watches_max;
+constexpr std::size_t messages_at_once = 128;
 constexpr std::int64_t no_watch = -1;        // a declined one, or news for all of them
 
 /// Numbers of watches begin at zero here and at one in the engine.
@@ -55,19 +57,24 @@ void WatchStream::stop() { ended_ = true; }
 void WatchStream::written(std::size_t credit) {
   context_.link.written(connection_, credit);
   is_writing_ = false;
-  send_backlog(WatchBacklog::message_bytes_max);
+  send_backlog(WatchBacklog::message_bytes_max, messages_at_once);
 }
 
 void WatchStream::owe(std::size_t credit) {
-  if (!backlog_.empty()) return backlog_.add_credit(credit);
-  is_writing_ = true;
-  out_.owe(credit);
+  const bool was_writing = std::exchange(is_writing_, true);
+  if (backlog_.empty()) return out_.owe(credit);
+  backlog_.add_credit(credit);
+  if (was_writing) return;
+  // Later, so that the events that have arrived together leave together.
+  asio::post(context_.link.io(), [weak = weak_from_this()] {
+    if (const auto self = weak.lock()) self->written(0);
+  });
 }
 
-void WatchStream::send_backlog(std::size_t bytes) {
+void WatchStream::send_backlog(std::size_t bytes, std::size_t messages) {
   if (backlog_.empty() || ended_) return;
   std::size_t credit = 0;
-  for (std::size_t sent = 0; sent < bytes && !backlog_.empty();) {
+  for (std::size_t sent = 0; sent < bytes && messages != 0 && !backlog_.empty(); --messages) {
     WatchBacklog::Message message = backlog_.take();
     sent += message.bytes;
     credit += message.credit;
@@ -215,20 +222,20 @@ void WatchStream::on_created(const Created& created, const engine::ReplyBody& bo
 }
 
 void WatchStream::push(const Watch& watch, std::int64_t id, const PushedEvents& pushed) {
-  if (pushed.more && !partial_) partial_ = {id, watch.fragment};
-  std::vector<std::string> frame;
-  const bool collects = partial_ && !watch.fragment;
-  std::vector<std::string>& events = collects ? partial_->events : frame;
-  const std::size_t bytes = events.emplace_back(out_.encode_events(context_.events)).size();
-  if (collects) partial_->bytes += bytes;
-  if ((collects ? partial_->bytes : bytes) > out_.batch_bytes_max()) return cancel_too_large(id);
-  if (merges_ && is_writing_ && !partial_) return backlog_.add(id, pushed.revision, std::move(events.back()));
+  if (!pushed.more && !partial_) return backlog_.add(id, pushed.revision, pushed.events, merges_);
   send_backlog();
-  if (pushed.more && !watch.fragment) return;
+  if (!partial_) partial_ = {id, watch.fragment};
+  partial_->events.push_back(pushed.events);
+  if (!watch.fragment) {
+    // A frame is larger than the same events in protobuf.
+    partial_->bytes += pushed.events.frame().size();
+    if (partial_->bytes > context_.settings.limits.streamed_bytes_max) return cancel_too_large(id);
+    if (pushed.more) return;
+  }
   auto rest = message_to(id, pushed.revision);
   rest.set_fragment(pushed.more);
-  out_.send_events(rest, std::exchange(events, {}));
-  if (partial_ && !pushed.more) end_partial();
+  out_.send_events(rest, std::exchange(partial_->events, {}));
+  if (!pushed.more) end_partial();
 }
 
 void WatchStream::end_partial() {
@@ -250,7 +257,6 @@ void WatchStream::cancel_too_large(std::int64_t id) {
 
 void WatchStream::on_events(const PushedEvents& pushed) {
   if (ended_) return;
-  if (!context_.events.take(pushed.events)) return fail({Code::internal, "conclave: internal error: cannot decode watch events"});
   revision_ = std::max(revision_, pushed.revision);
   for (const engine::WatchId watch_id : pushed.watches) {
     const auto found = watches_.find(id_of(watch_id));

@@ -14,7 +14,7 @@ namespace conclave::gateway {
 
 /// One watch stream: its requests in, its messages out. Creations are answered in the order of their requests, by which clients
 /// tell whose they are.
-class WatchStream final : public StreamTask, public StreamSink {
+class WatchStream final : public StreamTask, public StreamSink, public std::enable_shared_from_this<WatchStream> {
  public:
   /// `context` and `out` outlive the stream.
   WatchStream(const CallContext& context, const StreamOpening& opening, MessageSink& out);
@@ -42,7 +42,7 @@ class WatchStream final : public StreamTask, public StreamSink {
   struct Partial {
     std::int64_t id = 0;
     bool fragment = false;
-    std::vector<std::string> events{};  ///< collected, without `fragment`
+    std::vector<codec::EventList> events{};  ///< collected, without `fragment`
     std::size_t bytes = 0;
     /// Until the last fragment: etcd's Go client drops or misreads what comes between fragments.
     std::vector<etcdserverpb::WatchResponse> held{};
@@ -70,8 +70,8 @@ class WatchStream final : public StreamTask, public StreamSink {
   void send_progress();
   [[nodiscard]] std::int64_t take_id(std::int64_t wanted);
   void push(const Watch& watch, std::int64_t id, const PushedEvents& pushed);
-  /// Sends messages of the backlog until they have that many bytes.
-  void send_backlog(std::size_t bytes = SIZE_MAX);
+  /// Sends messages of the backlog, but no more than so many bytes and messages need.
+  void send_backlog(std::size_t bytes = SIZE_MAX, std::size_t messages = SIZE_MAX);
   void owe(std::size_t credit);
   void end_partial();
   void cancel_too_large(std::int64_t id);

@@ -37,7 +37,7 @@ mvcc::ResponsePtr mixed_result(const std::string& home, etcdserverpb::TxnRequest
 TEST_CASE("a streamed response says the same as the message that is built whole") {
   const std::string home = GENERATE("", "home/");
   const std::size_t piece = GENERATE(1U, 1000U, 100'000U);
-  const auto encoding = GENERATE(StreamedResponse::Encoding::protobuf, StreamedResponse::Encoding::json);
+  const auto encoding = GENERATE(Encoding::protobuf, Encoding::json);
   const Head head{ClusterId(1), MemberId(2), Term(3), Revision(9)};
   etcdserverpb::TxnRequest ask;
   const mvcc::ResponsePtr plain = mixed_result("", ask);
@@ -54,7 +54,7 @@ TEST_CASE("a streamed response says the same as the message that is built whole"
   while (!streamed.done()) bytes += streamed.next(piece);
 
   etcdserverpb::TxnResponse parsed;
-  if (encoding == StreamedResponse::Encoding::protobuf) {
+  if (encoding == Encoding::protobuf) {
     CHECK(bytes.size() == announced);
     REQUIRE(parsed.ParseFromString(bytes));
   } else {

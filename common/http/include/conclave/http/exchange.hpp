@@ -10,6 +10,7 @@
 
 #include "conclave/base/result.hpp"
 #include "conclave/http_core/message.hpp"
+#include "conclave/http_core/output_queue.hpp"
 
 namespace conclave::http {
 
@@ -76,6 +77,10 @@ class Exchange : public std::enable_shared_from_this<Exchange> {
   void begin(int status, Fields fields);
   /// One chunk, on its way at once. False if the client is gone, or was so far behind that it is now.
   bool write(std::string_view text);
+  /// write() with a chunk of `bytes` that is produced as the client reads. It takes no memory, so it has no limit.
+  bool write_deferred(std::size_t bytes, NextPiece next);
+  /// Gives up the first deferred chunk that still waits, and all after it. With HTTP/1.1 that is abort().
+  void drop_deferred();
   /// The end of the reply that was begun.
   void finish();
   /// One last chunk and the end, in one piece. `trailers` are fields after the body, which only HTTP/2 has.

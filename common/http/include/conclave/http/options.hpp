@@ -15,7 +15,8 @@
 
 namespace conclave::net {
 struct AcceptedConnection;
-}
+class ClientMemory;
+}  // namespace conclave::net
 
 namespace conclave::http {
 
@@ -36,7 +37,8 @@ struct Limits {
   ParseLimits parse;
   Http2Limits http2;
   std::size_t connections_max = 2'000;           ///< one more is answered 503 and closed
-  /// Further connections for short calls. Each ends after one request, or with HTTP/2 after some seconds.
+  /// Further connections for short calls. Each ends after one request, or with HTTP/2 after some seconds. HTTP/2 gets only
+  /// half of them, because its clients connect again at once.
   std::size_t reserve_max = 0;
   bool evicts_idle = false;  ///< instead, close the one that has waited longest for a request
   std::size_t turned_away_max = 64;              ///< that are being answered so; one more is closed without a word
@@ -70,6 +72,7 @@ struct Options {
   std::vector<ListenAddress> more{};  ///< they share the handler and the limits
   TlsFiles tls;
   Limits limits;
+  net::ClientMemory* memory = nullptr;  ///< limits connections and buffers further, and outlives the server; may be null
   /// Speak HTTP/2, too: with clients that ask for it in the TLS handshake, and with those that begin with its preface.
   bool http2 = false;
   /// Takes the connections that begin with a frame of conclave's native protocol, once they have passed the limits and the TLS

@@ -39,8 +39,8 @@ class Server {
   /// Whether Limits::connections_max is reached. Any thread may ask the server that accepts.
   [[nodiscard]] bool is_at_limit() const;
 
-  /// Replaces Limits::body_bytes_max and Limits::queued_bytes_max for the connections of this thread.
-  void set_size_limits(std::size_t body_bytes, std::size_t queued_bytes);
+  /// Changes that limit for this thread.
+  void set_body_bytes_max(std::size_t bytes);
 
   /// Accepts nobody more, closes idle connections, lets replies be finished for at most `patience`, then closes the rest and calls
   /// `then`.

@@ -11,7 +11,7 @@ namespace conclave::app {
 /// a member needs for itself and its peers is set aside first, and HTTP gets no more than half of the rest.
 struct Descriptors {
   std::uint64_t limit = 0;
-  std::size_t clients = 0;  ///< connections of the binary protocol
+  std::size_t clients = 0;  ///< connections of the binary protocol, with the reserve
   std::size_t http = 0;     ///< connections of HTTP, those that are told there are too many counted in
 };
 

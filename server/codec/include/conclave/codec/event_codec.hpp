@@ -29,6 +29,21 @@ struct EventView {
   std::optional<KeyValueView> prev;
 };
 
+/// A frame that this process's EventEncoder has made, read in place and without a check. Views last as long as the list.
+class EventList {
+ public:
+  /// Keys appear without their first `hidden_key_bytes`, which are the prefix of a user's namespace.
+  explicit EventList(Bytes frame, std::size_t hidden_key_bytes = 0) : frame_(std::move(frame)), hidden_key_bytes_(hidden_key_bytes) {}
+
+  [[nodiscard]] std::size_t size() const;
+  [[nodiscard]] EventView operator[](std::size_t index) const;
+  [[nodiscard]] const Bytes& frame() const { return frame_; }
+
+ private:
+  Bytes frame_;
+  std::size_t hidden_key_bytes_;
+};
+
 /// What EventEncoder made, as views into `events`, for those who push events in another form than the wire's. Errc::malformed for
 /// bytes it did not make.
 [[nodiscard]] Result<std::vector<EventView>> read_events(ByteView events);

@@ -49,7 +49,11 @@ class Engine {
   [[nodiscard]] const Counters& counters() const;
   [[nodiscard]] ClientList clients() const;
   [[nodiscard]] const ScrubStatus& scrub() const;
-  /// What reads of the past and watches that catch up take now, and what they may.
+  /// Before a pass: what the links have reserved for their connections, and what their buffers hold beside events.
+  void count_link_memory(std::uint64_t reserved, std::uint64_t buffered);
+  /// A watch or a read waits for memory.
+  [[nodiscard]] bool is_short_of_memory() const;
+  /// What all that waits for clients takes now, and what it may.
   [[nodiscard]] std::pair<std::uint64_t, std::uint64_t> reader_memory() const;
   [[nodiscard]] const raft::Core& core() const;
   /// While is_applying_long(), it is a stand-in with nothing but the meta row.

@@ -79,6 +79,8 @@ struct ReadRequest {
   std::span<const mvcc::Guard> guards;
   std::variant<mvcc::RangeOp, mvcc::TxnOp, LeaseTimeToLive, LeaseList, AccessListAsk> query;
   bool streamed = false;  ///< the response is never cut, and may take up to mvcc::Limits::streamed_bytes_max
+  /// The link copies a response up to this size. It encodes a larger one as the client reads, in a quarter of that.
+  std::size_t copied_bytes_max = SIZE_MAX;
 };
 
 struct WatchCreate {
@@ -237,7 +239,7 @@ struct StatusReply {
   bool joining = false;                  ///< it has not caught up since it was added; not on the wire
 };
 /// Begins the text of a refusal for want of memory, whose figures every API passes on.
-inline constexpr std::string_view read_lacks_memory = "this read of the past needs at least ";
+inline constexpr std::string_view read_lacks_memory = "this read needs at least ";
 struct MemberListReply {
   raft::Membership membership;
   std::string cluster_token{};

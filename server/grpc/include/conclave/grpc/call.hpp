@@ -47,18 +47,16 @@ class Call : public std::enable_shared_from_this<Call> {
 
   /// Sends one response message. Returns false if the call is over. A message of any size is accepted while fewer than
   /// http::Limits::queued_bytes_max bytes are queued; beyond that the call ends with RESOURCE_EXHAUSTED. A handler that writes many
-  /// messages must therefore wait for when_queued_below(). A message of megabytes does not count: it is passed on as the client
-  /// reads, and the call ends if the client reads nothing of it for 30 s.
+  /// messages must therefore wait for when_queued_below().
   virtual bool write(std::string message) = 0;
   /// Ends the call, unless it is already over.
   virtual void finish(const Status& status) = 0;
   /// Sends a last message and the status OK.
   virtual void reply(std::string_view message) = 0;
-  /// Gives the next bytes of a message: at least one, and about as many as its argument says.
-  using NextPiece = std::function<std::string(std::size_t bytes)>;
-  /// write() with a message of `bytes` that is made as the client reads.
+  using NextPiece = http::NextPiece;
+  /// write() with a message of `bytes` that is made as the client reads, and so does not count against that limit.
   virtual bool write_in_pieces(std::size_t bytes, NextPiece next) = 0;
-  /// reply() with a message of `bytes` that is made as the client reads.
+  /// reply() with such a message. The call ends if the client has read nothing for 30 s.
   virtual void reply_in_pieces(std::size_t bytes, NextPiece next) = 0;
 
   /// Response bytes that are queued for the client.

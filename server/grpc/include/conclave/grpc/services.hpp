@@ -12,11 +12,16 @@
 #include "conclave/grpc/call.hpp"
 #include "conclave/grpc/counters.hpp"
 
+namespace conclave::net {
+class ClientMemory;
+}
+
 namespace conclave::grpc {
 
 /// Limits of calls. The http::Server limits connections and queued responses.
 struct Limits {
   std::size_t message_bytes_max = (1536 + 512) * 1024;  ///< as in etcd; a larger request gets RESOURCE_EXHAUSTED
+  net::ClientMemory* memory = nullptr;                  ///< as in http::Options
 };
 
 /// Handles a method with one request message. It responds with call->reply(), or with write() and finish().

@@ -12,6 +12,10 @@
 #include "conclave/engine/request_limits.hpp"
 #include "conclave/protocol/limits.hpp"
 
+namespace conclave::net {
+class ClientMemory;
+}
+
 namespace conclave::transport {
 
 /// Files of one side of TLS, PEM. Empty: without TLS.
@@ -31,6 +35,8 @@ struct TlsFiles {
 /// Every bound of the transport.
 struct Limits {
   std::size_t connections_max = 10'000;                                   ///< of clients; one more is told so and closed
+  /// Further connections of clients, which end after `reserve_time`. Half of them are kept for conclavectl.
+  std::size_t reserve_max = 0;
   std::size_t peer_connections_max = 256;                                 ///< accepted from members and strangers together
   std::size_t requests_in_flight_max = protocol::requests_in_flight_max;  ///< of one connection; beyond: refused as overloaded
   std::size_t queued_bytes_pause = 4 << 20;      ///< waiting for a slow client: only its renewals are served meanwhile
@@ -42,6 +48,7 @@ struct Limits {
 
   Duration handshake_deadline = seconds(5);    ///< of a peer: from accept or connect until TLS and hellos are done
   Duration client_handshake_deadline = seconds(15);
+  Duration reserve_time = seconds(20);
   Duration client_ping_interval = seconds(5);  ///< of silence before a ping
   Duration client_silence_max = seconds(20);   ///< then it is closed as half-open
   Duration peer_ping_interval = seconds(1);
@@ -72,6 +79,7 @@ struct Config {
   bool client_cert_auth = false;  ///< refuse clients without a certificate that client_tls.trusted_ca_file vouches for
   TlsFiles peer_tls;              ///< mutual
   Limits limits;
+  net::ClientMemory* memory = nullptr;  ///< limits clients further, and outlives the transport; may be null
   engine::RequestLimits requests;  ///< unless the cluster settings have others
   std::uint64_t seed = 1;          ///< of the jitter
 };

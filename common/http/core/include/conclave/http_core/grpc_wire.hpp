@@ -31,6 +31,7 @@ class MessageReader {
   [[nodiscard]] const std::optional<Status>& refusal() const { return refusal_; }
   /// True if a partial message is buffered.
   [[nodiscard]] bool in_message() const { return at_ < bytes_.size(); }
+  [[nodiscard]] std::size_t buffered() const { return bytes_.size(); }
 
  private:
   void check(unsigned char flag, std::size_t size);

@@ -9,6 +9,7 @@
 
 #include "conclave/base/time.hpp"
 #include "conclave/http_core/message.hpp"
+#include "conclave/http_core/output_queue.hpp"
 #include "conclave/http_core/request_parser.hpp"
 
 namespace conclave::http {
@@ -81,13 +82,17 @@ class Http2Session {
   /// Sends "100 Continue".
   void send_continue(StreamId stream);
   void body(StreamId stream, std::string_view piece);
+  /// These two as in OutputQueue.
+  void deferred_body(StreamId stream, std::size_t bytes, NextPiece next);
+  void drop_deferred(StreamId stream);
   /// Ends the body, with trailers if there are any.
   void end(StreamId stream, const Fields& trailers = {});
   void reset(StreamId stream, Http2Reset why);
   /// Response bytes that are queued for one stream.
   [[nodiscard]] std::size_t queued(StreamId stream) const;
-  /// Response bytes that are queued for all streams.
-  [[nodiscard]] std::size_t queued_total() const;
+  /// The same without deferred bytes, for one stream and for all.
+  [[nodiscard]] std::size_t buffered(StreamId stream) const;
+  [[nodiscard]] std::size_t buffered_total() const;
 
   void consumed(StreamId stream, std::size_t bytes);
 

@@ -37,6 +37,8 @@ struct ResponseHead {
 
 /// One chunk; an empty text gives nothing, because an empty chunk would end the body.
 void append_chunk(std::string& to, std::string_view text);
+/// The line that precedes a chunk of this size.
+[[nodiscard]] std::string chunk_head(std::size_t bytes);
 inline constexpr std::string_view last_chunk = "0\r\n\r\n";
 
 /// "Sun, 06 Nov 1994 08:49:37 GMT" for seconds since 1970.

@@ -14,6 +14,7 @@ class KeyNamespace {
   /// `prefix` must not be empty.
   explicit KeyNamespace(std::string prefix) : prefix_(std::move(prefix)) {}
 
+  [[nodiscard]] std::size_t prefix_bytes() const { return prefix_.size(); }
   /// The keys of the result are stored in `keep`.
   [[nodiscard]] mvcc::Op add_prefix(const mvcc::Op& op, Keep& keep) const;
   [[nodiscard]] std::span<const mvcc::Guard> add_prefix(std::span<const mvcc::Guard> guards, Keep& keep) const;

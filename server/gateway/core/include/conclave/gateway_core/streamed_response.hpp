@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "conclave/gateway_core/kv_answer.hpp"
+#include "conclave/gateway_core/row_writer.hpp"
 
 namespace conclave::gateway {
 
@@ -13,8 +13,6 @@ namespace conclave::gateway {
 /// client that reads slowly costs no copy of what it asked for.
 class StreamedResponse {
  public:
-  enum class Encoding : std::uint8_t { protobuf, json };
-
   /// `message` and `rows` are what write() made of the result in `response`. The message is taken apart.
   StreamedResponse(Encoding encoding, google::protobuf::Message& message, const DeferredRows& rows, mvcc::ResponsePtr response);
 
@@ -43,12 +41,11 @@ class StreamedResponse {
   void append_row(std::string& out, const Segment& segment);
 
   Encoding encoding_;
+  RowWriter rows_{encoding_};
   mvcc::ResponsePtr response_;
   Segments segments_;
   std::size_t next_ = 0;
   std::size_t next_row_ = 0;
-  std::size_t value_sent_ = 0;  // of that row
-  std::string json_tail_;       // what follows its value
 };
 
 }  // namespace conclave::gateway

@@ -1,0 +1,103 @@
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <utility>
+
+namespace conclave::net {
+
+/// The network's part of a member's account of memory (docs/decisions/0241), for all protocols. Thread-safe.
+///
+/// Reserved memory is what a connection or a call may take for as long as it is open, and it limits how many are admitted. Buffered
+/// memory holds the bytes that are on their way. The engine counts both before it hands out more.
+class ClientMemory {
+ public:
+  /// An amount that counts towards a total until it is destroyed. It must not outlive the total.
+  class Claim {
+   public:
+    Claim() = default;
+    Claim(std::atomic<std::size_t>& total, std::size_t amount) : total_(&total) { set(amount); }
+    Claim(Claim&& other) noexcept : total_(other.total_), amount_(std::exchange(other.amount_, 0)) {}
+    Claim& operator=(Claim&& other) noexcept {
+      std::swap(total_, other.total_);
+      std::swap(amount_, other.amount_);
+      return *this;
+    }
+    ~Claim() { set(0); }
+
+    /// A claim without a total can only be set to zero.
+    void set(std::size_t amount) {
+      if (amount == amount_) return;
+      total_->fetch_add(amount - amount_, std::memory_order_relaxed);
+      amount_ = amount;
+    }
+    [[nodiscard]] std::size_t amount() const { return amount_; }
+
+   private:
+    std::atomic<std::size_t>* total_ = nullptr;
+    std::size_t amount_ = 0;
+  };
+
+  /// What one connection has been granted.
+  struct Admission {
+    Claim claim;
+    std::size_t send_bytes = std::size_t{16} << 10U;  ///< how much unsent output its socket should take
+  };
+
+  /// How many sixteenths of the member's memory may be reserved before such a demand is refused. So a crowd of connections leaves
+  /// room for their watches, and those leave room for renewals.
+  enum class Demand : std::uint8_t { connection = 8, long_call = 10, short_call = 11 };
+
+  /// `memory_max` is that of the member; zero means no limit.
+  explicit ClientMemory(std::uint64_t memory_max) : memory_max_(memory_max == 0 ? no_limit : memory_max) {}
+  /// `memory`, or one without a limit if that is null.
+  [[nodiscard]] static ClientMemory& or_unlimited(ClientMemory* memory);
+
+  [[nodiscard]] bool admits(Demand demand, std::size_t bytes = 0) const {
+    return reserved() + bytes < memory_max_ / 16 * static_cast<std::uint8_t>(demand);
+  }
+  /// The first connections get large buffers, for throughput, and a crowd gets small ones.
+  [[nodiscard]] Admission admit_connection();
+  [[nodiscard]] Claim reserve() { return {reserved_, 0}; }
+  /// Sets a claim from reserve() to what a long call keeps. False if it has grown past the limit, and the call should end.
+  [[nodiscard]] bool keep_for_call(Claim& claim, std::size_t bytes) const;
+
+  [[nodiscard]] Claim buffer(std::size_t bytes = 0) { return {buffered_, bytes}; }
+  /// Sets a claim from buffer() to the part of a request that has arrived. False if there is no memory for it.
+  [[nodiscard]] bool keep_request(Claim& claim, std::size_t bytes) const;
+  /// Whether a connection with so much output queued may take on work that adds to it.
+  [[nodiscard]] bool may_queue_more(std::size_t queued_bytes) const;
+  /// Some client has to wait for memory, so a client that has stopped reading must give up its own.
+  [[nodiscard]] bool is_short() const { return is_short_.load(std::memory_order_relaxed); }
+
+  /// What the whole process uses, as last measured.
+  [[nodiscard]] std::uint64_t resident() const { return resident_.load(std::memory_order_relaxed); }
+  /// A response that is encoded as the client reads keeps the values that are overwritten meanwhile, and no account sees those.
+  /// True if one that began at `resident_before` must end, before the member has to refuse writes.
+  [[nodiscard]] bool has_outgrown(std::uint64_t resident_before) const {
+    return resident() >= memory_max_ / 4 * 3 && resident() >= resident_before + memory_max_ / 16;
+  }
+
+  // For the engine's thread.
+  void set_resident(std::uint64_t bytes) { resident_.store(bytes, std::memory_order_relaxed); }
+  [[nodiscard]] std::size_t reserved() const { return reserved_.load(std::memory_order_relaxed); }
+  [[nodiscard]] std::size_t buffered() const { return buffered_.load(std::memory_order_relaxed); }
+  /// `room` is the part of the account that the engine itself does not use.
+  void set_room(std::uint64_t room, bool is_short) {
+    room_.store(room, std::memory_order_relaxed);
+    is_short_.store(is_short, std::memory_order_relaxed);
+  }
+
+ private:
+  static constexpr std::uint64_t no_limit = UINT64_MAX / 2;
+
+  std::uint64_t memory_max_;
+  std::atomic<std::size_t> reserved_ = 0;
+  std::atomic<std::size_t> buffered_ = 0;
+  std::atomic<std::uint64_t> room_ = no_limit;
+  std::atomic<std::uint64_t> resident_ = 0;
+  std::atomic<bool> is_short_ = false;
+};
+
+}  // namespace conclave::net
