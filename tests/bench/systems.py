@@ -1,4 +1,4 @@
-"""Three local members of conclave or etcd with their defaults, and the Go program that puts load on both."""
+"""Local members of conclave or etcd with their defaults, and the Go program that puts load on both."""
 import argparse
 import json
 import pathlib
@@ -18,8 +18,8 @@ ETCD_QUOTA_BYTES = 8 << 30  # the default of 2 GiB is less than the large worklo
 class Conclave(harness.Cluster):
     name = "conclave"
 
-    def __init__(self, directory: str | None, programs: str, flags: Iterable[object] = (), http: bool = False) -> None:
-        super().__init__(programs, 3, flags, http_host="127.0.0.1" if http else None, parent=directory)
+    def __init__(self, directory: str | None, programs: str, flags: Iterable[object] = (), http: bool = False, members: int = 3) -> None:
+        super().__init__(programs, members, flags, http_host="127.0.0.1" if http else None, parent=directory)
         self.start_options["start_new_session"] = True
 
     def start(self, *which: int | str | harness.Member) -> None:
@@ -37,8 +37,8 @@ class Conclave(harness.Cluster):
 class Etcd(harness.Etcd):
     name = "etcd"
 
-    def __init__(self, directory: str | None, program: str) -> None:
-        super().__init__(3, ["--quota-backend-bytes", ETCD_QUOTA_BYTES], program=program, parent=directory)
+    def __init__(self, directory: str | None, program: str, members: int = 3) -> None:
+        super().__init__(members, ["--quota-backend-bytes", ETCD_QUOTA_BYTES], program=program, parent=directory)
         self.start_options["start_new_session"] = True
 
     def http_endpoints(self) -> str:
@@ -49,11 +49,11 @@ def names(options: argparse.Namespace) -> list[str]:
     return ["conclave", "etcd"] if options.etcd else ["conclave"]
 
 
-def cluster(name: str, options: argparse.Namespace, conclave_flags: Iterable[object] = (), http: bool = True) -> Conclave | Etcd:
+def cluster(name: str, options: argparse.Namespace, conclave_flags: Iterable[object] = (), http: bool = True, members: int = 3) -> Conclave | Etcd:
     """`with` starts the members."""
     if name not in names(options):
         raise harness.Failure(f"cannot measure {name}; check --systems and --etcd")
-    return Etcd(options.directory, options.etcd) if name == "etcd" else Conclave(options.directory, options.programs, conclave_flags, http)
+    return Etcd(options.directory, options.etcd, members) if name == "etcd" else Conclave(options.directory, options.programs, conclave_flags, http, members)
 
 
 def seconds_to_first_read(*members: Any) -> float:

@@ -30,7 +30,7 @@ func (l *Load) anyKey(w *Worker) string { return l.options.key(w.random.Intn(l.o
 // workloads print one line of JSON with the same fields as conclave-bench --json.
 var workloads = map[string]func(*Load) (Report, error){
 	"fill": fill, "put": put, "put-large": put, "get": get, "get-serializable": getSerializable, "mixed": mixed,
-	"cas": cas, "cas-contended": casContended, "txn": txn,
+	"cas": cas, "cas-contended": casContended, "txn": txn, "fan-out": fanOut,
 	"lease-grant": leaseGrant, "lease-renew": leaseRenew, "lock": lock, "watch": watch, "range": rangeKeys, "recover": recoverWrites,
 }
 
@@ -40,6 +40,7 @@ var scripts = map[string]func(Options){
 	"kubernetes-beside": phase((*Model).updateUntilEndOfInput), "kubernetes-past": phase((*Model).pastAndPresent),
 	"failures-fill": fillBulk, "failures-steady": recorded(startSteady), "failures-many": recorded(holdManyLeases),
 	"failures-flood": recorded(startFlood), "failures-list": recorded(startLists),
+	"resume-fill": writeHistory, "resume": resumeWatches,
 	"served-lock": handOverLock, "served-queue": handOverItems, "served-first-lock": holdFirstLock, "served-lock-rate": countHandovers,
 }
 

@@ -34,6 +34,7 @@ type Options struct {
 	pids         []int
 	fill         bool
 	changes      int
+	batch        int
 	roles        string
 	pause        time.Duration
 	etcdLock     bool
@@ -61,7 +62,8 @@ func declare(set *flag.FlagSet, o *Options) {
 	set.IntVar(&o.idleWatches, "idle-watches", 0, "Number of extra watches on keys that never change")
 	set.IntVar(&o.leases, "leases", 100000, "Number of leases (lease-renew)")
 	set.IntVar(&o.page, "page", 1000, "Keys per page (range)")
-	set.IntVar(&o.changes, "changes", 50000, "Number of changes since the listed revision (kubernetes-past)")
+	set.IntVar(&o.changes, "changes", 50000, "Number of changes since the listed or watched revision (kubernetes-past, resume-fill)")
+	set.IntVar(&o.batch, "batch", 1, "Changes in each write (resume-fill)")
 	set.StringVar(&o.roles, "roles", "LFGHI", "One letter for each endpoint, which names it in the records (failures-steady)")
 	set.DurationVar(&o.pause, "pause", 0, "Time for which a lock is held or a worker waits, such as 20ms (served-*)")
 	set.BoolVar(&o.etcdLock, "etcd-lock", false, "Use etcd's Lock service instead of conclave's (served-*)")
@@ -102,8 +104,8 @@ func parseOptions(arguments []string) (Options, error) {
 
 // finish fills in what depends on the workload and refuses what makes no sense.
 func finish(o Options, pids string) (Options, error) {
-	if o.clients < 1 || o.connections < 1 || o.keys < 1 || o.page < 1 || o.leases < 1 || o.inFlight < 1 || o.duration <= 0 {
-		return o, fmt.Errorf("clients, connections, keys, page, leases, in-flight and duration must be positive")
+	if o.clients < 1 || o.connections < 1 || o.keys < 1 || o.page < 1 || o.leases < 1 || o.inFlight < 1 || o.batch < 1 || o.duration <= 0 {
+		return o, fmt.Errorf("clients, connections, keys, page, leases, in-flight, batch and duration must be positive")
 	}
 	if o.valueSize == 0 {
 		o.valueSize = 256
