@@ -59,5 +59,7 @@ endforeach()
 foreach(part transfers slow_readers)
   conclave_script_test(overload_${part} overload/${part}_test.py BUSY MEMORY ARGS "${bin}")
 endforeach()
+# DISK, because files in memory would count against the members' limit.
+conclave_script_test(overload_crowds overload/crowds_test.py TIMEOUT 900 BUSY MEMORY DISK PYTHON_PACKAGE IMPORTS . ARGS "${bin}")
 
 add_subdirectory(upgrade)
