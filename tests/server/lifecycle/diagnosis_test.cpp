@@ -91,6 +91,18 @@ TEST_CASE_METHOD(Outage, "an unrelated cluster is the default only for a member 
   CHECK(diagnose(survey).step == (is_listed ? DoctorStep::evict : DoctorStep::choose));
 }
 
+TEST_CASE_METHOD(Outage, "an emptied member is told how to get in if the leader will not call it") {
+  StateCopy serving = log_ending_at(5, 50);
+  serving.serves = true;
+  const bool is_listed = GENERATE(false, true);
+  PeerReport& leader = has("n2", serving);
+  leader.leads = true;
+  leader.asker_listed = is_listed;
+  is_empty("n1").report->state = MemberState::blocked;
+  CHECK(diagnose(survey).step == DoctorStep::wait);
+  CHECK(diagnose(survey).problem.ends_with("`conclavectl member add` for it against n2") == !is_listed);
+}
+
 TEST_CASE("a backup that grows shows a quorum of its own history") {
   const std::vector earlier{log_ending_at(5, 50, StateCopy::Kind::backup)};
   const std::vector later{log_ending_at(5, 51, StateCopy::Kind::backup)};

@@ -24,7 +24,7 @@ class GrownMember {
     static_cast<void>(wants<Request>());
     action_ = lifecycle_.next(Done<Request>{std::move(outcome)}, {});
   }
-  [[nodiscard]] const Lifecycle& lifecycle() const { return lifecycle_; }
+  [[nodiscard]] Lifecycle& lifecycle() { return lifecycle_; }
 
  private:
   NullLogSink log_;
@@ -88,6 +88,37 @@ TEST_CASE("a member that began alone founds no cluster after it has given up its
     member.finish<action::Pause>({});
   }
   CHECK(member.lifecycle().has_announced());
+}
+
+TEST_CASE("a member that knows no peer gives up its data only on an order, and then joins a leader that calls it") {
+  GrownMember member(StartMode::alone);
+  member.finish<action::Inspect>(data_of_n1());
+  member.finish<action::Load>({});
+  member.finish<action::Probe>({});
+  member.finish<action::FindSuccessors>({});
+  member.finish<action::Serve>(Incarnation(2));
+  const bool is_ordered = GENERATE(false, true);
+  if (is_ordered) member.lifecycle().take({.kind = Order::Kind::set_aside, .given_up = ClusterId(1)});
+  OwnView view{.self = member.lifecycle().identity(), .report = {.copies = {{.cluster = ClusterId(1)}}}};
+  view.must_replace_log = !is_ordered;
+  member.finish<action::Observe>({.view = view});
+  member.finish<action::Stop>({.why = member.wants<action::Stop>().why.value(), .view = view});
+  if (!is_ordered) {
+    CHECK(member.wants<action::Exit>().kind == action::Exit::Kind::failed);
+    return;
+  }
+  const std::string note = member.wants<action::RecordPeers>().peers_note;
+  member.finish<action::RecordPeers>({});
+  member.finish<action::GiveUp>({});
+  member.finish<action::Inspect>(action::Inspect::Contents{.peers_note = note});
+  member.finish<action::ReserveIncarnation>(Incarnation(3));
+  member.finish<action::Probe>({});
+  member.lifecycle().note_caller(only_n2().front(), ClusterId(2), {});
+  member.finish<action::Pause>({});
+  CHECK(member.wants<action::Probe>().peers == only_n2());
+  const PeerReport leader{.leads = true, .asker_listed = true, .voters = {{Incarnation(4), "n2", "b:1", "b:2"}}};
+  member.finish<action::Probe>(std::vector<PeerAnswer>{{.name = "n2", .cluster = ClusterId(2), .report = leader}});
+  CHECK_FALSE(member.wants<action::Serve>().bootstrap.timeline.founding);
 }
 
 TEST_CASE("a first member founds a cluster at once, but not over a backup") {

@@ -115,6 +115,21 @@ TEST_CASE("when two related sides serve and meet, one stops") {
   CHECK(fate_beside(member_among(refounded, "145"), leaderless(old)) == Fate::alarm);
 }
 
+TEST_CASE("a peer with closed data stops a lone founder on the machine of one of its voters") {
+  const OwnView own = member_among(founded_copy(7), "1");
+  PeerAnswer peer = answer_to(own, leaderless(member_among(founded_copy(1), "213")));
+  peer.report->state = MemberState::closed;
+  peer.known_incarnation = {};
+  CHECK(visitor_counts(own, peer));
+  CHECK(fate_by(own, {std::vector{peer}}) == Fate::stops);
+  CHECK(fate_by(member_among(founded_copy(7), "145"), {std::vector{peer}}) == Fate::alarm);
+  SECTION("but not a namesake elsewhere") {
+    for (PeerReport::Voter& voter : peer.report->voters) voter.peer_address += "0";
+  }
+  SECTION("nor if that data was replaced") { peer.report->copies.front().successor_revision = Revision(2000); }
+  CHECK(fate_by(own, {std::vector{peer}}) == Fate::alarm);
+}
+
 TEST_CASE("no drill and no unrelated cluster stops a quorum") {
   const StateCopy production = branched_copy(founded_copy(1), 2, Claim::recovery);
   const OwnView own = member_among(production, "145");

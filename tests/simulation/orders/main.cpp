@@ -33,6 +33,9 @@ constexpr std::array past_faults{
     "short-members+backup:grow,wipe-all,recover,wipe",  // a former sole voter could not rejoin
     "kubeadm:restore,grow,wipe",                        // the doctor waited for a member that would never join
     "kubeadm:wipe,restore,roll-back,return",            // and did not see that two clusters competed for one machine
+    "lone+backup:roll-back,cut,wipe",                   // an empty cluster served beside peers that waited with closed data
+    "kubeadm+backup:grow,return,grow,drill",            // the side that was given up knew nobody of the other, and got no advice
+    "initial-cluster+backup:restore-one,grow,return,drill",  // its last member accepted the order, and then refused it
 };
 
 struct Options {

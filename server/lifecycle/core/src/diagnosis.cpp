@@ -237,10 +237,17 @@ std::string Examination::why_not_serving(const PeerAnswer& answer) const {
     return " has stopped for another cluster on retired machines; stop it, empty its data directory, and if it is a member, run "
            "`conclavectl member replace " +
            answer.name + "` and start it";
-  if (!runs_engine(state)) return " is waiting to start: " + answer.report->waits_for;
   // A member that surveys the cluster itself may have missed its removal.
-  const bool is_outsider = &answer == &survey_.answers.back() ? !answer_of(result_.leader)->report->asker_listed
-                                                              : knows_members() && !is_expected(answer.name);
+  const PeerReport& leader = *answer_of(result_.leader)->report;
+  const bool is_outsider = &answer == &survey_.answers.back() ? !leader.asker_listed : knows_members() && !is_expected(answer.name);
+  if (!runs_engine(state)) {
+    // Its former peers may all have given up their data too, and the leader calls only its own members.
+    const bool may_be_stranded = state == MemberState::blocked && is_outsider && leader.declared.empty();
+    return " is waiting to start: " + answer.report->waits_for +
+           (may_be_stranded
+                ? "; if " + answer.name + " does not join by itself, run `conclavectl member add` for it against " + result_.leader
+                : "");
+  }
   if ((data == nullptr || !data->serves) && is_outsider)
     return " runs, but is no member; stop it, or empty its data directory and run `conclavectl member add` for it";
   const bool has_other_directory = std::ranges::any_of(voters(), [&](const PeerReport::Voter& voter) {

@@ -173,7 +173,9 @@ struct GivingUp {
   rejoin::Step verdict;  ///< SetAside or Discard
   std::optional<StateCopy> copy{};
   std::string damage{};
+  bool is_ordered = false;  ///< by an operator
 
+  [[nodiscard]] action::RecordPeers note(const Context& member) const;
   Step on(Context& member, const Begin& event) const;
   Step on(Context& member, const Done<action::RecordPeers>& event) const;
   Step on(Context& member, const Done<action::GiveUp>& event) const;

@@ -82,7 +82,9 @@ std::optional<Rival> earlier_cluster_in(const PeerAnswer& answer, const OwnView&
   const Relation relation = relate(*data, mine);
   const bool serves_beside = data->serves && (relation == Relation::ancestor || relation == Relation::rival);
   const bool is_alone = is_only_voter(own);
-  const bool knows_other_directory = !answer.known_incarnation.is_zero();
+  // A peer that waits with closed data says nothing about the asker, but it names its voters.
+  const bool knows_other_directory = runs_engine(answer.report->state) ? !answer.known_incarnation.is_zero()
+                                                                       : has_taken_place_of(own.self.name, answer, own.membership);
   const auto stop = [&](const char* what) {
     return Rival{answer.name, revision_for_note(*data), false,
                  "it was " + std::string(what) + " beside the earlier cluster of " + answer.name};

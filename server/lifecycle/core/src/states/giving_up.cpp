@@ -11,19 +11,27 @@ bool gives_up(const rejoin::Step& verdict) {
 Step obey(Context& member, const StateCopy& own) {
   if (member.order.value().kind == Order::Kind::recover) return Inspecting();
   CONCLAVE_ASSERT(member.order->given_up == own.cluster);
-  return GivingUp{rejoin::SetAside{std::exchange(member.order, std::nullopt)->reason}, own};
+  return GivingUp{.verdict = rejoin::SetAside{std::exchange(member.order, std::nullopt)->reason}, .copy = own, .is_ordered = true};
+}
+
+/// A member that has accepted an order carries it out even if it knows no peer. It then names itself, and waits to be called.
+action::RecordPeers GivingUp::note(const Context& member) const {
+  action::RecordPeers request = member.record_peers();
+  if (is_ordered && request.peers_note.empty())
+    request.peers_note = encode_peers({member.self.name, member.self.token, {{member.self.name, member.config.peer_address}}});
+  return request;
 }
 
 Step GivingUp::on(Context& member, const Begin&) const {
   CONCLAVE_ASSERT(gives_up(verdict) && (copy.has_value() || !damage.empty()));
-  action::RecordPeers request = member.record_peers();
+  action::RecordPeers request = note(member);
   if (request.peers_note != member.peers_note) return request;
   return on(member, Done<action::RecordPeers>{});
 }
 
 Step GivingUp::on(Context& member, const Done<action::RecordPeers>& event) const {
   // With no note at all, the emptied directory would look like that of a first start, which only --members makes safe.
-  const bool has_note = !(event.outcome ? member.record_peers().peers_note : member.peers_note).empty();
+  const bool has_note = !(event.outcome ? note(member).peers_note : member.peers_note).empty();
   if (!has_note && member.config.mode != StartMode::members)
     return member.cannot_start(event.outcome
                                    ? Error{Errc::wrong_member, "this member keeps its data, because it knows no peer to join"}
