@@ -19,9 +19,10 @@ struct RenewalBench {
     return std::get<mvcc::LeaseGranted>(bench.response(leader, request)->body).id;
   }
   /// Each port stands for another caller.
-  RequestId renew(std::size_t node, LeaseId lease, std::size_t port) {
+  RequestId renew(std::size_t node, LeaseId lease, std::size_t port, bool accepts_ages = true) {
     WriteRequest write;
-    write.is_renewal = write.accepts_ages = true;
+    write.is_renewal = true;
+    write.accepts_ages = accepts_ages;
     write.lease_ids = {lease};
     last_request = last_request.next();
     ClientAsked asked{Bench::connection, last_request, std::move(write)};
@@ -89,6 +90,7 @@ TEST_CASE_METHOD(RenewalBench,
   const std::size_t node = GENERATE(true, false) ? leader : follower;
   std::vector<LeaseId> own;
   std::size_t every_ticks = 200;
+  SECTION("two leases") { own = {grant(30), grant(30)}; }
   SECTION("many leases") { own = {grant(30), grant(30), grant(30), grant(30)}; }
   SECTION("a short TTL") { own = {grant(5)}; }
   SECTION("a pace that shows a lock delay") {
@@ -106,6 +108,50 @@ TEST_CASE_METHOD(RenewalBench,
       for (const LeaseId lease : own) REQUIRE(bench.response(node, renew(node, lease, 0)) != nullptr);
     });
   }
+}
+
+TEST_CASE_METHOD(RenewalBench, "callers that renew on a timer share entries, however many leases they have") {
+  constexpr std::size_t callers = 50;  // one in each tick, so each has its turn twice a second
+  const std::size_t leases_each = GENERATE(5U, 14U);
+  while (idle.size() < callers * leases_each) idle.push_back(grant(20));
+  const auto renew_all = [&] {
+    for (std::size_t tick = 0; tick < 14 * callers; ++tick) {
+      const std::size_t caller = tick % callers;
+      const std::size_t own = (tick / callers + caller) % 14;
+      if (own < leases_each) renew(caller % 3, idle[caller * leases_each + own], 1 + caller);
+      bench.run(milliseconds(10));
+    }
+  };
+  bench.run(seconds(2));
+  renew_all();
+  const std::uint64_t before = entries();
+  renew_all();
+  CHECK(entries() - before <= 21);
+}
+
+TEST_CASE_METHOD(RenewalBench, "a caller that works between its renewals does not wait") {
+  const bool single_calls = GENERATE(true, false);
+  const std::size_t every_ticks = single_calls ? 70 : 30;
+  const std::vector own{grant(30), grant(30), grant(30), grant(30), grant(30)};
+  std::size_t ticks = 0;
+  for (int round = 0; round < 5; ++round) {
+    idle_round([&](std::size_t) {
+      if (++ticks % every_ticks != 0) return;
+      REQUIRE(bench.response(follower, renew(follower, own[ticks / every_ticks % own.size()], 0, !single_calls)) != nullptr);
+    });
+  }
+}
+
+TEST_CASE_METHOD(RenewalBench, "a caller on a timer that begins to go through its leases waits only once") {
+  const std::vector own{grant(30), grant(30), grant(30), grant(30), grant(30)};
+  for (const LeaseId lease : own) {
+    renew(follower, lease, 0);
+    idle_round();
+  }
+  const RequestId first = renew(follower, own.front(), 0);
+  REQUIRE(bench.response(follower, first) == nullptr);
+  for (int tick = 0; tick < 70 && bench.response(follower, first) == nullptr; ++tick) bench.run(milliseconds(10));
+  for (std::size_t next = 1; next < own.size(); ++next) CHECK(bench.response(follower, renew(follower, own[next], 0)) != nullptr);
 }
 
 TEST_CASE_METHOD(RenewalBench, "a series of long entries keeps no dead lease, and holds up no small write") {

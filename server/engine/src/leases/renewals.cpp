@@ -10,6 +10,11 @@ namespace {
 constexpr std::size_t gathered_ids_max = 64;
 /// A caller that renews less often costs few entries anyway.
 constexpr Duration caller_kept_for = std::chrono::minutes(3);
+/// etcd's Go client sends the renewals that are due every 500 ms. A caller that waits for each response comes back sooner, even
+/// while its renewals wait for shared entries.
+constexpr Duration paced_round_min = milliseconds(400);
+/// Slow commits stretch the rounds of a caller that waits, but its next request still follows the response at once.
+constexpr Duration paced_silence_min = milliseconds(20);
 
 /// `rows` ascend by id. Nothing: one is missing.
 template <class Row>
@@ -30,8 +35,9 @@ void Renewals::renew(ConnectionId connection, RequestId request, std::uint64_t c
   const std::size_t ids_max = context_.config.machine.limits.renew_ids_max;
   if (count > ids_max) return context_.refuse(connection, request, Errc::too_large, "too many leases in one renewal");
   const Identity& identity = context_.clients.at(connection);
-  Renewal renewal{connection, request, std::move(write.lease_ids), write.accepts_ages && count != 0};
-  const bool unhurried = count != 0 && note_repeat(client, renewal.ids.front()) && context_.now >= hurried_until_ &&
+  Renewal renewal{connection, request, client, std::move(write.lease_ids), write.accepts_ages && count != 0};
+  const Habit habit = count == 0 ? Habit::waits : note_request(renewal);
+  const bool unhurried = habit != Habit::waits && context_.now >= hurried_until_ &&
                          std::ranges::all_of(renewal.ids, [this](LeaseId id) { return has_time_to_spare(id); });
   if (count > gathered_ids_max) return submit(identity, client, {std::move(renewal)}, unhurried);
   if (gathered_ids_ + count > ids_max) {
@@ -41,18 +47,25 @@ void Renewals::renew(ConnectionId connection, RequestId request, std::uint64_t c
   gathered_ids_ += count;
   gathered_[{identity.user, identity.credential}].push_back(std::move(renewal));
   gathered_hurry_ = gathered_hurry_ || !unhurried;
+  // Any other entry postpones the shared one, so the leader alone may take a whole interval. The response must still come before
+  // the timer's next tick, or the client repeats the renewal, which then hurries and postpones the shared entry again.
+  if (habit == Habit::timer) due_ = std::min(due_.value_or(Instant::max()), context_.now + context_.config.renewal_interval() / 7);
   advance_due();
 }
 
-/// A caller that goes through many leases may wait for each response before its next request, so that delays would add up. A caller
-/// that returns to a lease within a few requests keeps its leases alive in the background.
-bool Renewals::note_repeat(std::uint64_t client, LeaseId lease) {
-  Caller& caller = callers_[client];
-  caller.seen = context_.now;
-  if (std::ranges::find(caller.leases, lease) != caller.leases.end()) return true;
-  std::shift_right(caller.leases.begin(), caller.leases.end(), 1);
-  caller.leases.front() = lease;
-  return false;
+/// Delays add up for a caller that goes through its leases and waits for each response. Such a caller pauses before its first lease
+/// but not before its second, so two pauses in a row show a timer. A caller that accepts no ages makes single calls, and waits for
+/// each at any pace.
+Renewals::Habit Renewals::note_request(const Renewal& renewal) {
+  const Instant now = context_.now;
+  Caller& caller = callers_.try_emplace(renewal.client, Caller{.round_began = now}).first->second;
+  if (const auto answered = std::exchange(caller.answered, std::nullopt)) {
+    const bool paused = now - caller.round_began >= paced_round_min && now - *answered >= paced_silence_min;
+    caller.paced_rounds = paused ? caller.paced_rounds + 1 : 0;
+    caller.round_began = now;
+  }
+  if (std::exchange(caller.lease, renewal.ids.front()) == renewal.ids.front()) return Habit::one_lease;
+  return renewal.accepts_ages && caller.paced_rounds >= 2 ? Habit::timer : Habit::waits;
 }
 
 /// A renewal waits for two intervals at most. Its lease must be long, and far from its end. It must not have been renewed just now
@@ -69,7 +82,8 @@ bool Renewals::has_time_to_spare(LeaseId id) const {
 /// each member adds one command to the entry.
 void Renewals::advance_due() {
   const Config& config = context_.config;
-  Instant due = under_way_.empty() ? committed_at_ + config.renewal_interval() * 4 / 5 : context_.now + config.renewal_interval();
+  Instant due = committed_at_ + config.renewal_interval() * 4 / 5;
+  if (due <= context_.now && !under_way_.empty()) due = context_.now + config.renewal_interval();
   if (gathered_hurry_) due = context_.now + (hurried_under_way_ == 0 ? Duration() : config.renew_coalescing);
   due_ = std::min(due_.value_or(Instant::max()), std::max(due, context_.now));
 }
@@ -123,6 +137,7 @@ void Renewals::on_outcome(std::uint64_t number, const Outcome& outcome) {
   Errc failure = outcome ? Errc::internal : outcome.error().code;
   if (refused != nullptr) failure = refused->code;
   for (const Renewal& renewal : group.renewals) {
+    if (const auto caller = callers_.find(renewal.client); caller != callers_.end()) caller->second.answered = context_.now;
     context_.usage.on_served(renewal.connection, "renewal", group.since);
     auto rows = renewed == nullptr ? std::nullopt : rows_for(renewed->rows, renewal.ids);
     if (!rows) {
@@ -151,7 +166,7 @@ void Renewals::tick() {
     if (Group& group = under_way_.at(number); context_.now >= group.next_query) query(number, group);
   if (context_.now < next_sweep_) return;
   next_sweep_ = context_.now + caller_kept_for;
-  std::erase_if(callers_, [this](const auto& item) { return context_.now - item.second.seen >= caller_kept_for; });
+  std::erase_if(callers_, [this](const auto& item) { return context_.now - item.second.round_began >= caller_kept_for; });
 }
 
 void Renewals::query(std::uint64_t number, Group& group) {

@@ -1,6 +1,5 @@
 #pragma once
 
-#include <array>
 #include <map>
 #include <optional>
 #include <set>
@@ -40,6 +39,7 @@ class Renewals {
   struct Renewal {
     ConnectionId connection;
     RequestId request;
+    std::uint64_t client = 0;
     std::vector<LeaseId> ids;
     bool accepts_ages = false;
   };
@@ -51,13 +51,21 @@ class Renewals {
     Instant next_query;
     bool unhurried = false;
   };
+  /// A round is the requests that a caller sends before it gets a response.
   struct Caller {
-    std::array<LeaseId, 3> leases{};  // the first one of each of its latest different requests
-    Instant seen{};
+    LeaseId lease{};  // the first one of its latest request
+    Instant round_began{};
+    std::optional<Instant> answered{};  // nothing: the round goes on
+    std::uint64_t paced_rounds = 0;     // in a row, each after a pause
+  };
+  enum class Habit : std::uint8_t {
+    waits,      ///< a late response may hold up its next renewal
+    one_lease,  ///< it renews the same lease as before
+    timer,      ///< it renews several leases, each when it is due
   };
 
-  /// Whether this caller has renewed the lease in one of its last few requests.
-  [[nodiscard]] bool note_repeat(std::uint64_t client, LeaseId lease);
+  /// Notes the request, and returns what is known of its caller.
+  [[nodiscard]] Habit note_request(const Renewal& renewal);
   [[nodiscard]] bool has_time_to_spare(LeaseId id) const;
   void advance_due();
   void submit(const Identity& identity, std::uint64_t client, std::vector<Renewal> renewals, bool unhurried);

@@ -15,6 +15,10 @@ namespace {
 constexpr std::size_t keep_alives_waiting_max = 250'000;
 constexpr std::size_t keep_alives_at_once_max = 25'000;
 constexpr Duration keep_alive_pause = milliseconds(100);
+/// The keep-alives of one tick of a client's timer may arrive in several reads. If the first went ahead alone, the others would
+/// follow its response at once, and the engine would take the client for one that waits for each response.
+constexpr Duration keep_alive_burst = milliseconds(10);
+constexpr Duration silence_before_burst = milliseconds(400);
 
 }  // namespace
 
@@ -23,9 +27,12 @@ void KeepAliveStream::take(const google::protobuf::Message& ask) {
   const auto& request = static_cast<const etcdserverpb::LeaseKeepAliveRequest&>(ask);
   waiting_.emplace_back(static_cast<std::uint64_t>(request.id()));
   accepts_age_ = taken_ == 0 && request.accepts_age();
-  taken_at_ = std::chrono::steady_clock::now();
+  const auto now = std::chrono::steady_clock::now();
+  const bool was_silent = now - std::exchange(taken_at_, now) >= silence_before_burst;
+  const bool begins_burst = sends_ahead_ && was_silent;
+  sends_ahead_ = sends_ahead_ || waiting_.size() > 1;
   // The first request was made to wait for its commit, which a kept stream need not.
-  if (++taken_ == 2 || waiting_.size() == 1) ask_after({});
+  if (++taken_ == 2 || waiting_.size() == 1) ask_after(begins_burst ? keep_alive_burst : Duration());
 }
 
 void KeepAliveStream::complete() {

@@ -46,6 +46,7 @@ class KeepAliveStream final : public StreamTask, public std::enable_shared_from_
   std::chrono::steady_clock::time_point asked_at_;
   std::chrono::steady_clock::time_point taken_at_;  // of the latest request
   bool complete_ = false;
+  bool sends_ahead_ = false;  // the client has sent a request before the response to an earlier one
   bool accepts_age_ = false;  // the stream's only request says so
   bool member_lags_ = false;  // it will not see the commit, so only the leader can confirm a renewal
 };
