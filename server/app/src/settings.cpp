@@ -99,7 +99,7 @@ engine::Config engine_settings(const Options& options, const lifecycle::Identity
   config.never_lead = options.never_lead;
   config.snapshot_entries = options.snapshot_entries;
   config.bookmark_interval = options.watch_progress_interval;
-  config.history_retention = options.history_retention;
+  if (options.history_retention != Duration()) config.history_retention = options.history_retention;
   fit_to_machine(config, options);
   return config;
 }

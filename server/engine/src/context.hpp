@@ -89,9 +89,10 @@ struct Context {
     const std::uint64_t wanted = core.membership().settings.quota_bytes;
     return wanted == 0 ? config.quota_bytes : wanted;
   }
-  [[nodiscard]] Duration history_retention() const {
+  [[nodiscard]] std::optional<Duration> given_retention() const {
     const std::uint64_t wanted = core.membership().settings.history_retention_millis;
-    return wanted == 0 ? config.history_retention : milliseconds(static_cast<std::int64_t>(wanted));
+    if (wanted == 0) return config.history_retention;
+    return milliseconds(static_cast<std::int64_t>(wanted));
   }
   [[nodiscard]] std::uint64_t history_bytes_max() const {
     const std::uint64_t wanted = core.membership().settings.history_bytes;

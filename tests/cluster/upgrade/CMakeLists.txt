@@ -1,6 +1,7 @@
 # What releases have written is in testdata (record.py), so these tests need neither git nor old programs.
 conclave_script_test(upgrade_directory directory.py DISK ARGS "${bin}")
 conclave_script_test(upgrade_backup backup.py DISK ARGS "${bin}")
+conclave_script_test(upgrade_retention retention.py TIMEOUT 600 ARGS "${bin}")
 set(on_machines IMPORTS project/docs SKIP_IF CONCLAVE_SANITIZE "it gives the programs an empty environment, without the sanitizer's settings")
 conclave_script_test(upgrade_setup_directory setup_directory.py ${on_machines} ARGS "${bin}" 0.4.0)
 conclave_script_test(upgrade_setup_directory_old_copy setup_directory.py ${on_machines} ARGS "${bin}" 0.4.0 --newest-lost)

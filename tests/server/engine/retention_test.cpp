@@ -24,11 +24,64 @@ TEST_CASE("the history from before a start counts, by its age and by its size") 
   for (int i = 0; i < 5; ++i) bench.write(0, "put a 1");
   const bool by_age = GENERATE(true, false);
   const Config& config = bench[0].config;
-  bench[0].engine->deliver(HistoryMeasured{
-      Index(),
-      {{Revision(3), 1, by_age ? config.history_retention : Duration()}, {Revision(4), by_age ? 1 : config.history_bytes_max}}});
+  bench[0].engine->deliver(HistoryMeasured{Index(),
+                                           {{Revision(3), 1, by_age ? Duration(std::chrono::hours(1)) : Duration()},
+                                            {Revision(4), by_age ? 1 : config.history_bytes_max}}});
   bench.run(config.compaction_interval + seconds(1));
   CHECK(bench[0].engine->machine().compacted() == Revision(3));
+}
+
+TEST_CASE("a new cluster compacts old history only for its size, for a given retention, or on request") {
+  enum class Reason : std::uint8_t { none, size, retention, request };
+  const Reason reason = GENERATE(Reason::none, Reason::size, Reason::retention, Reason::request);
+  const auto adjust = [&](Config& config) {
+    if (reason == Reason::retention) config.history_retention = std::chrono::hours(1);
+  };
+  Bench bench(1, adjust, 0, true);
+  bench.elect();
+  for (int i = 0; i < 5; ++i) bench.write(0, "put a 1");
+  if (reason == Reason::request) bench.write(0, "compact 3");
+  const std::uint64_t bytes = reason == Reason::size ? bench[0].config.history_bytes_max : 1;
+  bench[0].engine->deliver(HistoryMeasured{Index(), {{Revision(3), 1, std::chrono::days(1000)}, {Revision(4), bytes}}});
+  bench.run(bench[0].config.compaction_interval + seconds(1));
+  CHECK(bench[0].engine->machine().compacted() == (reason == Reason::none ? Revision() : Revision(3)));
+}
+
+TEST_CASE("a cluster that began beside an older member keeps its hour after the upgrade") {
+  const MachineVersion first = GENERATE(MachineVersion(6), mvcc::machine_version_max);
+  Bench bench(2, {}, 1, true);
+  const auto third_knows = [&](MachineVersion version) {
+    for (std::size_t node = 0; node < 2; ++node) {
+      bench[node].engine->deliver(PeerConnected{MemberId(3), Incarnation(102)});
+      bench[node].engine->deliver(PeerSaid{MemberId(3), MemberNews{version, false, "", false, {}, "", true, false}});
+    }
+    bench.run(seconds(1));
+  };
+  const std::size_t leader = bench.elect();
+  third_knows(first);
+  third_knows(mvcc::machine_version_max);
+  for (int i = 0; i < 5; ++i) bench.write(leader, "put a 1");
+  bench[leader].engine->deliver(HistoryMeasured{Index(), {{Revision(3), 1, seconds(3600)}, {Revision(4), 1, seconds(3400)}}});
+  bench.run(bench[leader].config.compaction_interval);
+  const mvcc::Machine& machine = bench[leader].engine->machine();
+  CHECK(machine.meta().machine_version == mvcc::machine_version_max);
+  CHECK(machine.compacted() == (first == MachineVersion(6) ? Revision(3) : Revision()));
+}
+
+TEST_CASE("a history that fills over fifty thousand compaction intervals keeps close to its size") {
+  const auto adjust = [](Config& config) {
+    config.compaction_interval = config.tick;
+    config.history_bytes_max = 1'000'000;
+  };
+  Bench bench(1, adjust, 0, true);
+  bench.elect();
+  const mvcc::Machine& machine = bench[0].engine->machine();
+  for (int key = 0; key < 150; ++key) {
+    bench.write(0, "put k" + std::to_string(key) + " " + std::string(10'000, 'v'));
+    bench.run(500 * bench[0].config.tick);
+    REQUIRE(machine.revision().minus(machine.compacted()) <= 103);
+  }
+  CHECK(machine.revision().minus(machine.compacted()) >= 95);
 }
 
 TEST_CASE("history that looked old to a wrong clock at the start is kept for its full time") {
@@ -41,7 +94,7 @@ TEST_CASE("history that looked old to a wrong clock at the start is kept for its
   bench[0].clock_error = {};
   bench.run(bench[0].config.compaction_interval);
   CHECK(bench[0].engine->machine().compacted().is_zero());
-  bench.run(bench[0].config.history_retention);
+  bench.run(2 * bench[0].config.compaction_interval);
   CHECK(bench[0].engine->machine().compacted() >= Revision(3));
 }
 

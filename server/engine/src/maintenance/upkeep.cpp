@@ -165,13 +165,30 @@ void HistoryKeeper::on_measured(const HistoryMeasured& measured) {
   if (!newest_is_large_) newest_is_large_ = !older.empty();  // the spans do not show what a delete has replaced
 }
 
-/// The oldest samples are needed first, so a list that grows too long is thinned and not cut.
+std::optional<Duration> HistoryKeeper::retention() const {
+  if (const auto given = context_.given_retention()) return given;
+  if (context_.machine->meta().default_retention == mvcc::DefaultRetention::unlimited) return std::nullopt;
+  return std::chrono::hours(1);
+}
+
+/// A compaction can be late by the gap between two samples, and a history may grow for years before its first one. So a sample goes
+/// only if the gap that it leaves is a small part of the whole, both in time and in bytes. About half of them stay at most.
+void HistoryKeeper::thin_samples() {
+  constexpr std::uint32_t parts = samples_max / 8;
+  const Duration time_max = (samples_.back().at - samples_.front().at) / parts;
+  const std::uint64_t bytes_max = (samples_.back().bytes - samples_.front().bytes) / parts;
+  std::deque<Sample> kept{samples_.front()};
+  for (std::size_t i = 1; i + 1 < samples_.size(); ++i) {
+    const Sample& next = samples_[i + 1];
+    if (next.at - kept.back().at > time_max || next.bytes - kept.back().bytes > bytes_max) kept.push_back(samples_[i]);
+  }
+  kept.push_back(samples_.back());
+  samples_ = std::move(kept);
+}
+
 void HistoryKeeper::add_sample() {
   while (!samples_.empty() && samples_.front().revision <= context_.machine->compacted()) samples_.pop_front();
-  if (samples_.size() >= samples_max) {
-    for (std::size_t i = 0; i < samples_max / 2; ++i) samples_[i] = samples_[2 * i];
-    samples_.resize(samples_max / 2);
-  }
+  if (samples_.size() >= samples_max) thin_samples();
   samples_.push_back({context_.now, context_.machine->revision(), bytes_});
 }
 
@@ -187,11 +204,12 @@ void HistoryKeeper::on_applied(std::uint64_t history_bytes) {
 }
 
 std::optional<Revision> HistoryKeeper::wanted() const {
+  const Duration age_max = retention().value_or(Duration::max());
   std::optional<Revision> to;
   for (const Sample& sample : samples_) {
     // A member that started with its clock ahead takes all of its history for old.
     const Instant at = context_.health.clocks().was_wrong() ? std::max(sample.at, measured_at_) : sample.at;
-    const bool old = context_.now - at >= context_.history_retention();
+    const bool old = context_.now - at >= age_max;
     const bool much = bytes_ - sample.bytes >= context_.history_bytes_max();
     if (!old && !much) break;
     to = sample.revision;
@@ -204,8 +222,7 @@ std::optional<Revision> HistoryKeeper::wanted() const {
 void HistoryKeeper::propose_if_due() {
   if (context_.now < next_) return;
   next_ = context_.now + context_.config.compaction_interval;
-  const Duration spacing = context_.history_retention() / static_cast<std::int64_t>(samples_max / 2);
-  if (samples_.empty() || context_.now - samples_.back().at >= spacing) add_sample();
+  add_sample();
   if (!context_.core.is_leader() || proposed_) return;
   const auto to = wanted();
   if (!to) return;
@@ -220,7 +237,7 @@ void HistoryKeeper::warn_if_short(Revision oldest) {
   const auto sample = std::ranges::find(samples_, oldest, &Sample::revision);
   if (sample == samples_.end() || context_.now < next_warning_) return;
   const Duration kept = context_.now - sample->at;
-  if (kept >= std::min(hour, context_.history_retention())) return;
+  if (kept >= std::min(hour, retention().value_or(hour))) return;
   next_warning_ = context_.now + hour;
   context_.log.warning("the history is limited by its size", {{"kept_seconds", static_cast<std::uint64_t>(std::max(kept, Duration()) / seconds(1))},
                                                               {"history_bytes", context_.history_bytes_max()}});

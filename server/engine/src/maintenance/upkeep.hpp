@@ -74,7 +74,10 @@ class HistoryKeeper {
     std::uint64_t bytes = 0;  ///< of all events up to then
   };
   [[nodiscard]] std::optional<Revision> wanted() const;
+  /// Nothing: only its size limits the history.
+  [[nodiscard]] std::optional<Duration> retention() const;
   void add_sample();
+  void thin_samples();
   void warn_if_short(Revision oldest);
 
   Context& context_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "conclave/base/result.hpp"
@@ -77,7 +78,7 @@ struct Config {
   std::uint64_t log_keep_entries = 10'000;   ///< kept for slow followers beyond the checkpoint
   std::uint64_t log_keep_bytes = 128 << 20;  ///< but no more than this: a start reads them
 
-  Duration history_retention = std::chrono::hours(1);
+  std::optional<Duration> history_retention;  ///< nothing: the cluster's mvcc::DefaultRetention
   std::uint64_t history_bytes_max = 2ULL << 30;
   Duration compaction_interval = seconds(60);
 

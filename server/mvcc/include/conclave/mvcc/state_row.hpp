@@ -61,6 +61,12 @@ struct HistoryErase {
   Revision below;
 };
 
+/// How long a cluster keeps its history if the operator gives no retention. It is fixed when the store begins, so that neither an
+/// upgrade nor a restore keeps deleted values for longer. The numbers are in the state hash.
+enum class DefaultRetention : std::uint8_t { one_hour = 0, unlimited = 1 };
+/// A store that begins under this version or a later one has DefaultRetention::unlimited.
+inline constexpr MachineVersion unlimited_retention_since{7};
+
 /// The single row of scalars.
 struct MetaRow {
   Index applied;
@@ -69,6 +75,7 @@ struct MetaRow {
   Revision revision;
   Revision compacted;  ///< the oldest readable revision; zero: all
   MachineVersion machine_version{1};
+  DefaultRetention default_retention = DefaultRetention::one_hour;
   bool operator==(const MetaRow&) const = default;
 };
 

@@ -93,7 +93,7 @@ struct Options {
   Duration watch_progress_interval = seconds(10);
   std::uint64_t max_concurrent_streams = 2'000;  ///< of one HTTP/2 connection
   std::uint64_t http_threads = 0;                ///< zero: by the number of processors
-  Duration history_retention = std::chrono::hours(1);
+  Duration history_retention{};  ///< zero: the cluster's default
   Duration scrub_interval = std::chrono::days(1);  ///< zero: only on request, and after damage
   std::uint64_t history_bytes = 0;  ///< zero: by the size of the volume
   std::uint64_t preallocate_bytes = 0;  ///< likewise
