@@ -69,7 +69,7 @@ class Deployment(Group[Machine], abc.ABC):
         machine = Machine(self, self.programs, self._tools, self.site.memory == "256")
         if self.site.start == "kubeadm":
             machine.options["as-etcd"] = ""
-        elif self.site.history == "short":  # the default hour, and the progress notifications with it, scaled down to a run
+        elif self.site.history == "short":  # an operator's retention, and the progress notifications with it, scaled down to a run
             machine.options |= {"history-retention": f"{SHORT_HISTORY_SECONDS}s", "watch-progress-notify-interval": "1s"}
         return machine
 
