@@ -32,25 +32,25 @@ bool Chain::pop_oldest() {
 }
 
 void HistoryWindow::push(EventBatchPtr batch) {
-  CONCLAVE_ASSERT(batches_.empty() || batch->revision == batches_.back()->revision.next());
+  CONCLAVE_ASSERT(batches().empty() || batch->revision == batches().back()->revision.next());
   sizes_.push_back(batch->size());
   bytes_ += sizes_.back();
   const auto resizes = [](const Event& event) { return event.kind == EventKind::erase || !event.prev; };
   if (std::ranges::any_of(batch->events, resizes)) resizing_.push_back(batch->revision);
-  batches_.push_back(std::move(batch));
+  queue_.push(std::move(batch));
 }
 
 void HistoryWindow::index_after(Revision at) const {
-  if (batches_.empty()) return;
-  const Revision from = std::max(at.next(), batches_.front()->revision);
-  const Revision to = batches_.back()->revision.next();
+  if (batches().empty()) return;
+  const Revision from = std::max(at.next(), batches().front()->revision);
+  const Revision to = batches().back()->revision.next();
   // Going on where the index ends is right only if it reaches back far enough, and worth it only if it is not far behind.
   const bool far_behind = from > indexed_to_ && from.minus(indexed_to_) > indexed_to_.minus(indexed_from_);
-  if (from < indexed_from_ || far_behind || indexed_to_ < batches_.front()->revision) {
+  if (from < indexed_from_ || far_behind || indexed_to_ < batches().front()->revision) {
     chains_.clear();
     indexed_from_ = indexed_to_ = from;
   }
-  for (; indexed_to_ < to; indexed_to_ = indexed_to_.next()) index(*batches_[place_of(indexed_to_)]);
+  for (; indexed_to_ < to; indexed_to_ = indexed_to_.next()) index(*batches()[place_of(indexed_to_)]);
 }
 
 void HistoryWindow::index(const EventBatch& batch) const {
@@ -68,8 +68,7 @@ void HistoryWindow::index(const EventBatch& batch) const {
 }
 
 void HistoryWindow::pop_oldest() {
-  const EventBatchPtr batch = std::move(batches_.front());
-  batches_.pop_front();
+  const EventBatchPtr batch = queue_.pop_oldest();
   bytes_ -= sizes_.front();
   sizes_.pop_front();
   if (!resizing_.empty() && resizing_.front() == batch->revision) resizing_.pop_front();
@@ -92,10 +91,10 @@ void HistoryWindow::shrink_to(std::size_t bytes_max) {
 /// What goes was made long ago and is in no cache. So the processor is told of what goes next, step by step, to wait for all at
 /// once.
 void HistoryWindow::expect_end() const {
-  if (batches_.size() <= 3 * steps_ahead) return;
-  __builtin_prefetch(batches_[3 * steps_ahead].get(), 1);
-  __builtin_prefetch(batches_[2 * steps_ahead]->events.data());
-  const auto& events = batches_[steps_ahead]->events;
+  if (batches().size() <= 3 * steps_ahead) return;
+  __builtin_prefetch(batches()[3 * steps_ahead].get(), 1);
+  __builtin_prefetch(batches()[2 * steps_ahead]->events.data());
+  const auto& events = batches()[steps_ahead]->events;
   for (std::size_t i = 0; i < std::min(events.size(), events_ahead); ++i) {
     __builtin_prefetch(events[i].kv.get(), 1);
     __builtin_prefetch(events[i].prev.get(), 1);
@@ -103,24 +102,24 @@ void HistoryWindow::expect_end() const {
 }
 
 void HistoryWindow::drop_below(Revision revision) {
-  while (!batches_.empty() && batches_.front()->revision < revision) pop_oldest();
+  while (!batches().empty() && batches().front()->revision < revision) pop_oldest();
 }
 
 std::optional<Revision> HistoryWindow::oldest() const {
-  if (batches_.empty()) return std::nullopt;
-  return batches_.front()->revision;
+  if (batches().empty()) return std::nullopt;
+  return batches().front()->revision;
 }
 
 std::size_t HistoryWindow::place_of(Revision revision) const {
-  if (batches_.empty() || revision > batches_.back()->revision) return batches_.size();
-  CONCLAVE_ASSERT(revision >= batches_.front()->revision);
-  return revision.minus(batches_.front()->revision);
+  if (batches().empty() || revision > batches().back()->revision) return batches().size();
+  CONCLAVE_ASSERT(revision >= batches().front()->revision);
+  return revision.minus(batches().front()->revision);
 }
 
 std::vector<EventBatchPtr> HistoryWindow::from(Revision from, std::size_t count_max) const {
   const std::size_t begin = place_of(from);
-  const std::size_t count = std::min(count_max, batches_.size() - begin);
-  const auto first = batches_.begin() + static_cast<std::ptrdiff_t>(begin);
+  const std::size_t count = std::min(count_max, batches().size() - begin);
+  const auto first = batches().begin() + static_cast<std::ptrdiff_t>(begin);
   return {first, first + static_cast<std::ptrdiff_t>(count)};
 }
 
@@ -132,7 +131,7 @@ const Chain* HistoryWindow::chain(ByteView key) const {
 std::int64_t HistoryWindow::growth_since(Revision at, const KeySelector& keys) const {
   std::int64_t growth = 0;
   for (auto revision = std::ranges::upper_bound(resizing_, at); revision != resizing_.end(); ++revision) {
-    for (const Event& event : batches_[place_of(*revision)]->events) {
+    for (const Event& event : batches()[place_of(*revision)]->events) {
       if (!selects(keys, event.kv->key())) continue;
       if (event.kind == EventKind::erase) --growth;
       if (event.kind == EventKind::put && !event.prev) ++growth;
@@ -144,9 +143,9 @@ std::int64_t HistoryWindow::growth_since(Revision at, const KeySelector& keys) c
 void HistoryWindow::check_invariants() const {
   std::size_t bytes = 0;
   std::size_t events = 0;
-  for (std::size_t i = 0; i < batches_.size(); ++i) {
-    const EventBatchPtr& batch = batches_[i];
-    CONCLAVE_ASSERT(batch->revision == batches_.front()->revision.plus(i));
+  for (std::size_t i = 0; i < batches().size(); ++i) {
+    const EventBatchPtr& batch = batches()[i];
+    CONCLAVE_ASSERT(batch->revision == batches().front()->revision.plus(i));
     CONCLAVE_ASSERT(batch->size() == sizes_[i]);
     bytes += batch->size();
     if (is_indexed(batch->revision)) events += batch->events.size();

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/container/btree_set.h"
+#include "conclave/mvcc/batch_queue.hpp"
 #include "conclave/mvcc/command.hpp"
 #include "conclave/mvcc/key_value.hpp"
 
@@ -58,10 +59,11 @@ class HistoryWindow {
   /// Forgets the batches below `revision`.
   void drop_below(Revision revision);
 
-  [[nodiscard]] bool empty() const { return batches_.empty(); }
+  [[nodiscard]] bool empty() const { return batches().empty(); }
   [[nodiscard]] std::optional<Revision> oldest() const;
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
-  [[nodiscard]] const std::deque<EventBatchPtr>& batches() const { return batches_; }
+  [[nodiscard]] const std::deque<EventBatchPtr>& batches() const { return queue_.batches(); }
+  [[nodiscard]] const BatchQueue& queue() const { return queue_; }
   /// The batches from `from` on, which must not be below the oldest; at most `count_max`.
   [[nodiscard]] std::vector<EventBatchPtr> from(Revision from, std::size_t count_max) const;
 
@@ -83,7 +85,7 @@ class HistoryWindow {
   [[nodiscard]] bool is_indexed(Revision revision) const { return revision >= indexed_from_ && revision < indexed_to_; }
   [[nodiscard]] std::size_t place_of(Revision revision) const;
 
-  std::deque<EventBatchPtr> batches_;  // consecutive revisions
+  BatchQueue queue_;                   // consecutive revisions
   std::deque<std::size_t> sizes_;      // of them: a batch that goes is not looked at again
   std::deque<Revision> resizing_;      // those that create or delete a key
   std::size_t bytes_ = 0;

@@ -126,6 +126,8 @@ std::vector<EventBatchPtr> Machine::events_from(Revision from, std::size_t count
   return parts_->state.window.from(from, count_max);
 }
 
+const BatchQueue& Machine::window() const { return parts_->state.window.queue(); }
+
 const MetaRow& Machine::meta() const { return parts_->state.meta; }
 std::uint64_t Machine::key_count() const { return parts_->state.kv.keys().size(); }
 std::uint64_t Machine::data_bytes() const { return parts_->state.kv.data_bytes(); }

@@ -16,6 +16,8 @@
 
 namespace conclave::mvcc {
 
+class BatchQueue;
+
 /// The newest rules this code knows. Batches above it must not be applied (the member stops).
 inline constexpr MachineVersion machine_version_max{7};
 /// From here on apply keeps the quota that comes with a batch.
@@ -109,6 +111,8 @@ class Machine {
   [[nodiscard]] Revision window_start() const;
   /// Event batches in [from, ...), from must be >= window_start(); at most `count_max`.
   [[nodiscard]] std::vector<EventBatchPtr> events_from(Revision from, std::size_t count_max) const;
+  /// The batches from window_start() on, for a watch to search.
+  [[nodiscard]] const BatchQueue& window() const;
 
   // --- Observers -----------------------------------------------------------------------------------------------------------------
   [[nodiscard]] const MetaRow& meta() const;
