@@ -17,10 +17,17 @@
 
 namespace conclave::storage {
 
+/// The work of reads.
+struct HistoryCost {
+  std::size_t events = 0;       ///< in the rows that were read, wanted or not
+  std::size_t comparisons = 0;  ///< to find those rows
+};
+
 /// Old revisions: from the rows in the table, then from what was handed over and is not there yet. Only the state thread uses
-/// this.
+/// this. The work depends on the changes of the wanted keys, hardly on those of others, and is added to `cost`.
 [[nodiscard]] Result<engine::HistoryRead> read_history(StateWriter& writer, std::uint64_t token, const mvcc::WatchSpec& wanted,
-                                                       Revision from, Revision to, const engine::HistoryLimits& limits);
+                                                       Revision from, Revision to, const engine::HistoryLimits& limits,
+                                                       HistoryCost* cost = nullptr);
 
 /// The newest history rows up to a number of bytes, for the machine's window.
 class HistoryTail {

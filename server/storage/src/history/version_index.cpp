@@ -5,6 +5,7 @@
 #include <span>
 #include <utility>
 
+#include "conclave/base/assert.hpp"
 #include "conclave/base/crc32c.hpp"
 #include "conclave/base/little_endian.hpp"
 #include "conclave/codec/row_codec.hpp"
@@ -214,17 +215,58 @@ Result<void> VersionIndex::scan(WtSession& session, const mvcc::KeyRange& keys, 
   if (open_offsets_.size() > unsorted_changes_max && overlaps(open_)) {
     if (auto sealed = seal(session); !sealed) return sealed;
   }
-  for (const Segment& segment : sealed_) {
-    if (!overlaps(segment)) continue;
-    if (auto scanned = scan_blocks(blocks_prefix(segment.number) + resized, keys, visit); !scanned) return scanned;
+  for (auto segment = std::ranges::upper_bound(sealed_, at, {}, &Segment::last); segment != sealed_.end() && overlaps(*segment);
+       ++segment) {
+    if (auto scanned = scan_blocks(blocks_prefix(segment->number) + resized, keys, visit); !scanned) return scanned;
     if (which == Keys::created_or_deleted) continue;
-    if (auto scanned = scan_blocks(blocks_prefix(segment.number) + updated, keys, visit); !scanned) return scanned;
+    if (auto scanned = scan_blocks(blocks_prefix(segment->number) + updated, keys, visit); !scanned) return scanned;
   }
   if (!overlaps(open_)) return {};
-  for (const std::uint32_t offset : open_offsets_) {
-    if (keys.contains(key_at(offset))) visit(key_at(offset), Changes(change_at(offset)));
+  const auto revision_at = [this](std::uint32_t offset) {
+    return Revision(get_little_endian<std::uint64_t>(change_at(offset), 0));
+  };
+  for (auto offset = std::ranges::upper_bound(open_offsets_, at, {}, revision_at);
+       offset != open_offsets_.end() && !keys.is_past(keys.begin); ++offset) {
+    if (keys.contains(key_at(*offset))) visit(key_at(*offset), Changes(change_at(*offset)));
   }
   return {};
+}
+
+Revision VersionIndex::newest() const {
+  if (!open_offsets_.empty()) return open_.last;
+  return sealed_.empty() ? Revision() : sealed_.back().last;
+}
+
+Result<VersionIndex::Found> VersionIndex::find(WtSession& session, const mvcc::WatchSpec& wanted, const Search& search) {
+  CONCLAVE_ASSERT(search.from <= search.to);
+  CONCLAVE_ASSERT(search.to <= newest());
+  const auto segment = std::ranges::lower_bound(sealed_, search.from, {}, &Segment::last);
+  Found found{segment == sealed_.end() ? search.to : std::min(search.to, segment->last), std::nullopt};
+  mvcc::KeyRange keys = mvcc::KeyRange::of({wanted.kind, wanted.begin, wanted.end});
+  const Revision at = search.from.prev();
+  Revision until = found.until;
+  std::vector<Revision> revisions;
+  const auto visit = [&](ByteView, const Changes& changes) {
+    const std::size_t first = changes.first_after(at);
+    const std::size_t end = changes.first_after(found.until);
+    found.entries += std::max<std::size_t>(end - first, 1);
+    if (found.entries > search.entries_max) {
+      keys.end = keys.begin;  // ends the scan
+      until = at;
+      return;
+    }
+    for (std::size_t i = first; i < end; ++i) {
+      if (const Change change = changes[i]; !(change.growth < 0 ? wanted.no_delete : wanted.no_put))
+        revisions.push_back(change.revision);
+    }
+  };
+  if (auto scanned = scan(session, keys, at, until, wanted.no_put ? Keys::created_or_deleted : Keys::all, visit); !scanned)
+    return fail(scanned.error());
+  if (found.entries > search.entries_max) return Found{found.until, std::nullopt, search.entries_max};
+  std::ranges::sort(revisions);
+  revisions.erase(std::unique(revisions.begin(), revisions.end()), revisions.end());
+  found.revisions = std::move(revisions);
+  return found;
 }
 
 }  // namespace conclave::storage

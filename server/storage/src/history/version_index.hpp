@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "conclave/mvcc/overlay.hpp"
+#include "conclave/mvcc/watch_index.hpp"
 #include "history_files.hpp"
 #include "wt_handle.hpp"
 
@@ -39,11 +40,23 @@ class VersionIndex {
   };
   using Visit = std::function<void(ByteView key, const Changes& changes)>;
   enum class Keys : std::uint8_t { all, created_or_deleted };
+  struct Search {
+    Revision from;
+    Revision to;
+    std::size_t entries_max = 0;  ///< of the watch's keys and their changes
+  };
+  struct Found {
+    Revision until;                                  ///< the last revision that the search is about
+    std::optional<std::vector<Revision>> revisions;  ///< ascending; nothing: the search gave up at `entries_max`
+    std::size_t entries = 0;                         ///< that it looked at
+  };
 
   [[nodiscard]] static Result<VersionIndex> open(WtSession& session, const std::string& uri);
 
   /// The key of the newest history row that was added; empty if none was.
   [[nodiscard]] const std::string& last_row() const { return open_.last_row; }
+  /// The revision of the newest change; zero if there is none.
+  [[nodiscard]] Revision newest() const;
   /// Indexes the next history row, which lies at `place`.
   [[nodiscard]] Result<void> add(WtSession& session, ByteView row_key, ByteView row, const HistoryPlace& place);
   /// Writes the segment in memory to the table, if it covers at least so many bytes of history. What is not written is indexed
@@ -58,6 +71,8 @@ class VersionIndex {
   /// first. `visit` may lower the end of `keys`, and `until`.
   [[nodiscard]] Result<void> scan(WtSession& session, const mvcc::KeyRange& keys, Revision at, const Revision& until, Keys which,
                                   const Visit& visit);
+  /// The revisions in [from, to] that have an event for the watch, up to the end of the segment in which `from` lies.
+  [[nodiscard]] Result<Found> find(WtSession& session, const mvcc::WatchSpec& wanted, const Search& search);
 
  private:
   struct Segment {

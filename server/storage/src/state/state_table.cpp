@@ -295,6 +295,11 @@ Result<bool> StateTable::index_some(std::size_t bytes) {
   return index_is_behind_;
 }
 
+Revision StateTable::indexed() const {
+  const Revision newest = index_.newest();
+  return index_is_behind_ && !newest.is_zero() ? newest.prev() : newest;  // further parts of it may follow
+}
+
 Result<void> StateTable::scan_changes(const mvcc::KeyRange& keys, Revision at, const Revision& until, VersionIndex::Keys which,
                                       const VersionIndex::Visit& visit) {
   while (index_is_behind_) {

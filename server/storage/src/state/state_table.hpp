@@ -82,6 +82,12 @@ class StateTable {
   /// VersionIndex::scan() over all history in the table.
   [[nodiscard]] Result<void> scan_changes(const mvcc::KeyRange& keys, Revision at, const Revision& until, VersionIndex::Keys which,
                                           const VersionIndex::Visit& visit);
+  /// The index of versions has all changes in the table up to this revision.
+  [[nodiscard]] Revision indexed() const;
+  /// VersionIndex::find(), with `to` at most indexed().
+  [[nodiscard]] Result<VersionIndex::Found> find_revisions(const mvcc::WatchSpec& wanted, const VersionIndex::Search& search) {
+    return index_.find(session_, wanted, search);
+  }
   [[nodiscard]] Result<void> read_history_bytes(std::span<const HistoryPlace> places, const HistoryFiles::Take& take) {
     return history_.read_all(places, HistoryFiles::Reading::cached, take);
   }

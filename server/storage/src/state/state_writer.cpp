@@ -101,6 +101,7 @@ void StateWriter::keep_history(mvcc::HistoryRow row) {
     begin = false;
     recent_sizes_.back() += bytes;
     recent_.back().last = batch->revision;
+    recent_batches_.push(batch);
     recent_.back().batches.push_back(std::move(batch));
   }
 }
@@ -113,6 +114,7 @@ void StateWriter::keep_parts(const mvcc::EventBatch& batch) {
     for (; next != batch.events.end() && bytes < part_bytes; ++next) bytes += size_of(*next);
     mvcc::EventBatch some{batch.revision, {first, next}, batch.user};
     recent_.push_back({batch.revision, {std::make_shared<const mvcc::EventBatch>(std::move(some))}, part});
+    recent_batches_.push(recent_.back().batches.front());
     recent_sizes_.push_back(bytes);
     if (part < parts_in_backlog) *backlog_bytes_ += bytes;
   }
@@ -186,6 +188,7 @@ void StateWriter::drop_oldest_history() {
   history_bytes_ -= recent_sizes_.front();
   --merged_history_;
   recent_sizes_.pop_front();
+  for (std::size_t count = recent_.front().batches.size(); count > 0; --count) recent_batches_.pop_oldest();
   recent_.pop_front();
 }
 
@@ -293,6 +296,7 @@ void StateWriter::switch_to(StateTable table, const mvcc::MetaRow& on_disk) {
   rows_due_ = false;
   erase_below_.clear();
   recent_.clear();
+  recent_batches_ = {};
   recent_sizes_.clear();
   merged_history_ = 0;
   history_bytes_ = 0;

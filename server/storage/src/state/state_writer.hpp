@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 
+#include "conclave/mvcc/batch_queue.hpp"
 #include "conclave/mvcc/state_row.hpp"
 #include "pending_rows.hpp"
 #include "state_table.hpp"
@@ -58,6 +59,8 @@ class StateWriter {
   [[nodiscard]] const mvcc::MetaRow& handed() const { return handed_; }
   /// History that was handed over and may not be in the table yet, ascending.
   [[nodiscard]] const std::deque<mvcc::HistoryRow>& recent_history() const { return recent_; }
+  /// The batches of recent_history().
+  [[nodiscard]] const mvcc::BatchQueue& recent_batches() const { return recent_batches_; }
   /// What recent_history() takes, with a large revision counted in part: slowing down would not make that one smaller. Any thread.
   [[nodiscard]] std::size_t backlog_bytes() const { return backlog_bytes_->load(std::memory_order_relaxed); }
   [[nodiscard]] StateTable& table() { return table_; }
@@ -103,6 +106,7 @@ class StateWriter {
   std::string erase_below_;               // history below this key goes once all that is merged is written; empty: none
   std::deque<mvcc::HistoryRow> recent_;   // those of an entry in pieces, where one would be too much
   std::deque<std::size_t> recent_sizes_;
+  mvcc::BatchQueue recent_batches_;
   std::size_t merged_history_ = 0;  // so many of recent_, from the front, are merged and may be written
   std::size_t history_bytes_ = 0;   // and take so much
   std::unique_ptr<std::atomic<std::size_t>> backlog_bytes_ = std::make_unique<std::atomic<std::size_t>>(0);
