@@ -106,7 +106,7 @@ TEST_CASE("what fell out of the window in memory comes from history on disk") {
   bench.settle();
   REQUIRE(bench[0].state.history_reads.size() == 1);
   CHECK(bench[0].state.history_reads[0].from == Revision(1));
-  CHECK(bench[0].state.history_reads[0].to == window.prev());
+  CHECK(bench[0].state.history_reads[0].to >= window.prev());
   HistoryRead read{bench[0].state.history_reads[0].token, Revision(1), {}, false};
   for (Revision revision(1); revision < window; revision = revision.next()) {
     const auto kv = mvcc::make_key_value("a", "x", mvcc::KeyValue::Versions{Revision(1), revision, revision.value(), {}});
@@ -136,6 +136,44 @@ TEST_CASE("what leaves the window while a watch reads history is not passed over
   CHECK(bench[0].clients.pushed.empty());
   REQUIRE(bench[0].state.history_reads.size() == 2);
   CHECK(bench[0].state.history_reads[1].from == Revision(2));
+}
+
+TEST_CASE("a watch gets from the disk into the window although writes move the window") {
+  Bench bench(1, [](Config& config) { config.machine.history_window_bytes = 8000; });
+  bench.elect();
+  for (int i = 0; i < 200; ++i) bench.write(0, "put b x");
+  bench.settle();
+  bench.ask(0, prefix_watch(1, "a", Revision(1)));
+  REQUIRE(bench[0].state.history_reads.size() == 1);
+  for (const char* write : {"put b x", "put b x", "put a x"}) bench.write(0, write);
+  bench.settle();
+  bench[0].engine->deliver(HistoryRead{bench[0].state.history_reads[0].token, Revision(1), {}, false});
+  bench.settle();
+  CHECK(bench[0].state.history_reads.size() == 1);
+  CHECK(bench[0].clients.pushed == std::vector<std::string>{"1@203 +a"});
+}
+
+TEST_CASE("quiet watches cross the window in few passes, and become live while others write") {
+  constexpr std::uint64_t watches = 2000;
+  Bench bench(1);
+  bench.elect();
+  for (int i = 1; i <= 40'000; ++i) {
+    bench.write(0, i == 20'000 ? "put a7/k x" : "put b" + std::to_string(i) + " x");
+    if (i % 1000 == 0) bench.settle();
+  }
+  REQUIRE(bench[0].engine->machine().revision() == Revision(40'000));
+  for (std::uint64_t id = 1; id <= watches; ++id) {
+    WatchCreate create = prefix_watch(id, "a" + std::to_string(id) + "/", Revision(1));
+    create.bookmark_when_caught_up = true;
+    bench[0].engine->deliver(ClientAsked{Bench::connection, RequestId(100'000 + id), create});
+  }
+  // A look at each batch for each watch would take 80,000 passes.
+  for (int round = 0; round < 150 && bench[0].clients.bookmarks.size() < watches; ++round) {
+    bench.write(0, "put b x");
+    bench.settle();
+  }
+  CHECK(bench[0].clients.bookmarks.size() == watches);
+  CHECK(bench[0].clients.pushed == std::vector<std::string>{"7@20000 +a7/k"});
 }
 
 TEST_CASE("a cancelled watch gets nothing more") {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "conclave/base/rare_branch.hpp"
+#include "conclave/mvcc/batch_queue.hpp"
 #include "mutants.hpp"
 
 namespace conclave::engine {
@@ -298,13 +299,17 @@ bool WatchFeed::catch_up_one(const Key& key, Connection& connection, Watch& watc
     history_wanted_.push_back(key);
     return false;
   }
-  const auto batches = machine.events_from(watch.next, std::min<std::size_t>(budget + 1, 64));
-  budget -= std::min(budget, batches.size());
-  for (const auto& batch : batches) {
+  constexpr std::size_t comparisons_per_step = 32;
+  const auto found = machine.window().find(index_->spec(watch.group), watch.next, std::min<std::size_t>(budget + 1, 64));
+  budget -= std::min(budget, found.batches.size() + found.comparisons / comparisons_per_step);
+  for (const auto& batch : found.batches) {
     if (!deliver_past(key, connection, watch, batch)) return true;
   }
-  if (batches.empty()) watch.next = machine.revision().next();
-  return true;
+  watch.next = found.next;
+  if (watch.next <= machine.revision()) return true;
+  // At its next turn it might be behind again, and so for as long as somebody writes.
+  make_live(key, watch);
+  return false;
 }
 
 /// False if the connection has enough queued for now, or the revision is not complete yet.

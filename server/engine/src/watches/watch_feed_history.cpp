@@ -47,7 +47,9 @@ void WatchFeed::ask_for_history() {
     const std::size_t queue_share = std::max(connection.queue.window() / shares, step_bytes_min);
     const std::size_t bytes = std::min({context_.config.history_read_bytes, step_bytes(), queue_share});
     const std::size_t frame_bytes = context_.config.event_frame_bytes;
-    const Revision to = std::max(watch->next, context_.machine->window_start().prev());
+    // Each write moves the window in memory, so a watch that read only up to its start would have to read again and again.
+    const Revision before_window = context_.machine->window_start().prev();
+    const Revision to = std::max(watch->next, before_window.plus(context_.machine->revision().minus(before_window) / 2));
     history_reads_[next_token_] = {key, to, watch->group, watch->position};
     context_.ports.state.read_history(
         next_token_++, index_->spec(watch->group), watch->next, to,
