@@ -58,3 +58,15 @@ TEST_CASE("a damaged note is left out and the rest is read") {
   const auto again = RevisionTimes::open(scratch.path());
   CHECK(noted(*again, Revision(4)) == std::vector<engine::RevisionTime>{{4000, Revision(4)}});
 }
+
+TEST_CASE("after a week of writes each second, no time is off by more than a thousandth of its age") {
+  const test::ScratchDir scratch;
+  auto times = RevisionTimes::open(scratch.path());
+  REQUIRE(times.has_value());
+  constexpr std::int64_t week = 7 * 86'400;
+  bool noted_all = true;
+  for (std::int64_t i = 1; i <= week; ++i) noted_all &= times->note(i * 1000, Revision(static_cast<std::uint64_t>(i)), {}).has_value();
+  REQUIRE(noted_all);
+  for (std::int64_t i = 2; i <= week; i += 997)
+    REQUIRE(times->reached_by(Revision(static_cast<std::uint64_t>(i))).value() - i * 1000 <= week - i);
+}

@@ -1,7 +1,9 @@
 #include "revision_times.hpp"
 
 #include <algorithm>
+#include <cmath>
 #include <utility>
+#include <vector>
 
 #include "conclave/base/crc32c.hpp"
 #include "conclave/base/little_endian.hpp"
@@ -11,7 +13,7 @@ namespace conclave::storage {
 namespace {
 
 constexpr std::size_t note_bytes = 20;      // time, revision, checksum of both
-constexpr std::size_t notes_max = 100'000;  // a day and more of notes each second; then every other one of the older half goes
+constexpr std::size_t notes_max = 100'000;  // a day and more of notes each second; then the older half is thinned
 constexpr std::size_t notes_in_answer = 20'000;
 
 std::string encode_note(const engine::RevisionTime& note) {
@@ -76,9 +78,20 @@ Result<void> RevisionTimes::rewrite() {
 void RevisionTimes::forget_before(Revision oldest) {
   while (notes_.size() > 1 && notes_[1].revision <= oldest) notes_.pop_front();
   if (notes_.size() < notes_max) return;
+  // A history may last for years. Its older half loses the notes that matter least, so that the error of a time stays a small part
+  // of its age.
+  std::vector<std::pair<double, std::size_t>> gaps;
+  for (std::size_t i = 1; i < notes_.size() / 2; i += 2) {
+    const double age = std::abs(static_cast<double>(notes_.back().millis - notes_[i].millis)) + 1;
+    gaps.emplace_back(std::abs(static_cast<double>(notes_[i + 1].millis - notes_[i - 1].millis)) / age, i);
+  }
+  std::ranges::sort(gaps);
+  gaps.resize(gaps.size() / 2);
+  std::vector<bool> goes(notes_.size());
+  for (const auto& [gap, i] : gaps) goes[i] = true;
   std::deque<engine::RevisionTime> kept;
   for (std::size_t i = 0; i < notes_.size(); ++i)
-    if (i % 2 == 0 || i >= notes_.size() / 2) kept.push_back(notes_[i]);
+    if (!goes[i]) kept.push_back(notes_[i]);
   notes_ = std::move(kept);
 }
 
