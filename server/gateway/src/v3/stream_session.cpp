@@ -16,6 +16,25 @@ void StreamSessions::clear() {
   for (const auto& session : std::exchange(open_, {})) session->stop_task();
 }
 
+void StreamSessions::queue_for_turn(std::weak_ptr<StreamSession> session) {
+  if (turns_.empty()) post_([this] { give_turns(); });
+  turns_.push_back(std::move(session));
+}
+
+/// A few at a time, because each costs a system call: writers need not wait for a whole fan-out, and their events share its messages.
+void StreamSessions::give_turns() {
+  constexpr int turns_at_once = 16;
+  for (int turn = 0; turn < turns_at_once && !turns_.empty(); ++turn) {
+    if (const auto session = turns_.front().lock()) session->take_turn();
+    turns_.pop_front();
+  }
+  if (!turns_.empty()) post_([this] { give_turns(); });
+}
+
+void StreamSession::take_turn() {
+  if (!closing_) task_->written(0);
+}
+
 void StreamSessions::on_leader_lost() {
   for (const auto& session : open_) session->on_leader_lost();
 }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <memory>
 #include <set>
@@ -22,9 +23,13 @@ class StreamSessions {
   /// Ends those that were opened with `hasleader`.
   void on_leader_lost();
   void clear();
+  void queue_for_turn(std::weak_ptr<StreamSession> session);
 
  private:
+  void give_turns();
+
   std::function<void(std::function<void()>)> post_;
+  std::deque<std::weak_ptr<StreamSession>> turns_;  // not empty: give_turns() is posted or runs
   std::set<std::shared_ptr<StreamSession>> open_;
 };
 
@@ -35,6 +40,8 @@ class StreamSession : public MessageSink, public std::enable_shared_from_this<St
   explicit StreamSession(StreamSessions& sessions) : sessions_(sessions) {}
 
   void owe(std::size_t credit) final;
+  void await_turn() final { sessions_.queue_for_turn(weak_from_this()); }
+  void take_turn();
   void on_leader_lost();
   /// Not part of close(): a send may close the session, and its task goes on using the sink until it returns.
   void stop_task() { task_->stop(); }

@@ -25,6 +25,8 @@ class MessageSink {
   virtual void send_events(const etcdserverpb::WatchResponse& rest, std::vector<codec::EventList> frames) = 0;
   /// Records the flow-control credit of the messages sent so far. StreamTask::written() gets it back once they have been written.
   virtual void owe(std::size_t credit) = 0;
+  /// Calls StreamTask::written() without credit, when the streams that asked before have had their turn.
+  virtual void await_turn() = 0;
   /// Ends the stream successfully.
   virtual void finish() = 0;
   /// Ends the stream with an error.

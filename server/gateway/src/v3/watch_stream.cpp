@@ -1,7 +1,6 @@
 #include "watch_stream.hpp"
 
 #include <algorithm>
-#include <asio/post.hpp>
 #include <utility>
 
 #include "conclave/gateway_core/kv_request.hpp"
@@ -64,11 +63,7 @@ void WatchStream::owe(std::size_t credit) {
   const bool was_writing = std::exchange(is_writing_, true);
   if (backlog_.empty()) return out_.owe(credit);
   backlog_.add_credit(credit);
-  if (was_writing) return;
-  // Later, so that the events that have arrived together leave together.
-  asio::post(context_.link.io(), [weak = weak_from_this()] {
-    if (const auto self = weak.lock()) self->written(0);
-  });
+  if (!was_writing) out_.await_turn();
 }
 
 void WatchStream::send_backlog(std::size_t bytes, std::size_t messages) {

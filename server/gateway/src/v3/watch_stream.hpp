@@ -14,7 +14,7 @@ namespace conclave::gateway {
 
 /// One watch stream: its requests in, its messages out. Creations are answered in the order of their requests, by which clients
 /// tell whose they are.
-class WatchStream final : public StreamTask, public StreamSink, public std::enable_shared_from_this<WatchStream> {
+class WatchStream final : public StreamTask, public StreamSink {
  public:
   /// `context` and `out` outlive the stream.
   WatchStream(const CallContext& context, const StreamOpening& opening, MessageSink& out);
