@@ -20,6 +20,7 @@ constexpr std::size_t segment_bytes_max = 8 << 20;
 /// A read goes through all changes in memory, so it writes them first if they are more.
 constexpr std::size_t unsorted_changes_max = 4096;
 constexpr std::size_t index_block_bytes = 4096;
+constexpr std::size_t remembered_bytes_max = 256 << 10;
 
 /// Keys that a segment creates or deletes have blocks of their own, so that counting reads no others.
 constexpr char updated = 'u';
@@ -193,20 +194,66 @@ Result<void> VersionIndex::erase_below(WtSession& session, Revision revision) {
   return {};
 }
 
+void VersionIndex::make_room_to_remember(std::size_t bytes) {
+  constexpr std::size_t node_bytes = 128;
+  if (remembered_bytes_ > remembered_bytes_max) {
+    gaps_.clear();
+    given_up_.clear();
+    remembered_bytes_ = 0;
+  }
+  remembered_bytes_ += node_bytes + bytes;
+}
+
+bool VersionIndex::is_in_gap(const std::string& prefix, const mvcc::KeyRange& keys) const {
+  const auto after = gaps_.upper_bound(prefix + keys.begin);
+  if (after == gaps_.begin()) return false;
+  const auto& [begin, end] = *std::prev(after);
+  return begin.starts_with(prefix) && (!end || keys.is_past(*end));
+}
+
+Result<void> VersionIndex::remember_gap(const std::string& prefix, mvcc::KeyRange gap, bool follows_key) {
+  const std::string known = prefix + gap.begin;
+  std::string begin = follows_key ? known : prefix;
+  if (!follows_key) {
+    cursor_.set_key(known);
+    const auto there = cursor_.seek_back();
+    if (there && *there && cursor_.text_key().starts_with(prefix)) begin = std::string(cursor_.text_key()) + '\0';
+    cursor_.reset();
+    if (!there) return fail(there.error());
+  }
+  make_room_to_remember(begin.size() + (gap.end ? gap.end->size() : 0));
+  gaps_.emplace(std::move(begin), std::move(gap.end));
+  return {};
+}
+
 Result<void> VersionIndex::scan_blocks(const std::string& prefix, const mvcc::KeyRange& keys, const Visit& visit) {
-  return own_rows::scan(cursor_, prefix, keys.begin, [&](ByteView, ByteView block) -> Result<bool> {
+  if (keys.is_past(keys.begin) || is_in_gap(prefix, keys)) return {};
+  std::optional<mvcc::KeyRange> gap = mvcc::KeyRange{keys.begin, std::nullopt};
+  bool follows_key = false;
+  auto scanned = own_rows::scan(cursor_, prefix, keys.begin, [&](ByteView, ByteView block) -> Result<bool> {
     while (!block.empty()) {
       if (block.size() < 8) return bad_index();
       const std::size_t key_bytes = get_little_endian<std::uint32_t>(block, 0);
       const std::size_t bytes = get_little_endian<std::uint32_t>(block, 4);
       if (block.size() < 8 + key_bytes + bytes) return bad_index();
       const ByteView key = block.substr(8, key_bytes);
-      if (keys.is_past(key)) return false;
-      if (key >= keys.begin) visit(key, Changes(block.substr(8 + key_bytes, bytes)));
+      if (keys.is_past(key)) {
+        if (gap) gap->end = std::string(key);
+        return false;
+      }
+      if (key >= keys.begin) {
+        gap.reset();
+        visit(key, Changes(block.substr(8 + key_bytes, bytes)));
+      } else if (gap) {
+        gap->begin.assign(key).push_back('\0');
+        follows_key = true;
+      }
       block.remove_prefix(8 + key_bytes + bytes);
     }
     return true;
   });
+  if (!scanned || !gap) return scanned;
+  return remember_gap(prefix, std::move(*gap), follows_key);
 }
 
 Result<void> VersionIndex::scan(WtSession& session, const mvcc::KeyRange& keys, Revision at, const Revision& until, Keys which,
@@ -243,6 +290,10 @@ Result<VersionIndex::Found> VersionIndex::find(WtSession& session, const mvcc::W
   const auto segment = std::ranges::lower_bound(sealed_, search.from, {}, &Segment::last);
   Found found{segment == sealed_.end() ? search.to : std::min(search.to, segment->last), std::nullopt};
   mvcc::KeyRange keys = mvcc::KeyRange::of({wanted.kind, wanted.begin, wanted.end});
+  // Giving up is never wrong, so it does not matter that the earlier search began at another revision.
+  std::string name =
+      codec::sortable(segment == sealed_.end() ? open_.number : segment->number) + keys.begin + keys.end.value_or("");
+  if (const auto known = given_up_.find(name); known != given_up_.end() && search.entries_max <= known->second) return found;
   const Revision at = search.from.prev();
   Revision until = found.until;
   std::vector<Revision> revisions;
@@ -262,7 +313,11 @@ Result<VersionIndex::Found> VersionIndex::find(WtSession& session, const mvcc::W
   };
   if (auto scanned = scan(session, keys, at, until, wanted.no_put ? Keys::created_or_deleted : Keys::all, visit); !scanned)
     return fail(scanned.error());
-  if (found.entries > search.entries_max) return Found{found.until, std::nullopt, search.entries_max};
+  if (found.entries > search.entries_max) {
+    make_room_to_remember(name.size());
+    given_up_.try_emplace(std::move(name), search.entries_max);
+    return Found{found.until, std::nullopt, search.entries_max};
+  }
   std::ranges::sort(revisions);
   revisions.erase(std::unique(revisions.begin(), revisions.end()), revisions.end());
   found.revisions = std::move(revisions);

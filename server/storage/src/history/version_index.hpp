@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -86,6 +87,10 @@ class VersionIndex {
   [[nodiscard]] ByteView change_at(std::uint32_t offset) const;
   [[nodiscard]] std::vector<std::pair<std::string, std::string>> blocks_of_open();
   [[nodiscard]] Result<void> scan_blocks(const std::string& prefix, const mvcc::KeyRange& keys, const Visit& visit);
+  [[nodiscard]] bool is_in_gap(const std::string& prefix, const mvcc::KeyRange& keys) const;
+  /// The blocks have no key in `gap`. It is widened back to the key before it, unless it `follows_key` already.
+  [[nodiscard]] Result<void> remember_gap(const std::string& prefix, mvcc::KeyRange gap, bool follows_key);
+  void make_room_to_remember(std::size_t bytes);
 
   WtCursor cursor_;
   WtCursor range_end_;
@@ -94,6 +99,12 @@ class VersionIndex {
   std::string open_bytes_;  // for each change: u32 bytes of the key, the key, the change
   std::vector<std::uint32_t> open_offsets_;
   std::uint64_t open_history_bytes_ = 0;
+
+  // The block of a key that changes all the time takes megabytes, which the database may load again for each search that lands on
+  // or beside it. So searches without a result are remembered. A sealed segment never changes, and its number is not used again.
+  std::map<std::string, std::optional<std::string>> gaps_;  // the end of each, by the prefix of its blocks and its beginning
+  std::map<std::string, std::size_t> given_up_;             // the first `entries_max` that was too low, by segment and keys
+  std::size_t remembered_bytes_ = 0;
 };
 
 }  // namespace conclave::storage
