@@ -128,7 +128,7 @@ class Connection final : public AnyConnection, public Carrier, public std::enabl
   bool keep_alive_ = true;
   Framing framing_ = Framing::length;
   std::string body_;
-  net::ClientMemory::Claim body_memory_ = shared_->memory.buffer();
+  net::ClientMemory::Claim body_memory_ = shared_->memory.request();
   std::optional<Error> body_error_;
   std::function<void(Result<std::string>)> reader_;
   bool reads_whole_ = false;

@@ -41,7 +41,7 @@ void Http2Stream::dispatch() {
 void Http2Stream::begin_exchange(Http2Connection& connection) {
   Request request{std::move(*head_), {}, connection.remote()};
   head_.reset();
-  body_memory_ = connection.shared().memory.buffer();
+  body_memory_ = connection.shared().memory.request();
   if (!connection.shared().memory.admits(net::ClientMemory::Demand::long_call)) request.remote.in_reserve = true;
   head_only_ = request.head.method == "HEAD";
   expects_continue_ = request.head.expects_continue;

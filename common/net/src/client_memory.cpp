@@ -1,5 +1,7 @@
 #include "conclave/net/client_memory.hpp"
 
+#include <algorithm>
+
 namespace conclave::net {
 namespace {
 
@@ -32,8 +34,14 @@ bool ClientMemory::keep_for_call(Claim& claim, std::size_t bytes) const {
 
 bool ClientMemory::keep_request(Claim& claim, std::size_t bytes) const {
   claim.set(bytes > covered_buffer_bytes ? bytes : 0);
-  // Requests may overdraw the account, or slow readers could stop the writers.
-  return claim.amount() == 0 || buffered() <= room_.load(std::memory_order_relaxed) + memory_max_ / 16;
+  if (claim.amount() == 0 || buffered() <= room_.load(std::memory_order_relaxed)) return true;
+  // Requests always get this much, or slow readers could stop the writers.
+  return requests_.load(std::memory_order_relaxed) <= std::max(memory_max_ / 16, bytes);
+}
+
+bool ClientMemory::has_outgrown(std::uint64_t resident_before) const {
+  const std::uint64_t in_sockets = reserved() / 2;
+  return resident() + in_sockets >= memory_max_ / 4 * 3 && resident() >= resident_before + memory_max_ / 16;
 }
 
 bool ClientMemory::may_queue_more(std::size_t queued_bytes) const {

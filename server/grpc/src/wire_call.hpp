@@ -75,7 +75,7 @@ class WireCall final : public Call, private Deadlines::Owner {
   Deadlines& deadlines_;
   net::ClientMemory& memory_;
   MessageReader reader_;
-  net::ClientMemory::Claim request_memory_ = memory_.buffer();
+  net::ClientMemory::Claim request_memory_ = memory_.request();
   std::chrono::steady_clock::time_point started_ = std::chrono::steady_clock::now();
   std::function<void(Incoming)> waiting_;  // the pending read
   bool reading_ = false;                   // a read of the exchange is pending

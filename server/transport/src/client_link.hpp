@@ -59,7 +59,7 @@ class ClientLink final : public Link {
   net::ClientMemory::Admission admission_;
   bool in_reserve_;
   std::uint64_t resident_before_ = 0;  // when large_replies_ was last empty
-  net::ClientMemory::Claim input_memory_ = hub_.memory.buffer();
+  net::ClientMemory::Claim input_memory_ = hub_.memory.request();
   net::ClientMemory::Claim output_memory_ = hub_.memory.buffer();
   std::size_t credit_owed_ = 0;  // queued bytes of events, which the engine counts itself
   std::vector<engine::ClientAsked> held_requests_;  // in their order; empty unless the link is backed up

@@ -5,8 +5,10 @@ TIMES=3 in the environment makes the crowds three times as large. etcd's client 
 watches instead of more connections.
 """
 import collections
+import contextlib
 import resource
 import signal
+import socket
 import urllib.request
 
 import conclave
@@ -110,7 +112,10 @@ class Connections(Writes):
         crowd.process.send_signal(signal.SIGUSR1)
         outcomes = self.outcomes(crowd)
         print(outcomes, flush=True)
-        self.check_served(outcomes, at_least=self.memory_mib)
+        # A gRPC connection that finds the reserve full is closed without a reason, since only that makes its client back off.
+        closed = [text for text in outcomes if call is GRPC_WATCH and text.startswith("rpc error: code = Unavailable")]
+        self.check_served({text: count for text, count in outcomes.items() if text not in closed}, at_least=self.memory_mib)
+        self.assertTrue(any(text.startswith("refused") for text in outcomes))
         wait_for("a new watcher gets a free place", lambda: not self.outcomes(self.crowd(call), "open"))
         return outcomes
 
@@ -123,6 +128,18 @@ class Connections(Writes):
 
     def test_native_connections_beyond_the_limit_are_refused(self):
         self.assertLessEqual(self.check_crowd(native_watch(), 10_500, tls=False)["served"], 10_000)
+
+    def test_large_requests_that_arrive_slowly_leave_room_for_small_ones(self):
+        self.start()
+        host, port = self.member.url.removeprefix("http://").split(":")
+        with contextlib.ExitStack() as uploads:
+            for _ in range(400):
+                upload = uploads.enter_context(socket.create_connection((host, int(port)), TIMEOUT))
+                with contextlib.suppress(ConnectionError):  # it was refused
+                    upload.sendall(b"POST /v3/kv/put HTTP/1.1\r\nHost: x\r\nContent-Length: 1000000\r\n\r\n" + b" " * 900_000)
+            wait_for("a refusal", lambda: any("no_memory" in name and count for name, count in self.member.metrics().items()))
+            self.put("small")
+        self.put(value(0, 1_000_000))
 
 
 class PausedStreams(Writes):

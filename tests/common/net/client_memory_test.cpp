@@ -31,13 +31,13 @@ TEST_CASE("slow readers leave room for large requests, and those for small ones"
   ClientMemory memory(256 * mebibyte);
   memory.set_room(100 * mebibyte, false);
   CHECK(memory.may_queue_more(mebibyte));
-  const ClientMemory::Claim responses = memory.buffer(100 * mebibyte);
+  const ClientMemory::Claim responses = memory.buffer(150 * mebibyte);
   CHECK_FALSE(memory.may_queue_more(mebibyte));
   CHECK(memory.may_queue_more(100));
-  ClientMemory::Claim large = memory.buffer();
-  ClientMemory::Claim small = memory.buffer();
+  ClientMemory::Claim large = memory.request();
+  ClientMemory::Claim small = memory.request();
   CHECK(memory.keep_request(large, 15 * mebibyte));
-  CHECK_FALSE(memory.keep_request(large, 17 * mebibyte));
+  CHECK_FALSE(memory.keep_request(small, 2 * mebibyte));
   CHECK(memory.keep_request(small, 100));
 }
 

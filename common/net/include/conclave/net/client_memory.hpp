@@ -64,7 +64,8 @@ class ClientMemory {
   [[nodiscard]] bool keep_for_call(Claim& claim, std::size_t bytes) const;
 
   [[nodiscard]] Claim buffer(std::size_t bytes = 0) { return {buffered_, bytes}; }
-  /// Sets a claim from buffer() to the part of a request that has arrived. False if there is no memory for it.
+  [[nodiscard]] Claim request() { return {requests_, 0}; }
+  /// Sets a claim from request() to the part of a request that has arrived. False if there is no memory for it.
   [[nodiscard]] bool keep_request(Claim& claim, std::size_t bytes) const;
   /// Whether a connection with so much output queued may take on work that adds to it.
   [[nodiscard]] bool may_queue_more(std::size_t queued_bytes) const;
@@ -75,14 +76,14 @@ class ClientMemory {
   [[nodiscard]] std::uint64_t resident() const { return resident_.load(std::memory_order_relaxed); }
   /// A response that is encoded as the client reads keeps the values that are overwritten meanwhile, and no account sees those.
   /// True if one that began at `resident_before` must end, before the member has to refuse writes.
-  [[nodiscard]] bool has_outgrown(std::uint64_t resident_before) const {
-    return resident() >= memory_max_ / 4 * 3 && resident() >= resident_before + memory_max_ / 16;
-  }
+  [[nodiscard]] bool has_outgrown(std::uint64_t resident_before) const;
 
   // For the engine's thread.
   void set_resident(std::uint64_t bytes) { resident_.store(bytes, std::memory_order_relaxed); }
   [[nodiscard]] std::size_t reserved() const { return reserved_.load(std::memory_order_relaxed); }
-  [[nodiscard]] std::size_t buffered() const { return buffered_.load(std::memory_order_relaxed); }
+  [[nodiscard]] std::size_t buffered() const {
+    return buffered_.load(std::memory_order_relaxed) + requests_.load(std::memory_order_relaxed);
+  }
   /// `room` is the part of the account that the engine itself does not use.
   void set_room(std::uint64_t room, bool is_short) {
     room_.store(room, std::memory_order_relaxed);
@@ -95,6 +96,7 @@ class ClientMemory {
   std::uint64_t memory_max_;
   std::atomic<std::size_t> reserved_ = 0;
   std::atomic<std::size_t> buffered_ = 0;
+  std::atomic<std::size_t> requests_ = 0;
   std::atomic<std::uint64_t> room_ = no_limit;
   std::atomic<std::uint64_t> resident_ = 0;
   std::atomic<bool> is_short_ = false;
