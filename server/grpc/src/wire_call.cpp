@@ -138,7 +138,8 @@ void WireCall::Stall::deadline_passed() {
 void WireCall::check_progress() {
   const std::size_t taken = taken_bytes();
   stall_.lasted = std::exchange(stall_.taken_bytes, taken) == taken ? stall_.lasted + stall_check_interval : Duration();
-  if (stall_.lasted >= stall_max || memory_.has_outgrown(stall_.resident_before)) return abort(not_reading);
+  if (stall_.lasted >= stall_max || (stall_.lasted != Duration() && memory_.has_outgrown(stall_.resident_before)))
+    return abort(not_reading);
   stall_.handle = deadlines_.add(stall_check_interval, stall_);
 }
 
@@ -185,6 +186,8 @@ void WireCall::finish(const Status& status) {
   const auto self = std::static_pointer_cast<WireCall>(shared_from_this());
   on_gone_ = nullptr;
   waiting_ = nullptr;
+  // An error follows what is queued, however long that takes: it tells the client whether to resume.
+  if (status.code != Code::ok) deferred_end_ = 0;
   if (!is_within_message()) return send_status(status);
   replied_ = true;
   stall_.resident_before = memory_.resident();

@@ -63,7 +63,7 @@ void ClientLink::on_partial_input(std::size_t bytes) {
 }
 
 void ClientLink::on_sweep(Duration age) {
-  if (!large_replies_.empty() && hub_.memory.has_outgrown(resident_before_))
+  if (!std::exchange(has_read_, false) && !large_replies_.empty() && hub_.memory.has_outgrown(resident_before_))
     return refuse(Refusal::slow, "there is no memory for the values that were overwritten while the client read its response");
   if (in_reserve_ && age > hub_.config.limits.reserve_time)
     refuse(Refusal::too_many, table_.limit_text(), ClientTable::too_many_connections());
@@ -240,6 +240,7 @@ void ClientLink::continue_large_replies() {
     if (first.done()) {
       in_flight_.erase(first.request());
       large_replies_.pop_front();
+      resident_before_ = hub_.memory.resident();
     }
     push({std::move(frame), {}}, false);
   }
@@ -247,6 +248,7 @@ void ClientLink::continue_large_replies() {
 
 /// Not at once: a client that reads as fast as this writes would keep the pass from ending.
 void ClientLink::on_written() {
+  has_read_ = true;
   lacks_memory_ = false;
   count_output();
   if (!is_backed_up()) release_held_requests();

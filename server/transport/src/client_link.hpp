@@ -58,7 +58,8 @@ class ClientLink final : public Link {
   std::list<codec::LargeReply> large_replies_;        // the first is being sent
   net::ClientMemory::Admission admission_;
   bool in_reserve_;
-  std::uint64_t resident_before_ = 0;  // when large_replies_ was last empty
+  std::uint64_t resident_before_ = 0;  // when the first of large_replies_ began
+  bool has_read_ = false;              // since the last sweep
   net::ClientMemory::Claim input_memory_ = hub_.memory.request();
   net::ClientMemory::Claim output_memory_ = hub_.memory.buffer();
   std::size_t credit_owed_ = 0;  // queued bytes of events, which the engine counts itself

@@ -242,6 +242,27 @@ TEST_CASE("a client beyond the maximum of connections is told so") {
   CHECK(node.next<engine::ClientAsked>().has_value());
 }
 
+TEST_CASE("a crowd beyond the limit gets short connections, and leaves half of them to the operator") {
+  auto config = config_of(1);
+  config.limits.connections_max = 1;
+  config.limits.reserve_max = 2;
+  config.limits.reserve_time = seconds(3);
+  Node node(config);
+  RawClient regular(node.client_port());
+  REQUIRE(regular.greet());
+  RawClient in_reserve(node.client_port());
+  REQUIRE(in_reserve.greet());
+  CHECK_FALSE(RawClient(node.client_port()).greet());
+  protocol::ClientHello hello;
+  hello.name = "conclavectl";
+  CHECK(RawClient(node.client_port()).greet(hello));
+  const auto frame = in_reserve.receive();
+  REQUIRE(frame.has_value());
+  REQUIRE(frame->kind == protocol::FrameKind::farewell);
+  regular.send(status_ask(1));
+  CHECK(node.next<engine::ClientAsked>().has_value());
+}
+
 TEST_CASE("at shutdown clients are told that the member shuts down") {
   auto node = std::make_unique<Node>(config_of(1));
   RawClient client(node->client_port());

@@ -3,6 +3,7 @@
 #include <absl/strings/str_format.h>
 
 #include <algorithm>
+#include <utility>
 
 namespace conclave::grpc {
 namespace {
@@ -85,10 +86,7 @@ std::optional<std::string> MessageReader::next() {
   if (refusal_ || bytes_.size() - at_ - prefix_bytes < size) return {};
   std::string message = bytes_.substr(at_ + prefix_bytes, size);
   at_ += prefix_bytes + size;
-  if (at_ == bytes_.size()) {
-    std::string().swap(bytes_);
-    at_ = 0;
-  }
+  if (at_ > bytes_.size() / 2) bytes_.substr(std::exchange(at_, 0)).swap(bytes_);
   return message;
 }
 

@@ -61,8 +61,12 @@ bool LongReads::admit_at_once(const ReadRequest& read, const mvcc::ResponsePtr& 
 
 bool LongReads::count_progress(Read& read) const {
   MemoryAccount::Share& memory = *read.memory;
+  std::uint64_t rows = read.slices * context_.config.slice_keys;
+  if (const auto* range = std::get_if<mvcc::RangeOp>(&read.asked.query);
+      range != nullptr && (range->count_only || range->limit != 0))
+    rows = range->count_only ? 0 : std::min(rows, range->limit);
   const std::uint64_t unused = read.reserved - std::min(read.reserved, memory.version_bytes());
-  memory.set_buffers(std::max(unused, std::min(read.slices * context_.config.slice_keys * row_pointer_bytes, buffers_max())));
+  memory.set_buffers(std::max(unused, std::min(rows * row_pointer_bytes, buffers_max())));
   if (memory.bytes() <= read.reserved || memory.fits()) return true;
   starve(read);
   return false;
@@ -114,10 +118,13 @@ void LongReads::starve(Read& read) const {
 bool LongReads::admit(Position position) {
   Read& read = position->second;
   const MemoryAccount& account = context_.memory;
-  const bool can_fit = read.needed <= account.share_max();
+  // Connections come and go, so they make no read too large.
+  MemoryAccount alone;
+  alone.set_capacity(memory_for_readers(context_.config.memory_max, context_.machine->data_bytes()));
+  const bool can_fit = read.needed <= alone.share_max();
   // Twice as much, so that the attempts together cost no more than twice the last.
   read.reserved = std::min(2 * read.needed, account.share_max());
-  if (can_fit && read.memory->fits(read.reserved)) {
+  if (read.needed <= account.share_max() && read.memory->fits(read.reserved)) {
     read.memory->set_buffers(read.reserved);
     return restart(position);
   }
@@ -128,7 +135,7 @@ bool LongReads::admit(Position position) {
                     std::string(read_lacks_memory) + in_mebibytes(read.needed) + " of memory, and " +
                         (can_fit ? "other readers hold " + in_mebibytes(account.used()) + " of " +
                                        in_mebibytes(account.capacity()) + "; retry later"
-                                 : "this member can spare " + in_mebibytes(account.share_max()) + "; give it more") +
+                                 : "this member can spare " + in_mebibytes(alone.share_max()) + "; give it more") +
                         ", or read in smaller pages"});
   return false;
 }

@@ -22,7 +22,10 @@ std::shared_ptr<StateFeed> StateFeed::of(const CallContext& context, const Ident
   const StateFeedKey key{reinterpret_cast<std::uintptr_t>(handler), request.name(), identity.certificate, identity.token};
   std::weak_ptr<StateFeed>& known = context.recipes.state_feeds[key];
   auto feed = known.lock();
-  if (feed == nullptr) known = feed = std::make_shared<StateFeed>(context, identity, handler, request, key);
+  if (feed != nullptr) return feed;
+  Identity shared = identity;
+  shared.needs_leader = false;  // each stream checks that for itself
+  known = feed = std::make_shared<StateFeed>(context, std::move(shared), handler, request, key);
   return feed;
 }
 

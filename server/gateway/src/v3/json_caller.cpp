@@ -48,7 +48,8 @@ void JsonCaller::watch_progress(std::uint64_t resident_before) {
     const auto self = weak.lock();
     if (failed || self == nullptr || self->exchange_->finished()) return;
     self->stalled_ += interval;
-    if (self->stalled_ >= json_stall_max || self->memory_.has_outgrown(resident_before)) return self->exchange_->abort();
+    if (self->stalled_ >= json_stall_max || (self->stalled_ > interval && self->memory_.has_outgrown(resident_before)))
+      return self->exchange_->abort();
     self->watch_progress(resident_before);
   });
 }
