@@ -275,8 +275,13 @@ void run_cluster(World& world, const RunOptions& options, const MakeProgram& mak
   cluster.stop_work();
   world.run_until(world.now() + seconds(10));
   cluster.prove_life();
-  const Instant bound = world.now() + seconds(60);
-  while (!cluster.converged()) {
+  Instant bound = world.now() + seconds(60);
+  for (std::size_t finished = 0; !cluster.converged();) {
+    // Some clients finish one after the other: the machine of a member takes up to 14 s to reboot, and only one may do so at a time.
+    if (cluster.clients_alive() > finished) {
+      finished = cluster.clients_alive();
+      bound = std::max(bound, world.now() + seconds(20));
+    }
     require(world.now() < bound, [&] { return "liveness: a healed cluster does not get anywhere" + cluster.explain(); });
     world.run_until(world.now() + milliseconds(100));
   }

@@ -37,6 +37,9 @@ class EngineCluster final : public Target {
   /// Every member has applied what was committed when this was last asked, everybody is answered, every watch is up to date, and
   /// every lease that was due has ended.
   [[nodiscard]] bool converged();
+  [[nodiscard]] std::size_t clients_alive() const {
+    return static_cast<std::size_t>(std::ranges::count_if(workloads_, [](const auto& workload) { return workload->alive(); }));
+  }
   [[nodiscard]] std::string explain() const;
   void stop_work();
   void prove_life();
