@@ -65,7 +65,8 @@ TEST_CASE("after a week of writes each second, no time is off by more than a tho
   REQUIRE(times.has_value());
   constexpr std::int64_t week = 7 * 86'400;
   bool noted_all = true;
-  for (std::int64_t i = 1; i <= week; ++i) noted_all &= times->note(i * 1000, Revision(static_cast<std::uint64_t>(i)), {}).has_value();
+  for (std::int64_t i = 1; i <= week; ++i)
+    noted_all &= times->note(i * 1000, Revision(static_cast<std::uint64_t>(i)), {}).has_value();
   REQUIRE(noted_all);
   for (std::int64_t i = 2; i <= week; i += 997)
     REQUIRE(times->reached_by(Revision(static_cast<std::uint64_t>(i))).value() - i * 1000 <= week - i);
