@@ -101,8 +101,7 @@ class Store {
   void push(const mvcc::EventBatch& batch) {
     for (const bool keys_only : {false, true}) {
       const Bytes events = codec::EventEncoder().encode(batch.events, {}, true, keys_only);
-      const auto read = codec::read_events(events.view());
-      demand(read.has_value() && read->size() == batch.events.size(), "events that were pushed can be read");
+      demand(codec::EventList(events).size() == batch.events.size(), "events that were pushed can be read");
     }
   }
 

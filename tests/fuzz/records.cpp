@@ -95,7 +95,6 @@ int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     case 5: read_row(static_cast<codec::Table>(data[0] % 10), bytes); break;
     case 6: read_snapshot(bytes); break;
     case 7: read_batch(bytes); break;
-    case 8: static_cast<void>(codec::read_events(bytes)); break;
     default: read_small(bytes); break;
   }
   return 0;

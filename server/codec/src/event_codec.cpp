@@ -53,19 +53,4 @@ EventView EventList::operator[](std::size_t index) const {
   return read_event(*events->Get(static_cast<flatbuffers::uoffset_t>(index)), hidden_key_bytes_);
 }
 
-Result<std::vector<EventView>> read_events(ByteView events) {
-  if (reinterpret_cast<std::uintptr_t>(events.data()) % 8 != 0) return fail(Errc::malformed, "the event buffer is not aligned");
-  const auto* root = verified<wire::Events>(events, protocol::reply_verify);
-  if (root == nullptr) return fail(Errc::malformed, "cannot decode the events");
-  std::vector<EventView> out;
-  if (root->events() == nullptr) return out;
-  out.reserve(root->events()->size());
-  for (const wire::Event* event : *root->events()) {
-    if (event->kv() == nullptr || event->kind() > wire::EventKind::MAX || event->cause() > wire::EventCause::MAX)
-      return fail(Errc::malformed, "an event has no key or an unknown type");
-    out.push_back(read_event(*event, 0));
-  }
-  return out;
-}
-
 }  // namespace conclave::codec

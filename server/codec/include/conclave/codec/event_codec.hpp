@@ -44,8 +44,4 @@ class EventList {
   std::size_t hidden_key_bytes_;
 };
 
-/// What EventEncoder made, as views into `events`, for those who push events in another form than the wire's. Errc::malformed for
-/// bytes it did not make.
-[[nodiscard]] Result<std::vector<EventView>> read_events(ByteView events);
-
 }  // namespace conclave::codec
