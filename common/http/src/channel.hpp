@@ -12,6 +12,7 @@
 #include <system_error>
 
 #include "conclave/net/client_memory.hpp"
+#include "conclave/net/send_window.hpp"
 #include "conclave/net/tls_context.hpp"
 
 namespace conclave::http {
@@ -43,10 +44,20 @@ class Channel {
   /// Why the connection must be closed, if the client's certificate was revoked after the handshake.
   [[nodiscard]] virtual std::optional<std::string> revocation() = 0;
 
-  /// How much output to prepare for one write.
-  [[nodiscard]] std::size_t write_bytes() const { return std::min(admission.send_bytes, std::size_t{64} << 10U); }
+  /// Call once, before anything is read or written.
+  void admit(net::ClientMemory::Admission admission) {
+    admission_ = std::move(admission);
+    window_ = net::SendWindow(socket().native_handle(), admission_.window_bytes);
+  }
+  /// How much to read at a time, and how much output to prepare for one write.
+  [[nodiscard]] std::size_t read_bytes() const { return std::min(admission_.window_bytes, std::size_t{16} << 10U); }
+  [[nodiscard]] std::size_t write_bytes() const { return std::min(admission_.window_bytes, std::size_t{64} << 10U); }
 
-  net::ClientMemory::Admission admission;
+ protected:
+  net::SendWindow window_;
+
+ private:
+  net::ClientMemory::Admission admission_;
 };
 
 [[nodiscard]] std::unique_ptr<Channel> plain_channel(asio::ip::tcp::socket socket);

@@ -98,7 +98,7 @@ void Connection::read_more() {
   if (reading_ || input_ended_ || phase_ == Phase::closed || phase_ == Phase::handshake) return;
   if (input_.size() >= shared_->options.limits.input_bytes_max) return;
   reading_ = true;
-  channel_->read_some(buffer_,
+  channel_->read_some({buffer_.get(), channel_->read_bytes()},
                       [self = shared_from_this()](std::error_code failed, std::size_t size) { self->on_read(failed, size); });
 }
 
@@ -108,7 +108,7 @@ void Connection::on_read(std::error_code failed, std::size_t size) {
   if (failed) return on_end_of_input(failed);
   shared_->counters.bytes_in += size;
   if (!is_http1_ && input_.empty()) since_ = shared_->now;
-  input_.append(buffer_.data(), size);
+  input_.append(buffer_.get(), size);
   pump();
 }
 
@@ -230,6 +230,7 @@ bool Connection::end_exchange() {
   }
   if (!request_ended_) return false;
   present_ = nullptr;
+  if (input_.empty() && input_.capacity() > channel_->read_bytes()) std::string().swap(input_);
   phase_ = Phase::head;
   since_ = shared_->now;
   if (shared_->stopping) {

@@ -1,6 +1,5 @@
 #pragma once
 
-#include <array>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -110,7 +109,8 @@ class Connection final : public AnyConnection, public Carrier, public std::enabl
   bool pumping_ = false;
   bool is_http1_ = false;  // its first bytes have ruled out the other protocols
 
-  std::array<char, 16 * 1024> buffer_;  // not cleared, so that its pages cost nothing until they are used
+  // Not cleared, so that its pages cost nothing until they are used.
+  std::unique_ptr<char[]> buffer_ = std::make_unique_for_overwrite<char[]>(channel_->read_bytes());
   std::string input_;
   bool reading_ = false;
   bool input_ended_ = false;

@@ -128,7 +128,7 @@ void Connection::send(std::string_view text) {
     wrote_ = shared_->now;
     write_some();
   }
-  out_memory_.set(out_.buffered());
+  out_memory_.set(out_.held());
 }
 
 void Connection::write_some() {

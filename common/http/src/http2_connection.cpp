@@ -32,7 +32,7 @@ void Http2Connection::start(std::string_view input) {
 
 void Http2Connection::read_more() {
   if (closed_) return;
-  channel_->read_some(buffer_,
+  channel_->read_some({buffer_.get(), channel_->read_bytes()},
                       [self = shared_from_this()](std::error_code failed, std::size_t size) { self->on_read(failed, size); });
 }
 
@@ -41,7 +41,7 @@ void Http2Connection::on_read(std::error_code failed, std::size_t size) {
   if (failed) return close();
   last_read_ = shared_->now;
   shared_->counters.bytes_in += size;
-  session_.receive({buffer_.data(), size}, shared_->now);
+  session_.receive({buffer_.get(), size}, shared_->now);
   serve_touched();
   send_soon();
   read_more();

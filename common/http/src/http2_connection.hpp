@@ -1,6 +1,5 @@
 #pragma once
 
-#include <array>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -66,7 +65,8 @@ class Http2Connection final : public AnyConnection,
   enum class Shutdown : std::uint8_t { none, announced, completed } shutdown_ = Shutdown::none;
   std::optional<Instant> lingers_since_;  // all output is sent; waiting for the client to close
 
-  std::array<char, 16 * 1024> buffer_;  // not cleared, so that its pages cost nothing until they are used
+  // Not cleared, so that its pages cost nothing until they are used.
+  std::unique_ptr<char[]> buffer_ = std::make_unique_for_overwrite<char[]>(channel_->read_bytes());
   Instant last_read_;
   std::string out_;
   std::size_t written_ = 0;

@@ -14,7 +14,14 @@ class PlainChannel final : public Channel {
     socket_.async_read_some(asio::buffer(into.data(), into.size()), std::move(then));
   }
   void write_some(std::string_view from, ThenSize then) override {
-    socket_.async_write_some(asio::buffer(from.data(), from.size()), std::move(then));
+    const std::size_t room = socket_.is_open() ? window_.room(from.size()) : from.size();
+    if (room == 0 && !from.empty()) {
+      return socket_.async_wait(asio::socket_base::wait_write, [this, from, then = std::move(then)](std::error_code failed) {
+        failed ? then(failed, 0) : write_some(from, then);
+      });
+    }
+    window_.sent(room);
+    socket_.async_write_some(asio::buffer(from.data(), room), std::move(then));
   }
   void end_sending(Then then) override {
     std::error_code failed;

@@ -175,10 +175,8 @@ void Server::Parts::admit(tcp::socket socket, bool tls) {
     socket = std::move(*moved);
   }
   auto channel = tls ? tls_channel(std::move(socket), certificates->accepting()) : plain_channel(std::move(socket));
-  channel->admission = at_limit ? net::ClientMemory::Admission{{*shared->beyond_limit, 1}} : shared->memory.admit_connection();
-  // Else the kernel holds megabytes for each slow reader, which count against the memory limit of a container.
-  const asio::detail::socket_option::integer<IPPROTO_TCP, TCP_NOTSENT_LOWAT> unsent_max(static_cast<int>(channel->admission.send_bytes));
-  channel->socket().set_option(unsent_max, ignored);
+  channel->admit(at_limit ? net::ClientMemory::Admission{{*shared->beyond_limit, 1}}
+                          : shared->memory.admit_connection(net::ClientMemory::Protocol::http, tls));
   ++least->shared->assigned;
   if (least.get() == this) return serve(std::move(channel), room);
   asio::post(least->shared->io, [least, channel = std::move(channel), room]() mutable { least->serve(std::move(channel), room); });

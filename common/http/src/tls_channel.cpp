@@ -57,10 +57,13 @@ class TlsChannel final : public Channel {
     ERR_clear_error();
     std::size_t written = 0;
     int outcome = SSL_ERROR_NONE;
-    while (outcome == SSL_ERROR_NONE && written < from.size()) {
+    while (written < from.size()) {
       std::size_t size = 0;
-      outcome = SSL_get_error(ssl(), SSL_write_ex(ssl(), from.data() + written, from.size() - written, &size));
-      if (outcome == SSL_ERROR_NONE) written += size;
+      const std::size_t room = window_.room(from.size() - written);
+      outcome = room == 0 ? SSL_ERROR_WANT_WRITE : SSL_get_error(ssl(), SSL_write_ex(ssl(), from.data() + written, room, &size));
+      if (outcome != SSL_ERROR_NONE) break;
+      written += size;
+      window_.sent(size);
     }
     if (!must_wait(outcome)) return complete(std::move(then), tls_error(outcome), written);
     if (written != 0) return complete(std::move(then), {}, written);

@@ -5,12 +5,21 @@
 namespace conclave::net {
 namespace {
 
-// With TLS and HTTP/2, and with the kernel's buffer of a client that does not read.
-constexpr std::size_t small_connection_bytes = std::size_t{128} << 10U;
-constexpr std::size_t large_connection_bytes = std::size_t{512} << 10U;
-constexpr std::size_t large_send_bytes = std::size_t{128} << 10U;
+constexpr std::size_t kibibyte = 1024;
+
+// What a connection takes whatever its window is. HTTP includes the state of HTTP/2, and a few open calls.
+constexpr std::size_t native_bytes = 8 * kibibyte;
+constexpr std::size_t http_bytes = 24 * kibibyte;
+constexpr std::size_t tls_bytes = 16 * kibibyte;
+/// The kernel's part of the output, the next piece of it, and the input.
+constexpr std::size_t windows_per_connection = 4;
 /// The reservation of a connection covers a buffer of this size.
-constexpr std::size_t covered_buffer_bytes = std::size_t{16} << 10U;
+constexpr std::size_t covered_buffer_bytes = 4 * kibibyte;
+
+std::size_t window_for(std::uint64_t reserved, std::uint64_t memory_max) {
+  if (reserved < memory_max / 32) return 128 * kibibyte;
+  return (reserved < memory_max / 8 ? 16 : 4) * kibibyte;
+}
 
 }  // namespace
 
@@ -19,9 +28,22 @@ ClientMemory& ClientMemory::or_unlimited(ClientMemory* memory) {
   return memory != nullptr ? *memory : unlimited;
 }
 
-ClientMemory::Admission ClientMemory::admit_connection() {
-  if (reserved() >= memory_max_ / 16) return {{reserved_, small_connection_bytes}};
-  return {{reserved_, large_connection_bytes}, large_send_bytes};
+bool ClientMemory::admits(Demand demand) const {
+  if (demand != Demand::short_call && reserved() >= reserved_max_.load(std::memory_order_relaxed)) return false;
+  return reserved() < memory_max_ / 16 * static_cast<std::uint8_t>(demand);
+}
+
+ClientMemory::Admission ClientMemory::admit_connection(Protocol protocol, bool has_tls) {
+  const std::size_t window = window_for(reserved(), memory_max_);
+  const std::size_t fixed = (protocol == Protocol::http ? http_bytes : native_bytes) + (has_tls ? tls_bytes : 0);
+  return {{reserved_, fixed + windows_per_connection * window}, window};
+}
+
+void ClientMemory::set_measured(std::uint64_t used, std::uint64_t needed) {
+  resident_.store(needed, std::memory_order_relaxed);
+  // Writes stop a sixteenth earlier, so clients can still connect to a member that is full of data. Some hundred always can.
+  const std::uint64_t used_max = memory_max_ / 16 * 15;
+  reserved_max_.store(std::max(memory_max_ / 8, reserved() + used_max - std::min(used, used_max)), std::memory_order_relaxed);
 }
 
 bool ClientMemory::keep_for_call(Claim& claim, std::size_t bytes) const {
@@ -40,8 +62,7 @@ bool ClientMemory::keep_request(Claim& claim, std::size_t bytes) const {
 }
 
 bool ClientMemory::has_outgrown(std::uint64_t resident_before) const {
-  const std::uint64_t in_sockets = reserved() / 2;
-  return resident() + in_sockets >= memory_max_ / 4 * 3 && resident() >= resident_before + memory_max_ / 16;
+  return resident() >= memory_max_ / 4 * 3 && resident() >= resident_before + memory_max_ / 16;
 }
 
 bool ClientMemory::may_queue_more(std::size_t queued_bytes) const {

@@ -46,14 +46,16 @@ void FrameParser::grow(std::size_t capacity) {
   end_ = count;
 }
 
+void FrameParser::release_above(std::size_t bytes) {
+  if (begin_ != end_) return;
+  begin_ = end_ = 0;
+  if (capacity_ <= bytes) return;
+  buffer_.reset();
+  capacity_ = 0;
+}
+
 std::span<char> FrameParser::space() {
-  if (begin_ == end_) {
-    begin_ = end_ = 0;
-    if (capacity_ > idle_capacity_max) {
-      buffer_.reset();
-      capacity_ = 0;
-    }
-  }
+  release_above(idle_capacity_max);
   if (capacity_ - end_ < read_bytes_min) {
     const std::size_t count = buffered();
     if (capacity_ >= 2 * count && capacity_ - count >= read_bytes_min) {

@@ -32,6 +32,7 @@ class EngineDriver final : public transport::Driven {
         memory_(std::move(memory)),
         client_memory_(client_memory),
         started_(std::move(started)) {
+    memory_.share_with(client_memory_);
     revoked_keys_.follow(engine_.machine());
   }
 
@@ -60,7 +61,6 @@ class EngineDriver final : public transport::Driven {
     if (std::exchange(read_asked_, false)) reads_until_ = now + reads_linger;
     if (!engine_.is_applying_long()) memory_.reserve_for_deleting(engine_.machine().key_count(), engine_.machine().key_bytes());
     if (const auto news = memory_.poll(now)) deliver(*news);
-    client_memory_.set_resident(memory_.needed());
     meter_.pass_begins();
     const std::size_t buffered = client_memory_.buffered();
     engine_.count_link_memory(client_memory_.reserved(), buffered);

@@ -7,6 +7,7 @@
 
 #include "conclave/base/time.hpp"
 #include "conclave/engine/event.hpp"
+#include "conclave/net/client_memory.hpp"
 
 namespace conclave::app {
 
@@ -36,15 +37,15 @@ class MemoryGuard {
   void reserve_for_deleting(std::uint64_t keys, std::uint64_t key_bytes);
   /// Returns the new state if it has changed. Measures ten times a second, and more often just below the mark.
   [[nodiscard]] std::optional<engine::MemorySpace> poll(Instant now);
-  /// What the last measurement has compared with the mark.
-  [[nodiscard]] std::uint64_t needed() const { return needed_; }
+  /// From now on counts what the connections may still take as used, and tells them each measurement. They outlive the guard.
+  void share_with(net::ClientMemory& clients) { clients_ = &clients; }
 
  private:
   std::uint64_t bytes_max_;
   std::function<std::uint64_t()> used_;
   std::function<void()> give_back_;
   std::uint64_t reserved_ = 0;
-  std::uint64_t needed_ = 0;
+  net::ClientMemory* clients_ = nullptr;
   Instant next_poll_{};
   bool low_ = false;
 };

@@ -50,7 +50,7 @@ ClientLink::ClientLink(Hub& hub, ClientTable& table, engine::ConnectionId id, St
             .ping_interval = hub.config.limits.client_ping_interval,
             .silence_max = hub.config.limits.client_silence_max,
             .handshake_deadline = hub.config.limits.client_handshake_deadline,
-            .batch_bytes = 2 * admission.send_bytes}),
+            .batch_bytes = 2 * admission.window_bytes}),
       table_(table),
       id_(id),
       admission_(std::move(admission)),
@@ -72,7 +72,7 @@ void ClientLink::on_sweep(Duration age) {
 /// Only on_written() clears lacks_memory_, so that no request overtakes those that are held.
 void ClientLink::count_output() {
   // Rounded, so that small responses do not write to a counter that all threads share.
-  output_memory_.set((queued_bytes() - std::min(queued_bytes(), credit_owed_)) / 4096 * 4096);
+  output_memory_.set((held_bytes() - std::min(held_bytes(), credit_owed_)) / 4096 * 4096);
   if (!hub_.memory.may_queue_more(output_memory_.amount())) lacks_memory_ = true;
 }
 
@@ -234,9 +234,9 @@ void ClientLink::reply(engine::RequestId request, const engine::ReplyHeader& hea
 }
 
 void ClientLink::continue_large_replies() {
-  while (is_open() && !large_replies_.empty() && queued_bytes() < large_reply_frames_ahead * admission_.send_bytes) {
+  while (is_open() && !large_replies_.empty() && queued_bytes() < large_reply_frames_ahead * admission_.window_bytes) {
     codec::LargeReply& first = large_replies_.front();
-    Bytes frame = first.next(hub_.client_encoder, admission_.send_bytes);
+    Bytes frame = first.next(hub_.client_encoder, admission_.window_bytes);
     if (first.done()) {
       in_flight_.erase(first.request());
       large_replies_.pop_front();

@@ -34,8 +34,9 @@ void ClientTable::admit(Stream stream) {
     return stream.close();
   }
   last_id_ = last_id_.next();
-  auto admission = at_limit ? net::ClientMemory::Admission{{hub_.clients_in_reserve, 1}} : hub_.memory.admit_connection();
-  stream.limit_unsent(admission.send_bytes);
+  auto admission = at_limit ? net::ClientMemory::Admission{{hub_.clients_in_reserve, 1}}
+                            : hub_.memory.admit_connection(net::ClientMemory::Protocol::native, stream.ssl() != nullptr);
+  stream.set_window(admission.window_bytes);
   auto link = std::make_shared<ClientLink>(hub_, *this, last_id_, std::move(stream), std::move(admission), at_limit);
   links_.emplace(last_id_, link);
   hub_.counters.client_connections = links_.size();

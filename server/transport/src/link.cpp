@@ -204,6 +204,7 @@ void Link::wait_for(IoState state) {
 }
 
 void Link::wait_readable() {
+  parser_.release_above(options_.batch_bytes);
   if (read_waits_) return;
   read_waits_ = true;
   stream_.socket().async_wait(asio::ip::tcp::socket::wait_read, [self = shared_from_this()](std::error_code failed) {

@@ -22,7 +22,7 @@ class Link : public std::enable_shared_from_this<Link> {
     Duration silence_max{};
     bool times_round_trips = false;  ///< it pings every ping_interval even while it hears the other side
     std::optional<Duration> handshake_deadline{};  ///< empty: that of peers
-    std::size_t batch_bytes = 256 * 1024;          ///< of the Outbox
+    std::size_t batch_bytes = 256 * 1024;          ///< of the Outbox, and the input buffer that an idle link keeps
   };
   Link(Hub& hub, Stream stream, Options options);
   virtual ~Link() = default;
@@ -45,6 +45,7 @@ class Link : public std::enable_shared_from_this<Link> {
   [[nodiscard]] bool is_established() const { return established_; }
   [[nodiscard]] const std::string& remote() const { return stream_.remote(); }
   [[nodiscard]] std::size_t queued_bytes() const { return outbox_.bytes(); }
+  [[nodiscard]] std::size_t held_bytes() const { return outbox_.held_bytes(); }
   [[nodiscard]] std::size_t queued_urgent_frames() const { return outbox_.urgent_frames(); }
 
  protected:

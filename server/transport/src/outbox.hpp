@@ -34,6 +34,8 @@ class Outbox {
 
   [[nodiscard]] bool empty() const { return bytes_ == 0; }
   [[nodiscard]] std::size_t bytes() const { return bytes_; }  ///< queued and not written
+  /// The memory that the frames hold. A part is freed only when all of it is written.
+  [[nodiscard]] std::size_t held_bytes() const { return bytes_ + chunk_offset_; }
   [[nodiscard]] std::size_t urgent_frames() const { return urgent_.size(); }
   [[nodiscard]] std::size_t take_credit();
 

@@ -42,16 +42,9 @@ Stream::Stream(asio::ip::tcp::socket socket, SslPtr ssl, std::string input)
   std::error_code ignored;  // a socket that is gone already shows that at the first read
   socket_.native_non_blocking(true, ignored);
   socket_.set_option(asio::ip::tcp::no_delay(true), ignored);
-  asio::detail::socket_option::integer<IPPROTO_TCP, TCP_NOTSENT_LOWAT> unsent_max;
-  socket_.get_option(unsent_max, ignored);
-  if (unsent_max.value() == 0) limit_unsent(256 * 1024);
+  // Else the kernel holds megabytes for a slow peer. A client's window replaces this.
+  socket_.set_option(asio::detail::socket_option::integer<IPPROTO_TCP, TCP_NOTSENT_LOWAT>(256 * 1024), ignored);
   if (ssl_ != nullptr) SSL_set_fd(ssl_.get(), socket_.native_handle());
-}
-
-/// Else the kernel holds megabytes for each slow reader, which count against the memory limit of a container.
-void Stream::limit_unsent(std::size_t bytes) {
-  std::error_code ignored;
-  socket_.set_option(asio::detail::socket_option::integer<IPPROTO_TCP, TCP_NOTSENT_LOWAT>(static_cast<int>(bytes)), ignored);
 }
 
 IoResult Stream::tls_result(int result) {
@@ -102,16 +95,29 @@ IoResult Stream::read(std::span<char> into) {
 }
 
 IoResult Stream::write(std::span<const ByteView> chunks) {
+  chunks = chunks.first(std::min(chunks.size(), ssl_ != nullptr ? 1 : chunks_per_call_max));
+  std::size_t wanted = 0;
+  for (const ByteView chunk : chunks) wanted += chunk.size();
+  const std::size_t room = window_.room(wanted);
+  if (room == 0 && wanted != 0) return {IoState::wait_write, 0, {}};
+  IoResult result = write_at_most(chunks, room);
+  window_.sent(result.bytes);
+  return result;
+}
+
+IoResult Stream::write_at_most(std::span<const ByteView> chunks, std::size_t bytes) {
   if (ssl_ != nullptr) {
     ERR_clear_error();
-    const ByteView first = chunks.front();
-    const int result = SSL_write(ssl_.get(), first.data(), static_cast<int>(std::min(first.size(), tls_bytes_per_call_max)));
+    const int result = SSL_write(ssl_.get(), chunks.front().data(), static_cast<int>(std::min(bytes, tls_bytes_per_call_max)));
     if (result > 0) return {IoState::done, static_cast<std::size_t>(result), {}};
     return tls_result(result);
   }
   std::array<iovec, chunks_per_call_max> vectors{};
-  const std::size_t used = std::min(chunks.size(), vectors.size());
-  for (std::size_t i = 0; i < used; ++i) vectors[i] = {const_cast<char*>(chunks[i].data()), chunks[i].size()};
+  std::size_t used = 0;
+  for (; used < chunks.size() && bytes != 0; ++used) {
+    vectors[used] = {const_cast<char*>(chunks[used].data()), std::min(chunks[used].size(), bytes)};
+    bytes -= vectors[used].iov_len;
+  }
   msghdr message{};
   message.msg_iov = vectors.data();
   message.msg_iovlen = used;

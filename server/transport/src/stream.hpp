@@ -6,6 +6,7 @@
 #include <string>
 
 #include "conclave/base/bytes.hpp"
+#include "conclave/net/send_window.hpp"
 #include "tls.hpp"
 
 namespace conclave::transport {
@@ -38,8 +39,8 @@ class Stream {
   [[nodiscard]] IoResult write(std::span<const ByteView> chunks);
   /// Tells the other side that nothing more comes, as far as that is possible without waiting, and closes.
   void close();
-  /// How much output the kernel takes that it cannot send yet.
-  void limit_unsent(std::size_t bytes);
+  /// Bounds the output that the kernel holds, as net::SendWindow does.
+  void set_window(std::size_t bytes) { window_ = net::SendWindow(socket_.native_handle(), bytes); }
 
   [[nodiscard]] asio::ip::tcp::socket& socket() { return socket_; }
   [[nodiscard]] bool needs_handshake() const { return ssl_ != nullptr && SSL_in_before(ssl_.get()) == 1; }
@@ -48,11 +49,13 @@ class Stream {
 
  private:
   [[nodiscard]] IoResult tls_result(int result);
+  [[nodiscard]] IoResult write_at_most(std::span<const ByteView> chunks, std::size_t bytes);
 
   asio::ip::tcp::socket socket_;
   SslPtr ssl_;
   std::string remote_;
   std::string input_;
+  net::SendWindow window_;
   bool tls_broken_ = false;
 };
 

@@ -12,8 +12,8 @@ import socket
 import urllib.request
 
 import conclave
-from crowds import TIMES, Call, CrowdTest, http_call, native_call, value
-from harness import TIMEOUT, cannot_run, encode, main, wait_for
+from crowds import MIB, TIMES, Call, CrowdTest, http_call, native_call, value
+from harness import TIMEOUT, cannot_run, encode, main, resident, wait_for
 from slow_readers_test import field
 
 DESCRIPTORS = 16384  # a member with too few lowers its limits
@@ -95,7 +95,7 @@ class Connections(Writes):
 
         wait_for("a renewal", has_risen)
 
-    def check_crowd(self, call, connections, tls):
+    def check_crowd(self, call, connections, tls, at_least):
         descriptors = resource.getrlimit(resource.RLIMIT_NOFILE)[0]
         if descriptors < DESCRIPTORS:
             cannot_run(f"the test needs {DESCRIPTORS} file descriptors: raise `ulimit -Hn`")
@@ -103,7 +103,7 @@ class Connections(Writes):
         lease = self.lease = self.client.lease(15)  # kept until the client closes
         crowd = self.crowd(call, connections=min(connections * TIMES, descriptors - 100), paused=True)
 
-        self.put(value(0, 30_000))
+        self.put(value(0, 300_000))
         self.cluster.ctl(*self.tls_flags, "status")
         self.assertEqual(self.member.get("/readyz")[0], 200)
         self.await_renewal(lease)
@@ -114,20 +114,59 @@ class Connections(Writes):
         print(outcomes, flush=True)
         # A gRPC connection that finds the reserve full is closed without a reason, since only that makes its client back off.
         closed = [text for text in outcomes if call is GRPC_WATCH and text.startswith("rpc error: code = Unavailable")]
-        self.check_served({text: count for text, count in outcomes.items() if text not in closed}, at_least=self.memory_mib)
+        self.check_served({text: count for text, count in outcomes.items() if text not in closed}, at_least)
         self.assertTrue(any(text.startswith("refused") for text in outcomes))
         wait_for("a new watcher gets a free place", lambda: not self.outcomes(self.crowd(call), "open"))
         return outcomes
 
-    def test_1900_grpc_connections_with_tls_are_served_or_refused(self):
-        self.check_crowd(GRPC_WATCH, 1900, tls=True)
+    def test_2400_grpc_connections_with_tls_are_served_or_refused(self):
+        self.check_crowd(GRPC_WATCH, 2400, tls=True, at_least=1950)
+
+    def test_1900_etcd_clients_keep_their_leases_and_watches_through_a_restart(self):
+        self.start(tls=True)
+        crowd = self.crowd(ETCD_WATCH, connections=1900, lease_ttl=60)
+        self.member.stop()
+        self.member.launch()
+        self.member.await_caught_up()
+        self.put(value(0, 30_000))
+        self.assertEqual(self.outcomes(crowd), {"served": 1900})
+        self.assertGreaterEqual(len(self.post("/v3/lease/leases", {})["leases"]), 1900)  # the writer's session is one too
+        self.assertNotIn("limit reached", self.member.log())
+
+    def test_a_member_that_is_full_of_data_admits_what_it_can_hold(self):
+        self.start(tls=True)
+        with self.assertRaises(conclave.NoSpaceError):
+            for key in range(10_000):
+                self.client.put(f"{'k' if key == 0 else 'data'}/{key}", value(0, 100_000))
+        call = Call("grpc", "/etcdserverpb.KV/Range", field(1, b"k/0"))
+        crowd = self.crowd(call, connections=2400, paused=True, may_queue=True)
+        self.cluster.ctl(*self.tls_flags, "status")
+        crowd.process.send_signal(signal.SIGUSR1)
+        outcomes = self.outcomes(crowd)
+        broken_off = sum(calls for text, calls in outcomes.items() if "unexpected EOF" in text)  # they paused while the member grew
+        self.assertGreaterEqual(outcomes.get("served", 0) + broken_off, 200, outcomes)
+        self.assertEqual(self.outcomes(self.crowd(call, may_queue=True)), {"served": 1})
 
     def test_4500_native_connections_with_tls_are_served_or_refused(self):
         self.memory_mib = 128  # it takes half as many handshakes to fill
-        self.check_crowd(native_watch(), 4500, tls=True)
+        self.check_crowd(native_watch(), 4500, tls=True, at_least=1300)
 
     def test_native_connections_beyond_the_limit_are_refused(self):
-        self.assertLessEqual(self.check_crowd(native_watch(), 10_500, tls=False)["served"], 10_000)
+        self.assertLessEqual(self.check_crowd(native_watch(), 10_500, tls=False, at_least=4000)["served"], 10_000)
+
+    def test_native_clients_keep_no_buffer_after_a_large_request(self):
+        self.memory_mib = 128
+        self.start()
+        request = native_call("ReadRequest", {"query_type": "RangeOp", "query": {"keys": {"kind": "prefix", "begin": [0] * 120_000}}})
+        host, port = self.member.endpoint.split(":")
+        with contextlib.ExitStack() as clients:
+            for _ in range(1500):
+                client = clients.enter_context(socket.create_connection((host, int(port)), TIMEOUT))
+                client.sendall(request.request)
+                with client.makefile("rb") as frames:
+                    for _ in ("the hello", "the refusal of so long a key"):
+                        frames.read(int.from_bytes(frames.read(16)[:4], "little"))
+            self.assertLess(resident(self.member.pid, peak=True), 96 * MIB)
 
     def test_large_requests_that_arrive_slowly_leave_room_for_small_ones(self):
         self.start()

@@ -1,5 +1,6 @@
 #include "conclave/net/client_memory.hpp"
 
+#include <tuple>
 #include <vector>
 
 #include "conclave/test/catch.hpp"
@@ -9,14 +10,24 @@ namespace {
 
 constexpr std::uint64_t mebibyte = 1U << 20U;
 
-TEST_CASE("the limit of connections follows the memory, and leaves room for their calls") {
-  using Case = std::pair<std::uint64_t, std::size_t>;
-  const auto [mebibytes, connections] = GENERATE(Case(256, 928), Case(1024, 3712), Case(4096, 14'848));
-  ClientMemory memory(mebibytes * mebibyte);
+using Protocol = ClientMemory::Protocol;
+
+std::vector<ClientMemory::Admission> fill(ClientMemory& memory, Protocol protocol, bool has_tls) {
   std::vector<ClientMemory::Admission> open;
-  while (memory.admits(ClientMemory::Demand::connection) && open.size() <= connections) open.push_back(memory.admit_connection());
-  CHECK(open.size() == connections);
-  CHECK(open.front().send_bytes > open.back().send_bytes);
+  while (memory.admits(ClientMemory::Demand::connection) && open.size() < 100'000)
+    open.push_back(memory.admit_connection(protocol, has_tls));
+  return open;
+}
+
+TEST_CASE("the limit of connections follows the memory, and leaves room for their calls") {
+  using Case = std::tuple<std::uint64_t, Protocol, bool, std::size_t>;
+  const auto [mebibytes, protocol, has_tls, hundreds] =
+      GENERATE(Case(256, Protocol::http, true, 20), Case(256, Protocol::native, true, 27), Case(256, Protocol::native, false, 44),
+               Case(1024, Protocol::native, true, 110));
+  ClientMemory memory(mebibytes * mebibyte);
+  auto open = fill(memory, protocol, has_tls);
+  CHECK(open.size() / 100 == hundreds);
+  CHECK(open.front().window_bytes > open.back().window_bytes);
 
   ClientMemory::Claim view = memory.reserve();
   CHECK(memory.keep_for_call(view, mebibytes * mebibyte / 9));
@@ -25,6 +36,16 @@ TEST_CASE("the limit of connections follows the memory, and leaves room for thei
   view.set(0);
   open.clear();
   CHECK(memory.reserved() == 0);
+}
+
+TEST_CASE("a member that is full of data admits fewer connections, but never none") {
+  using Case = std::pair<std::uint64_t, std::uint64_t>;
+  const auto [used, reserved] = GENERATE(Case(60, 128), Case(180, 60), Case(224, 32), Case(300, 32));
+  ClientMemory memory(256 * mebibyte);
+  memory.set_measured(used * mebibyte, used * mebibyte);
+  const auto open = fill(memory, Protocol::http, true);
+  CHECK(memory.reserved() / mebibyte == reserved);
+  CHECK(memory.admits(ClientMemory::Demand::short_call));
 }
 
 TEST_CASE("slow readers leave room for large requests, and those for small ones") {
@@ -43,9 +64,9 @@ TEST_CASE("slow readers leave room for large requests, and those for small ones"
 
 TEST_CASE("a response ends only if the member has grown during it and is nearly full") {
   ClientMemory memory(256 * mebibyte);
-  memory.set_resident(180 * mebibyte);
+  memory.set_measured(180 * mebibyte, 180 * mebibyte);
   CHECK_FALSE(memory.has_outgrown(20 * mebibyte));
-  memory.set_resident(220 * mebibyte);
+  memory.set_measured(220 * mebibyte, 220 * mebibyte);
   CHECK(memory.has_outgrown(180 * mebibyte));
   CHECK_FALSE(memory.has_outgrown(215 * mebibyte));
 }

@@ -18,6 +18,10 @@ namespace {
 /// Limit for a response's headers. nghttp2's default is 64 KiB, and a larger response would never complete.
 constexpr std::size_t reply_fields_bytes_max = 1024 * 1024;
 
+/// A DATA frame is cut to what is left of the output that the connection asks for, but not to less than this.
+constexpr std::size_t data_frame_bytes_min = 1024;
+constexpr std::size_t frame_head_bytes = 9;
+
 /// The payload of the pings with which grpc-go measures a connection.
 constexpr std::array<std::uint8_t, 8> bandwidth_probe{2, 4, 16, 16, 9, 14, 7, 7};
 
@@ -113,7 +117,8 @@ struct Http2Session::Parts {
   Instant last_ping{};
   std::size_t early_pings = 0;
   bool has_bandwidth_probe = false;  // that is not acknowledged yet
-  std::size_t buffered = 0;          // response bytes of all streams
+  std::size_t buffered = 0;          // the memory of the responses of all streams
+  std::size_t data_bytes_max = 0;    // of the next DATA frame
   std::size_t pings_outstanding = 0;
   TokenBucket resets;
   std::string_view goaway_reason;  // empty until an error GOAWAY is submitted
@@ -255,7 +260,7 @@ int Http2Session::Parts::stream_closed(nghttp2_session*, std::int32_t id, std::u
   if (stream == nullptr) return 0;
   // Return unread bytes to the connection's window, or other streams would lose them for good.
   if (stream->unread > 0) nghttp2_session_consume_connection(parts.session, stream->unread);
-  parts.buffered -= stream->body.buffered();
+  parts.buffered -= stream->body.held();
   const bool was_announced = !stream->head;
   parts.streams.erase(id);
   if (was_announced) parts.listener.on_closed(id);
@@ -272,9 +277,9 @@ int Http2Session::Parts::frame_sent(nghttp2_session*, const nghttp2_frame* frame
 ssize_t Http2Session::Parts::fill(StreamId id, std::span<std::uint8_t> into, std::uint32_t& flags) {
   Http2Exchange* const stream = find(id);
   if (stream == nullptr) return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
-  buffered -= stream->body.buffered();
-  const std::size_t size = stream->body.take({reinterpret_cast<char*>(into.data()), into.size()});
-  buffered += stream->body.buffered();
+  buffered -= stream->body.held();
+  const std::size_t size = stream->body.take({reinterpret_cast<char*>(into.data()), std::min(into.size(), data_bytes_max)});
+  buffered += stream->body.held();
   if (size > 0) listener.on_sent(id);
   if (stream->body.size() == 0 && stream->body_ended) {
     flags |= NGHTTP2_DATA_FLAG_EOF;
@@ -316,6 +321,7 @@ void Http2Session::receive(std::string_view input, Instant now) {
 
 void Http2Session::output(std::string& to, std::size_t bytes) {
   while (to.size() < bytes && !parts_->goaway_sent) {
+    parts_->data_bytes_max = std::max(bytes - to.size(), data_frame_bytes_min) - frame_head_bytes;
     const std::uint8_t* frame = nullptr;
     const ssize_t size = nghttp2_session_mem_send(parts_->session, &frame);
     if (size < 0) parts_->broken = true;
@@ -366,9 +372,9 @@ void Http2Session::deferred_body(StreamId id, std::size_t bytes, NextPiece next)
 void Http2Session::drop_deferred(StreamId id) {
   Http2Exchange* const stream = parts_->find(id);
   if (stream == nullptr) return;
-  parts_->buffered -= stream->body.buffered();
+  parts_->buffered -= stream->body.held();
   stream->body.drop_deferred();
-  parts_->buffered += stream->body.buffered();
+  parts_->buffered += stream->body.held();
 }
 
 void Http2Session::end(StreamId id, const Fields& trailers) {

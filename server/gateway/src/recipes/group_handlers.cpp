@@ -93,6 +93,7 @@ ServedStream join_partitions(RecipeCall& call, const api::JoinRequest& request) 
                                call.attempt.keeper(),
                                {}};
   std::ranges::sort(group.parts);
+  call.store->count_view();
   call.attempt.request_id = "member";  // the plan knows members by their leases, so a lease must not join twice
   const auto hub = core::check_parts(group.parts).and_then([&] { return call.attempt.hub_for(group.keys.members(group.parts)); });
   if (!hub) co_return fail(hub.error());

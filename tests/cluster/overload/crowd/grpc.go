@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log"
 	"math"
 	"regexp"
 
@@ -20,6 +21,15 @@ type etcdWatch struct{ responses clientv3.WatchChan }
 
 func connectEtcd(endpoint string) (connection, error) {
 	client := must(clientv3.New(clientv3.Config{Endpoints: []string{endpoint}, TLS: tlsConfig}))
+	if *leaseTTL != 0 {
+		lease := must(client.Grant(context.Background(), *leaseTTL))
+		renewals := must(client.KeepAlive(context.Background(), lease.ID))
+		go func() {
+			for range renewals {
+			}
+			log.Fatal("a lease was lost")
+		}()
+	}
 	return connection{close: client.Close, send: func() (call, error) {
 		return etcdWatch{client.Watch(context.Background(), *path, clientv3.WithPrefix(), clientv3.WithCreatedNotify())}, nil
 	}}, nil

@@ -38,6 +38,7 @@ var (
 	count       = flag.Int("count", 1, "How many values each call must receive")
 	paused      = flag.Bool("paused", false, "Read only the beginning of each response until SIGUSR1 arrives")
 	mayQueue    = flag.Bool("may-queue", false, "The member may hold responses back, so wait only briefly for their beginning")
+	leaseTTL    = flag.Int64("lease-ttl", 0, "Each connection also keeps a lease with this TTL in seconds (etcd)")
 	tlsConfig   *tls.Config
 )
 

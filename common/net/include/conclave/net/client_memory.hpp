@@ -42,8 +42,9 @@ class ClientMemory {
   /// What one connection has been granted.
   struct Admission {
     Claim claim;
-    std::size_t send_bytes = std::size_t{16} << 10U;  ///< how much unsent output its socket should take
+    std::size_t window_bytes = std::size_t{4} << 10U;  ///< the size of its SendWindow, which its other buffers follow
   };
+  enum class Protocol : std::uint8_t { native, http };
 
   /// How many sixteenths of the member's memory may be reserved before such a demand is refused. So a crowd of connections leaves
   /// room for their watches, and those leave room for renewals.
@@ -54,11 +55,9 @@ class ClientMemory {
   /// `memory`, or one without a limit if that is null.
   [[nodiscard]] static ClientMemory& or_unlimited(ClientMemory* memory);
 
-  [[nodiscard]] bool admits(Demand demand, std::size_t bytes = 0) const {
-    return reserved() + bytes < memory_max_ / 16 * static_cast<std::uint8_t>(demand);
-  }
+  [[nodiscard]] bool admits(Demand demand) const;
   /// The first connections get large buffers, for throughput, and a crowd gets small ones.
-  [[nodiscard]] Admission admit_connection();
+  [[nodiscard]] Admission admit_connection(Protocol protocol, bool has_tls);
   [[nodiscard]] Claim reserve() { return {reserved_, 0}; }
   /// Sets a claim from reserve() to what a long call keeps. False if it has grown past the limit, and the call should end.
   [[nodiscard]] bool keep_for_call(Claim& claim, std::size_t bytes) const;
@@ -72,14 +71,17 @@ class ClientMemory {
   /// Some client has to wait for memory, so a client that has stopped reading must give up its own.
   [[nodiscard]] bool is_short() const { return is_short_.load(std::memory_order_relaxed); }
 
-  /// What the whole process uses, as last measured.
+  /// What the whole process needs, as last measured.
   [[nodiscard]] std::uint64_t resident() const { return resident_.load(std::memory_order_relaxed); }
   /// A response that is encoded as the client reads keeps the values that are overwritten meanwhile, and no account sees those.
   /// True if one that began at `resident_before` must end, before the member has to refuse writes.
   [[nodiscard]] bool has_outgrown(std::uint64_t resident_before) const;
 
   // For the engine's thread.
-  void set_resident(std::uint64_t bytes) { resident_.store(bytes, std::memory_order_relaxed); }
+  /// `used` is what the process has, or will have once the connections fill their buffers. `needed` adds the room for deletes.
+  void set_measured(std::uint64_t used, std::uint64_t needed);
+  /// The part of the reservations that a measurement of the process misses: sockets, and buffers that are empty now.
+  [[nodiscard]] std::size_t unmeasured() const { return reserved() / 4; }
   [[nodiscard]] std::size_t reserved() const { return reserved_.load(std::memory_order_relaxed); }
   [[nodiscard]] std::size_t buffered() const {
     return buffered_.load(std::memory_order_relaxed) + requests_.load(std::memory_order_relaxed);
@@ -99,6 +101,7 @@ class ClientMemory {
   std::atomic<std::size_t> requests_ = 0;
   std::atomic<std::uint64_t> room_ = no_limit;
   std::atomic<std::uint64_t> resident_ = 0;
+  std::atomic<std::uint64_t> reserved_max_ = no_limit;  // as far as the data leaves room
   std::atomic<bool> is_short_ = false;
 };
 

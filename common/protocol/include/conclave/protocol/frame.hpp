@@ -101,6 +101,8 @@ class FrameParser {
   [[nodiscard]] Result<std::optional<Frame>> next();
   /// Bytes received that are not yet part of a frame handed out.
   [[nodiscard]] std::size_t buffered() const { return end_ - begin_; }
+  /// Frees the buffer if it is empty and larger than `bytes`.
+  void release_above(std::size_t bytes);
 
  private:
   void grow(std::size_t capacity);

@@ -24,8 +24,10 @@ class OutputQueue {
   void drop_deferred();
 
   [[nodiscard]] std::size_t size() const { return buffered_ + deferred_bytes_; }
-  /// The part of size() that takes memory.
+  /// The part of size() that is not deferred.
   [[nodiscard]] std::size_t buffered() const { return buffered_; }
+  /// The memory that the queue holds. Bytes that were taken are freed only from time to time.
+  [[nodiscard]] std::size_t held() const { return buffered_ + taken_; }
 
  private:
   struct Deferred {
