@@ -14,7 +14,7 @@ if(PROJECT_IS_TOP_LEVEL)
   set(CMAKE_CXX_FLAGS_DEBUG "-O0 -g1")
   set(CMAKE_SKIP_INSTALL_ALL_DEPENDENCY ON)  # packages need no tests
 endif()
-# pip turns the first off, to build only the library of the Python package.
+# Packagers of the client libraries turn the first off, and so does pip.
 include(CMakeDependentOption)
 cmake_dependent_option(CONCLAVE_PROGRAMS "Build the server, the tools and the tests, beside the client libraries" ON PROJECT_IS_TOP_LEVEL OFF)
 # A compiler that is not known here yet must not stop those who only use conclave.

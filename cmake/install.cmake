@@ -59,7 +59,8 @@ target_link_libraries(conclave_package_asio INTERFACE conclave_package)
 add_library(conclave::client ALIAS conclave_package)
 add_library(conclave::client_asio ALIAS conclave_package_asio)
 add_library(conclave::c ALIAS conclave_shared)
-if(NOT CONCLAVE_PROGRAMS)
+# A project that builds conclave as a part of itself compiles only the library that it links, and installs none of conclave's files.
+if(NOT PROJECT_IS_TOP_LEVEL)
   set_target_properties(conclave_package conclave_shared conclave_client_c PROPERTIES EXCLUDE_FROM_ALL ON)
   return()
 endif()
@@ -85,6 +86,10 @@ foreach(pc conclave conclave-asio conclave-c)
   configure_file("${CMAKE_CURRENT_LIST_DIR}/${pc}.pc.in" "${conclave_BINARY_DIR}/${pc}.pc" @ONLY)
   install(FILES "${conclave_BINARY_DIR}/${pc}.pc" DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT development)
 endforeach()
+
+if(NOT CONCLAVE_PROGRAMS)
+  return()
+endif()
 
 # What shells offer while a command line is typed; each program's files go with its component.
 if(CMAKE_INSTALL_PREFIX STREQUAL "/usr")
