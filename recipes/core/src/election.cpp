@@ -15,15 +15,19 @@ bool differ_by_mark(const KeyValue& one, const KeyValue& other) {
 /// The candidates as of one revision.
 struct Candidates {
   std::map<Revision, KeyValue> by_age;
+  std::map<std::string, Revision> ages;  ///< by key, because the event of a deletion has no create revision
   std::optional<KeyValue> told;
   bool told_once = false;
 
+  void put(const KeyValue& kv) {
+    by_age[kv.create_revision] = kv;
+    ages[kv.key] = kv.create_revision;
+  }
   void apply(const Event& event) {
-    if (event.kind == EventKind::put) {
-      by_age[event.kv.create_revision] = event.kv;
-      return;
-    }
-    std::erase_if(by_age, [&](const auto& entry) { return entry.second.key == event.kv.key; });
+    if (event.kind == EventKind::put) return put(event.kv);
+    const auto age = ages.extract(event.kv.key);
+    const auto found = age ? by_age.find(age.mapped()) : by_age.end();
+    if (found != by_age.end() && found->second.key == event.kv.key) by_age.erase(found);
   }
   /// Whether the leader is another than was told last, or proclaims another thing.
   [[nodiscard]] bool changed() {
@@ -121,7 +125,8 @@ Detached Election::watch_leaders(Election self, OnLeader on_leader, std::shared_
       co_return;
     }
     candidates->by_age.clear();
-    for (const KeyValue& kv : range->kvs) candidates->by_age[kv.create_revision] = kv;
+    candidates->ages.clear();
+    for (const KeyValue& kv : range->kvs) candidates->put(kv);
     if (candidates->changed()) on_leader(candidates->leader());
     auto following = follow(store, self.directory_, candidates, range->revision, on_leader, stop);
     Result<Error> end = co_await std::move(following);
