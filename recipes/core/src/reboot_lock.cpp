@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <functional>
+#include <set>
+#include <string_view>
 
 #include "conclave/base/text.hpp"
 #include "waiter.hpp"
@@ -23,11 +25,10 @@ std::optional<RebootHolding> slot_of(const RebootView& view, const std::string& 
 
 std::optional<std::uint64_t> free_slot(const RebootSlots& slots, const RebootView& view) {
   if (view.budget.paused || view.holders.size() >= view.budget.slots) return std::nullopt;
-  for (std::uint64_t number = 0; number < view.budget.slots; ++number) {
-    const std::string key = slots.slot_key(number);
-    const auto has = [&](const RebootHolding& holding) { return holding.guard.key == key; };
-    if (std::none_of(view.holders.begin(), view.holders.end(), has)) return number;
-  }
+  std::set<std::string_view> taken;
+  for (const RebootHolding& holding : view.holders) taken.insert(holding.guard.key);
+  for (std::uint64_t number = 0; number < view.budget.slots; ++number)
+    if (!taken.contains(slots.slot_key(number))) return number;
   return std::nullopt;
 }
 
@@ -89,7 +90,7 @@ class RebootLock::CountPolicy final : public SlotPolicy {
         if (!is_head) co_return fail(is_head.error());
       }
     }
-    auto looking = lock_.view(call);
+    auto looking = look(lock_, Waiters::omitted, call);
     Result<RebootView> seen = co_await std::move(looking);
     if (const auto going = may_go_on(slots_.store(), call); was_head && !seen && !going) co_return fail(going.error());
     if (!seen) co_return fail(seen.error());
@@ -156,16 +157,17 @@ Task<Result<RebootHolding>> RebootLock::take(RebootLock self, std::string reason
 
 // --- Looking and giving back ---
 
-Task<Result<RebootView>> RebootLock::look(RebootLock self, Call call) {
+Task<Result<RebootView>> RebootLock::look(RebootLock self, Waiters waiters, Call call) {
   Txn query;
   query.then(row_of(self.slots_.group_key()));
-  query.then(rows_of(self.slots_.slots_directory())).then(rows_of(self.slots_.queue_directory()));
+  query.then(rows_of(self.slots_.slots_directory()));
+  if (waiters == Waiters::listed) query.then(rows_of(self.slots_.queue_directory()));
   auto asked = execute<TxnResult>(self.slots_.store(), read_of(std::move(query)), call);
   auto txn = co_await std::move(asked);
   if (!txn) co_return fail(std::move(txn.error()));
   const auto budget = result_at<RangeResult>(txn->results, 0);
   const auto slots = result_at<RangeResult>(txn->results, 1);
-  const auto queue = result_at<RangeResult>(txn->results, 2);
+  const auto queue = waiters == Waiters::listed ? result_at<RangeResult>(txn->results, 2) : RangeResult();
   if (!budget || !slots || !queue) co_return unexpected_response();
   RebootView view;
   view.revision = txn->header.revision;
@@ -193,7 +195,7 @@ Task<Result<std::optional<RebootHolding>>> RebootLock::find(RebootLock self, std
     Result<bool> undone = co_await std::move(waiting);
     if (!undone) co_return fail(std::move(undone.error()));
   }
-  auto looking = look(self, call);
+  auto looking = look(self, Waiters::omitted, call);
   Result<RebootView> view = co_await std::move(looking);
   if (!view) co_return fail(std::move(view.error()));
   co_return slot_of(*view, machine);

@@ -60,15 +60,17 @@ class RebootLock {
     std::optional<bool> paused;
   };
   [[nodiscard]] Task<Result<bool>> change(Change change, Call call) const { return change_budget(*this, change, std::move(call)); }
-  [[nodiscard]] Task<Result<RebootView>> view(Call call) const { return look(*this, std::move(call)); }
+  [[nodiscard]] Task<Result<RebootView>> view(Call call) const { return look(*this, Waiters::listed, std::move(call)); }
 
  private:
   class CountPolicy;
+  /// A whole fleet may wait in the queue, so only view() lists it.
+  enum class Waiters : std::uint8_t { omitted, listed };
   static Task<Result<RebootHolding>> take(RebootLock self, std::string reason, std::int64_t deadline_millis, Call call);
   static Task<Result<std::optional<RebootHolding>>> find(RebootLock self, std::string machine, Call call);
   static Task<Result<bool>> give_back(RebootLock self, std::string machine, bool only_after_reboot, Call call);
   static Task<Result<bool>> change_budget(RebootLock self, Change change, Call call);
-  static Task<Result<RebootView>> look(RebootLock self, Call call);
+  static Task<Result<RebootView>> look(RebootLock self, Waiters waiters, Call call);
 
   RebootSlots slots_;
   Machine machine_;
