@@ -9,17 +9,28 @@
 namespace conclave::recipes::core {
 namespace {
 
+std::vector<std::string> sorted_parts(std::size_t count) {
+  std::vector<std::string> parts;
+  for (std::size_t part = 0; part < count; ++part) parts.push_back("part/" + std::to_string(part));
+  std::sort(parts.begin(), parts.end());
+  return parts;
+}
+
 /// A group whose members all act on the same state.
 struct PlannedGroup {
-  explicit PlannedGroup(std::size_t count) {
-    for (std::size_t part = 0; part < count; ++part) parts.push_back("part/" + std::to_string(part));
-    std::sort(parts.begin(), parts.end());
+  explicit PlannedGroup(std::size_t count) : parts(sorted_parts(count)) {}
+  void add(const std::string& key, LeaseId lease) {
+    all[key] = {key, "", Revision(++revision), Revision(revision), 1, lease};
+    plan.apply({key, std::nullopt, all[key]}, all);
   }
-  void add(const std::string& key, LeaseId lease) { all[key] = {key, "", Revision(++revision), Revision(revision), 1, lease}; }
+  void erase(const std::string& key) { plan.apply({key, all.extract(key).mapped(), std::nullopt}, all); }
   void join(LeaseId lease) { add(keys.members(parts) + to_string(lease), lease); }
   /// Returns how many parts the member had.
   std::size_t leave(LeaseId lease) {
-    return std::erase_if(all, [lease](const auto& entry) { return entry.second.lease == lease; }) - 1;
+    const std::vector<std::string> owned = owned_by(lease);
+    erase(keys.members(parts) + to_string(lease));
+    for (const std::string& key : owned) erase(key);
+    return owned.size();
   }
   std::vector<std::string> owned_by(LeaseId lease) const {
     std::vector<std::string> owned;
@@ -30,13 +41,13 @@ struct PlannedGroup {
   /// One round of releases and one of claims. Returns how many parts were claimed.
   std::size_t settle(const std::vector<LeaseId>& members) {
     for (const LeaseId member : members) {
-      const std::size_t quota = share_of(parts, PartitionState(keys, all), member).quota;
-      for (auto owned = owned_by(member); owned.size() > quota; owned.pop_back()) all.erase(owned.back());
+      const std::size_t quota = plan.share_of(member, 0).quota;
+      for (auto owned = owned_by(member); owned.size() > quota; owned.pop_back()) erase(owned.back());
     }
-    const KeyMap before = all;
+    const PartitionPlan before = plan;
     std::set<std::string> claimed;
     for (const LeaseId member : members)
-      for (const std::string& part : share_of(parts, PartitionState(keys, before), member).to_claim) {
+      for (const std::string& part : before.share_of(member, parts.size()).to_claim) {
         REQUIRE(claimed.insert(part).second);
         add(keys.owners(part) + "key", member);
       }
@@ -46,6 +57,7 @@ struct PlannedGroup {
   PartitionKeys keys{"/conclave/partition/a//"};
   std::vector<std::string> parts;
   KeyMap all;
+  PartitionPlan plan{keys, parts};
   std::uint64_t revision = 0;
 };
 
@@ -71,6 +83,27 @@ TEST_CASE("a join moves only the parts that the new member gets, and a leave onl
     CHECK(PartitionState(group.keys, group.all).owners.size() == group.parts.size());
     for (const LeaseId member : members) CHECK(group.owned_by(member).size() - group.parts.size() / members.size() <= 1);
   }
+}
+
+TEST_CASE("a plan skips the free parts that older members lack, and offers no more than it is asked for") {
+  PlannedGroup group(6);
+  group.join(LeaseId(2));
+  group.join(LeaseId(1));
+  CHECK(group.plan.share_of(LeaseId(1), 2).to_claim == std::vector<std::string>{"part/3", "part/4"});
+  CHECK(group.plan.share_of(LeaseId(3), 2).quota == 0);
+}
+
+TEST_CASE("a part is free only when its last key is gone, and a part of another list is never offered") {
+  PlannedGroup group(1);
+  group.join(LeaseId(1));
+  const std::vector<std::string> keys{group.keys.owners("other") + "a", group.keys.owners("part/0") + "a",
+                                      group.keys.owners("part/0") + "b"};
+  for (const std::string& key : keys) group.add(key, LeaseId(9));
+  for (const std::string& key : keys) {
+    CHECK(group.plan.share_of(LeaseId(1), 9).to_claim.empty());
+    group.erase(key);
+  }
+  CHECK(group.plan.share_of(LeaseId(1), 9).to_claim == group.parts);
 }
 
 }  // namespace conclave::recipes::core

@@ -13,34 +13,70 @@ std::string PartitionKeys::members(const std::vector<std::string>& parts) const 
   return members() + std::to_string(hash) + "/";
 }
 
+std::optional<std::string> PartitionKeys::part_of(const std::string& key) const {
+  const std::string prefix = owners();
+  const std::size_t end = key.starts_with(prefix) ? key.find("//", prefix.size()) : std::string::npos;
+  if (end == std::string::npos) return std::nullopt;
+  return key.substr(prefix.size(), end - prefix.size());
+}
+
+const KeyValue* PartitionKeys::owner_in(const KeyMap& all, const std::string& part) const {
+  const std::string prefix = owners(part);
+  const auto first = all.lower_bound(prefix);
+  return first != all.end() && first->first.starts_with(prefix) ? &first->second : nullptr;
+}
+
 PartitionState::PartitionState(const PartitionKeys& keys, const KeyMap& all) {
   const std::string member_prefix = keys.members();
-  const std::string owner_prefix = keys.owners();
   for (const auto& [key, kv] : all) {
     if (key.starts_with(member_prefix) && !kv.lease.is_zero()) members.push_back(&kv);
-    if (!key.starts_with(owner_prefix)) continue;
-    const std::size_t end = key.find("//", owner_prefix.size());
-    if (end != std::string::npos) owners.emplace(key.substr(owner_prefix.size(), end - owner_prefix.size()), &kv);
+    if (auto part = keys.part_of(key)) owners.emplace(std::move(*part), &kv);
   }
   std::ranges::stable_sort(members, {}, &KeyValue::create_revision);
 }
 
-Share share_of(const std::vector<std::string>& parts, const PartitionState& state, LeaseId lease) {
-  std::map<LeaseId, std::size_t> owned;
-  for (const auto& [part, kv] : state.owners) ++owned[kv->lease];
+PartitionPlan::PartitionPlan(PartitionKeys keys, std::vector<std::string> parts)
+    : keys_(std::move(keys)), parts_(std::move(parts)) {
+  for (std::size_t position = 0; position < parts_.size(); ++position) free_.insert(free_.end(), position);
+}
+
+void PartitionPlan::apply(const KeyChange& change, const KeyMap& all) {
+  if (const auto part = keys_.part_of(change.key)) return set_owner(*part, keys_.owner_in(all, *part));
+  if (!change.key.starts_with(keys_.members())) return;
+  if (change.before) members_.erase({change.before->create_revision, change.key});
+  if (change.after && !change.after->lease.is_zero()) members_[{change.after->create_revision, change.key}] = change.after->lease;
+}
+
+void PartitionPlan::set_owner(const std::string& part, const KeyValue* owner) {
+  if (const auto before = owners_.extract(part); before && --counts_[before.mapped()] == 0) counts_.erase(before.mapped());
+  if (owner != nullptr) {
+    owners_.emplace(part, owner->lease);
+    ++counts_[owner->lease];
+  }
+  const auto listed = std::ranges::lower_bound(parts_, part);
+  if (listed == parts_.end() || *listed != part) return;
+  const auto position = static_cast<std::size_t>(listed - parts_.begin());
+  if (owner != nullptr)
+    free_.erase(position);
+  else
+    free_.insert(position);
+}
+
+Share PartitionPlan::share_of(LeaseId lease, std::size_t claims_max) const {
+  std::size_t rank = 0;
   std::size_t for_older = 0;
-  for (std::size_t rank = 0; rank < state.members.size(); ++rank) {
-    const LeaseId member = state.members[rank]->lease;
-    const std::size_t quota = parts.size() / state.members.size() + (rank < parts.size() % state.members.size() ? 1 : 0);
-    const std::size_t lacking = quota - std::min(quota, owned[member]);
+  for (const auto& [age, member] : members_) {
+    const std::size_t quota = parts_.size() / members_.size() + (rank++ < parts_.size() % members_.size() ? 1 : 0);
+    const auto owned = counts_.find(member);
+    const std::size_t lacking = quota - std::min(quota, owned == counts_.end() ? 0 : owned->second);
     if (member != lease) {
       for_older += lacking;
       continue;
     }
     Share share{quota, {}};
-    std::size_t free = 0;
-    for (const std::string& part : parts)
-      if (share.to_claim.size() < lacking && !state.owners.contains(part) && free++ >= for_older) share.to_claim.push_back(part);
+    std::size_t passed = 0;
+    for (auto it = free_.begin(); it != free_.end() && share.to_claim.size() < std::min(lacking, claims_max); ++it)
+      if (passed++ >= for_older) share.to_claim.push_back(parts_[*it]);
     return share;
   }
   return {};

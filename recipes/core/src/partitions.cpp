@@ -1,6 +1,7 @@
 #include "conclave/recipes_core/partitions.hpp"
 
 #include <algorithm>
+#include <tuple>
 
 #include "conclave/recipes_core/cached_view.hpp"
 #include "conclave/recipes_core/names.hpp"
@@ -15,7 +16,7 @@ namespace {
 constexpr std::size_t parts_per_write = 100;
 constexpr Duration partition_write_timeout = seconds(5);
 constexpr Duration rejoin_pause = milliseconds(500);
-/// Changes come in bursts, and each plan looks at all parts.
+/// Changes come in bursts, and each plan looks at all parts of this member.
 constexpr Duration plan_pause = milliseconds(20);
 
 Compare no_key_in(std::string begin, std::string end) {
@@ -193,9 +194,14 @@ Task<Result<bool>> PartitionMember::report(Self self, std::function<void(const s
   if (!member) co_return fail(member.error());
   const auto end = [place = *member] { place->lease()->declare_lost(); };
   const Subscription on_stop = call.stop->on_raise(end);
+  // Most changes of a group concern other members. A part is only ever added, removed or stopped, so three counts show any change.
+  std::optional<std::tuple<std::uint64_t, std::size_t, std::ptrdiff_t>> reported;
   const Subscription on_change = self->changed_.add([&] {
     if (self->failure_) return end();
-    if (self->has_planned_) on_parts(self->pending_);
+    if (!self->has_planned_) return;
+    const auto is_stopped = [](const AssignedPart& part) { return part.stop.stop_requested(); };
+    const std::tuple counts(self->assignments_, self->pending_.size(), std::ranges::count_if(self->pending_, is_stopped));
+    if (std::exchange(reported, counts) != counts) on_parts(self->pending_);
   });
   if (!call.stop->raised()) (void)co_await serve(self, *member);
   self->lose_all();
@@ -208,6 +214,16 @@ Task<bool> PartitionMember::serve(Self self, PlacePtr member) {
   const auto view = std::make_shared<View>(store, self->request_.keys.directory);
   const Subscription on_refusal = view->on_refusal([raw = self.get()](const Error& error) { raw->note_failure(error); });
   const Subscription on_lost = member->lease()->lost().on_raise([raw = self.get()] { raw->lose_all(); });
+  PartitionPlan plan(self->request_.keys, self->request_.parts);
+  std::set<std::string> changed_parts;  // since the last call of follow()
+  const Subscription on_keys = view->on_change([&](const MirrorChange& change) {
+    view->mirror().look([&](const KeyMap& keys) {
+      for (const KeyChange& step : change.keys) {
+        plan.apply(step, keys);
+        if (auto part = self->request_.keys.part_of(step.key)) changed_parts.insert(std::move(*part));
+      }
+    });
+  });
   view->start();
   Revision written = member->token();  // a plan from an older view would claim too much
   while (member->lease()->is_alive() && !store.is_closed()) {
@@ -215,7 +231,10 @@ Task<bool> PartitionMember::serve(Self self, PlacePtr member) {
       start(Place::leave(member, Call{store.now() + partition_write_timeout}), [](auto) {});
     Share share;
     const bool is_current = view->mirror().revision() >= written;
-    if (is_current) view->mirror().look([&](const KeyMap& keys) { share = self->follow(keys, *member); });
+    if (is_current) {
+      view->mirror().look([&](const KeyMap& keys) { self->follow(keys, std::exchange(changed_parts, {}), *member); });
+      share = plan.share_of(member->lease()->id(), parts_per_write);
+    }
     if (is_current || !member->is_kept()) self->shed(member->is_kept() ? share.quota : 0);
     self->has_planned_ = is_current;
     const Instant next_overdue = self->take_away_overdue();
@@ -248,28 +267,29 @@ Task<bool> PartitionMember::serve(Self self, PlacePtr member) {
   co_return true;
 }
 
-/// Takes over from the view which parts this member owns, and returns its share.
-Share PartitionMember::follow(const KeyMap& keys, Place& member) {
-  const PartitionState state(request_.keys, keys);
+/// Takes over from the view which of `parts` this member owns.
+void PartitionMember::follow(const KeyMap& keys, const std::set<std::string>& parts, Place& member) {
   if (!keys.contains(member.key())) member.stop_keeping();
-  for (auto it = owned_.begin(); it != owned_.end();) {
-    if (keys.contains(it->first)) {
-      ++it;
-      continue;
+  for (const std::string& part : parts) {
+    const std::string directory = request_.keys.owners(part);
+    for (auto it = owned_.lower_bound(directory); it != owned_.end() && it->first.starts_with(directory);) {
+      if (keys.contains(it->first)) {
+        ++it;
+        continue;
+      }
+      if (const PlacePtr place = it->second.place.lock()) place->lose();
+      it->second.stop.request_stop();
+      it = owned_.erase(it);
     }
-    if (const PlacePtr place = it->second.place.lock()) place->lose();
-    it->second.stop.request_stop();
-    it = owned_.erase(it);
-  }
-  for (const auto& [part, kv] : state.owners) {
-    if (!member.is_kept() || kv->lease != member.lease()->id() || owned_.contains(kv->key)) continue;
+    const KeyValue* const kv = request_.keys.owner_in(keys, part);
+    if (kv == nullptr || !member.is_kept() || kv->lease != member.lease()->id() || owned_.contains(kv->key)) continue;
     const auto place = std::make_shared<Place>(hub_, member.lease(), kv->key, kv->create_revision, kv->value);
     Owned& owned = owned_[kv->key];
     owned.place = place;
     start(Place::await_loss(place, Call{}), [stop = owned.stop](auto) mutable { stop.request_stop(); });
     pending_.push_back({part, place, owned.stop.get_token()});
+    ++assignments_;
   }
-  return share_of(request_.parts, state, member.lease()->id());
 }
 
 /// Gives up the parts beyond `quota`: first those that the program has not begun, which go at once.
@@ -312,7 +332,6 @@ void PartitionMember::lose_all() {
 /// Returns the revision of the write; zero if another member was faster.
 Task<Result<Revision>> PartitionMember::claim(Self self, PlacePtr member, std::vector<std::string> parts) {
   Store& store = self->hub_->store();
-  parts.resize(std::min(parts.size(), parts_per_write));
   const std::string list = list_of(self->request_.keys, self->request_.keys.members(self->request_.parts));
   Txn txn;
   for (const std::string& part : parts) {

@@ -4,6 +4,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <stop_token>
 #include <string>
 #include <vector>
@@ -43,7 +44,7 @@ class PartitionMember : public std::enable_shared_from_this<PartitionMember> {
 
   /// Waits for a part. The first call joins the group.
   static Task<Result<AssignedPart>> next(Self self, Call call);
-  /// For a served request, instead of next(): joins, and reports all owned parts whenever they may have changed, until the call or
+  /// For a served request, instead of next(): joins, and reports all owned parts whenever they have changed, until the call or
   /// the membership ends. A part stays until somebody deletes its key, because the caller may be cut off.
   static Task<Result<bool>> report(Self self, std::function<void(const std::deque<AssignedPart>&)> on_parts, Call call);
   /// Begins to leave the group, for good.
@@ -63,7 +64,7 @@ class PartitionMember : public std::enable_shared_from_this<PartitionMember> {
   static Task<Result<bool>> end_predecessor(Self self, Call call);
   static Task<bool> serve(Self self, PlacePtr member);
   static Task<Result<Revision>> claim(Self self, PlacePtr member, std::vector<std::string> parts);
-  [[nodiscard]] Share follow(const KeyMap& keys, Place& member);
+  void follow(const KeyMap& keys, const std::set<std::string>& parts, Place& member);
   void shed(std::size_t quota);
   [[nodiscard]] Instant take_away_overdue();
   void lose_all();
@@ -80,6 +81,7 @@ class PartitionMember : public std::enable_shared_from_this<PartitionMember> {
   std::deque<AssignedPart> pending_;    ///< owned, and not yet returned by next()
   std::optional<Error> failure_;        ///< the latest refusal; the member keeps trying
   std::uint64_t failures_ = 0;
+  std::uint64_t assignments_ = 0;  ///< how many parts were ever added to `pending_`
   Listeners<> changed_;
 };
 
