@@ -1,7 +1,8 @@
-#include "conclave/recipes_core/discovery.hpp"
+#include "conclave/recipes_core/cached_view.hpp"
 #include "conclave/recipes_core/names.hpp"
 #include "conclave/recipes_core/partitions.hpp"
 #include "handlers.hpp"
+#include "instance_list.hpp"
 #include "instance_writer.hpp"
 
 /// Services and partitions.
@@ -27,24 +28,6 @@ Result<core::ServiceRecord> record_of(const api::Instance& instance) {
   record.meta.insert(instance.meta().begin(), instance.meta().end());
   record.state = static_cast<core::ServiceState>(instance.state());
   return record;
-}
-
-std::unique_ptr<api::Instances> instances_of(const core::View& view, const std::string& directory) {
-  auto response = std::make_unique<api::Instances>();
-  view.mirror().look([&](const core::KeyMap& keys) {
-    for (const auto& [id, record, since] : core::instances_in(keys, directory)) {
-      api::Instance& instance = *response->add_instances();
-      instance.set_id(id);
-      instance.set_address(record.address);
-      instance.set_port(record.port);
-      instance.set_weight(count32(record.weight));
-      instance.set_version(record.version);
-      instance.mutable_tags()->Add(record.tags.begin(), record.tags.end());
-      instance.mutable_meta()->insert(record.meta.begin(), record.meta.end());
-      instance.set_state(static_cast<api::Instance::State>(record.state));
-    }
-  });
-  return response;
 }
 
 api::Parts parts_of(const std::deque<core::AssignedPart>& owned) {
@@ -79,8 +62,11 @@ ServedStream watch_service(RecipeCall& call, const api::NameRequest& request) {
   const auto view = std::make_shared<core::View>(*call.store, directory);
   core::Waiting waiting(*call.store, call.attempt.call);
   const core::Subscription on_refusal = view->on_refusal([end = waiting.promise()](const Error& why) { end->set(fail(why)); });
-  const core::Subscription on_change = view->on_change(
-      [&](const core::MirrorChange&) { call.publish([view, directory] { return instances_of(*view, directory); }); });
+  const auto instances = std::make_shared<InstanceList>(directory);
+  const core::Subscription on_change = view->on_change([&](const core::MirrorChange& change) {
+    instances->apply(change);
+    call.publish([instances] { return instances->message(); });
+  });
   view->start();
   Result<bool> ended = co_await waiting.wait();
   view->stop();
