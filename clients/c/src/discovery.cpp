@@ -6,6 +6,7 @@
 
 struct conclave_discovery : conclave::c::TellingHandle<conclave::recipes::Discovery> {
   using TellingHandle::TellingHandle;
+  std::shared_ptr<conclave::c::InstanceRows> rows;
 };
 
 namespace conclave::c {
@@ -35,15 +36,17 @@ conclave_code begin(conclave_client* client, const char* service, const conclave
   auto options = options_of(in, from);
   if (in.error()) return report(error, *in.error());
   expect_notifications(from.on_change, from.user);
+  const auto rows = std::make_shared<InstanceRows>();
   *discovery = new conclave_discovery(client, [&](const std::shared_ptr<Gate>& gate) {
     if (from.on_change != nullptr)
-      options.on_change = [gate, call = from.on_change, user = from.user](const Instances& all) {
-        const conclave_instances lent(all);
-        gate->pass([&] { call(user, &lent); });
+      options.on_change = [gate, rows, call = from.on_change, user = from.user](const Instances& all) {
+        const auto lent = rows->convert(all);
+        gate->pass([&] { call(user, lent.get()); });
       };
     options.on_error = error_teller(gate, from.on_error, from.user);
     return Discovery(client->client, service, std::move(options));
   });
+  (*discovery)->rows = rows;
   return report_success(error);
 }
 
@@ -52,7 +55,7 @@ conclave_code list(const conclave_discovery* discovery, conclave_instances** ins
   in.require(discovery != nullptr, "the handle is NULL");
   in.require(instances != nullptr, "the out parameter is NULL");
   if (in.error()) return report(error, *in.error());
-  *instances = new conclave_instances(discovery->recipe.instances());
+  *instances = new conclave_instances(*discovery->rows->convert(discovery->recipe.instances()));
   return report_success(error);
 }
 

@@ -40,10 +40,28 @@ recipes::ServiceInstance instance_of(Arguments& in, const conclave_instance_opti
   return to;
 }
 
+/// The lock is not held during the conversion, so a reader never holds up the callbacks. Two that overlap only share fewer rows.
+std::shared_ptr<const conclave_instances> InstanceRows::convert(const std::vector<recipes::ServiceInstance>& all) {
+  std::unique_lock lock(mutex_);
+  const std::shared_ptr<const conclave_instances> earlier = latest_;
+  lock.unlock();
+  const auto list = std::make_shared<conclave_instances>();
+  list->rows.reserve(all.size());
+  auto known = earlier->rows.begin();
+  for (const recipes::ServiceInstance& instance : all) {
+    while (known != earlier->rows.end() && (*known)->source.id < instance.id) ++known;
+    const bool is_unchanged = known != earlier->rows.end() && (*known)->source == instance;
+    list->rows.push_back(is_unchanged ? *known++ : std::make_shared<const OwnedInstance>(instance));
+  }
+  lock.lock();
+  latest_ = list;
+  return list;
+}
+
 }  // namespace conclave::c
 
 conclave_instances::conclave_instances(std::vector<conclave::recipes::ServiceInstance> all) {
-  for (auto& instance : all) rows.push_back(std::make_unique<conclave::c::OwnedInstance>(std::move(instance)));
+  for (auto& instance : all) rows.push_back(std::make_shared<const conclave::c::OwnedInstance>(std::move(instance)));
 }
 
 extern "C" {
