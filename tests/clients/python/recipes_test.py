@@ -89,6 +89,19 @@ class Services:
             await found.sync()
             self.assertEqual(sorted(found.pick().id for _ in range(4)), ["a", "a", "a", "b"])
 
+    async def test_a_change_converts_only_the_instance_that_changed(self, client):
+        async with client.register("s", id="a"), client.register("s", id="c") as last, client.discover("s") as found:
+            changes = found.changes()
+            before = await anext(changes)
+            async with client.register("s", id="b"):
+                after = await anext(changes)
+                self.assertEqual([instance.id for instance in after], ["a", "b", "c"])
+                self.assertIs(after[0], before[0])
+                self.assertIs(after[2], before[1])
+                last.update(port=81)
+                self.assertEqual([instance.port for instance in await anext(changes)], [0, 0, 81])
+            self.assertEqual([instance.id for instance in await anext(changes)], ["a", "c"])
+
     async def test_a_replaced_instance_is_told(self, client):
         async with client.register("s", id="a") as first, client.register("s", id="a"):
             async for state in first.states():

@@ -1,6 +1,7 @@
 # Generated from aio/_mirrors.py by tools/generate.py. Do not edit.
 # flake8: noqa: E127, E128
 """Cached views and service discovery: copies of keys that the library keeps up to date in memory."""
+import ctypes
 from collections.abc import Callable, Iterator
 from types import TracebackType
 from typing import Any, ClassVar, Generic, TypeVar
@@ -102,23 +103,42 @@ class Mirror(Generic[T]):
             return decode(answer)
 
 
-def _merge_steps(older: ViewStep, newer: ViewStep) -> ViewStep:
-    changes = {change.key: change for change in older.changes}
-    for change in newer.changes:
-        changes[change.key] = ViewChange(change.key, changes.get(change.key, change).before, change.after)
-    return ViewStep(newer.revision, tuple(change for change in changes.values() if change.before != change.after))
+class _MergedSteps:
+    """The steps that a slow reader's backlog has no room for. A further step costs only its own changes."""
+
+    def __init__(self, first: ViewStep) -> None:
+        self._revision = first.revision
+        self._changes = {change.key: change for change in first.changes}
+
+    def add(self, step: ViewStep) -> None:
+        self._revision = step.revision
+        for change in step.changes:
+            merged = ViewChange(change.key, self._changes.get(change.key, change).before, change.after)
+            self._changes[change.key] = merged
+            if merged.before == merged.after:
+                del self._changes[change.key]
+
+    def step(self) -> ViewStep:
+        return ViewStep(self._revision, tuple(self._changes.values()))
 
 
-class _Steps(Feed[ViewStep]):
+def _merge_steps(older: ViewStep | _MergedSteps, newer: ViewStep) -> _MergedSteps:
+    merged = older if isinstance(older, _MergedSteps) else _MergedSteps(older)
+    merged.add(newer)
+    return merged
+
+
+class _Steps(Feed[Any]):
     """Drops the steps that the first one, a snapshot, already contains."""
 
     _revision = -1
 
     def _pop(self) -> tuple[ViewStep] | None:
         while (found := super()._pop()) is not None:
-            if found[0].revision > self._revision:
-                self._revision = found[0].revision
-                return found
+            step = found[0].step() if isinstance(found[0], _MergedSteps) else found[0]
+            if step.revision > self._revision:
+                self._revision = step.revision
+                return (step,)
         return None
 
 
@@ -186,6 +206,27 @@ class View(Mirror[ViewStep]):
             feed._push(convert.view_step(completion))
 
 
+class _InstanceLists:
+    """Converts the successive lists of a service. The library gives an unchanged instance the same row, which is converted once."""
+
+    def __init__(self, runtime: Runtime, discovery: Handle) -> None:
+        self._runtime = runtime
+        self._discovery = discovery
+        # The instances by the address of their row, and the list that keeps those addresses from being used again.
+        self._latest: tuple[dict[int, Instance], Handle | None] = ({}, None)
+
+    def read(self) -> list[Instance]:
+        earlier = self._latest
+        listing = self._runtime.create(N.conclave_discovery_instances, (self._discovery,), N.conclave_instances_free)
+        instances: dict[int, Instance] = {}
+        with self._runtime.borrow(listing):
+            for row in rows(N.conclave_instances_at, listing):
+                address = ctypes.addressof(row)
+                instances[address] = earlier[0].get(address) or convert.instance(row)
+        self._latest = instances, listing
+        return list(instances.values())
+
+
 class Discovery(Mirror[list[Instance]]):
     """The instances of a service. Reading asks no server."""
 
@@ -211,8 +252,12 @@ class Discovery(Mirror[list[Instance]]):
             return None
 
     def changes(self) -> Feed[list[Instance]]:
-        """The present instances, and then all instances after each change. A slow reader gets only the newest list."""
-        feed = Latest(self._runtime, self, lambda: None if self.age is None else self.instances())
+        """The present instances, and then all instances after each change. A slow reader gets only the newest list.
+
+        An instance that has not changed is the same object as in the list before.
+        """
+        lists = _InstanceLists(self._runtime, self._handle)
+        feed = Latest(self._runtime, self, lambda: None if self.age is None else lists.read())
         self._feeds.add(feed)
         return feed
 
