@@ -227,6 +227,24 @@ class Cancellation(Asyncio):
             self.assertRaisesRegex(conclave.ItemLostError, "may have succeeded", item.check)
 
     @Asyncio.wrap
+    async def test_a_repeat_does_not_deny_a_call_whose_outcome_is_unknown(self, client):
+        queue = client.queue("q", ttl=600)
+        await queue.push_batch(["a", "b"])
+        rejected, released = await queue.take(), await queue.take()
+        self.cluster[0].pause()
+        try:
+            outcomes = await asyncio.gather(rejected.reject(timeout=0.2), released.release(timeout=0.2), return_exceptions=True)
+        finally:
+            self.cluster[0].resume()
+        for outcome in outcomes:
+            self.assertIsInstance(outcome, conclave.UnknownOutcomeError)
+        with self.assertRaisesRegex(conclave.UnknownOutcomeError, "may have succeeded"):
+            await rejected.reject()
+        await released.release()
+        with self.assertRaises(conclave.ItemLostError):
+            await rejected.acknowledge()
+
+    @Asyncio.wrap
     async def test_a_cancelled_block_or_wait_costs_no_attempt(self, client):
         queue = client.queue("q")
         await queue.push("x")

@@ -53,6 +53,7 @@ class Item(RenewedHeld, SingleHeld):
 
     _had_block = False
     _is_in_doubt = False  # an acknowledgement had an unknown outcome
+    _unconfirmed: Any = None  # the C function whose outcome was unknown
     _is_left_behind = False
     _unawaited: str | None = None  # aio only
     _operations: tuple[Put | Delete, ...] = ()
@@ -118,7 +119,7 @@ class Item(RenewedHeld, SingleHeld):
     @must_be_awaited  # aio only
     async def release(self, *, timeout: Duration | None = None) -> None:
         """Returns the item at once, and this attempt does not count. Does nothing if it was acknowledged or returned before."""
-        if not self._ended:
+        if not self._ended and self._unconfirmed is not N.conclave_item_release_async:
             await self._settle(N.conclave_item_release_async, request_timeout(timeout))
 
     @must_be_awaited  # aio only
@@ -146,13 +147,19 @@ class Item(RenewedHeld, SingleHeld):
             self._lost.set()
             if self._is_in_doubt:
                 raise error_for(N.CONCLAVE_UNKNOWN_OUTCOME, str(self._loss())) from error
+            if function is self._unconfirmed:
+                raise error_for(N.CONCLAVE_UNKNOWN_OUTCOME, f"{self._what} is no longer held; the earlier call may have succeeded") from error
             raise self._loss() from None
-        except Error:
+        except Error as error:
             self._ended = False
+            if not error.definite:
+                self._unconfirmed = function
             raise
-        except BaseException:
+        except BaseException as error:
             self._drop()
             self._ended = False
+            if not isinstance(error, Exception):  # it was cancelled, perhaps after it was sent
+                self._unconfirmed = function
             raise
         finally:
             if not self.is_held:
