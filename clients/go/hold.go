@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"sync/atomic"
+	"time"
 )
 
 var (
@@ -20,6 +22,14 @@ type Hold struct {
 	got      claimed
 	token    int64
 	settling atomic.Bool // a release, acknowledgement or rejection is under way, or done
+	inDoubt  atomic.Pointer[settlement]
+}
+
+// A settlement is a release, acknowledgement or rejection. A hold keeps the one whose caller got ErrUnknownOutcome.
+type settlement struct {
+	*request
+	done    chan struct{}
+	outcome error // set before done is closed
 }
 
 // Lock waits for the lock, in the order of arrival. The context limits only the wait.
@@ -109,24 +119,21 @@ func (h *Hold) settle(ctx context.Context, r *request, mayBeInvalid bool) error 
 		return err
 	}
 	// The caller's context may end with the hold, so the hold ends only when the caller has the answer or has stopped waiting.
-	answer, stays := make(chan error, 1), make(chan bool, 1)
+	s, stays := &settlement{request: r, done: make(chan struct{})}, make(chan bool, 1)
 	go func() {
 		defer c.requests.Done()
 		ctx, cancel := context.WithTimeout(h.claim.lease.ctx, receiptLife)
 		defer cancel()
 		err := c.transport.call(ctx, r, nil)
-		answer <- h.outcomeOf(ctx, r, err)
+		s.outcome = h.outcomeOf(ctx, r, err)
+		close(s.done)
 		if err != nil && !<-stays {
 			h.freeAfter(ctx, err)
 		}
 	}()
-	limited, cancel := context.WithTimeout(ctx, c.config.Timeout)
-	defer cancel()
-	var err error
-	select {
-	case err = <-answer:
-	case <-limited.Done():
-		err = unknownOutcome{errors.New("not confirmed yet; the client keeps trying"), ctx.Err()}
+	err := s.await(ctx, c.config.Timeout)
+	if errors.Is(err, ErrUnknownOutcome) {
+		h.inDoubt.Store(s)
 	}
 	isKept := mayBeInvalid && codeOf(err) == codeInvalid
 	if h.settling.Store(!isKept); !isKept {
@@ -134,6 +141,38 @@ func (h *Hold) settle(ctx context.Context, r *request, mayBeInvalid bool) error 
 	}
 	stays <- isKept
 	return err
+}
+
+// await prefers a known outcome to the end of ctx, which may be the context of the hold that has ended.
+func (s *settlement) await(ctx context.Context, timeout time.Duration) error {
+	limited, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	select {
+	case <-s.done:
+	case <-limited.Done():
+	}
+	select {
+	case <-s.done:
+		return s.outcome
+	default:
+		return unknownOutcome{errors.New("not confirmed yet; the client keeps trying"), ctx.Err()}
+	}
+}
+
+// settleOrRepeat gives a repeat the outcome of the first call. The hold has ended by then, but ErrLost would say that nothing happened.
+func (h *Hold) settleOrRepeat(ctx context.Context, r *request, mayBeInvalid bool) error {
+	first := h.inDoubt.Load()
+	if first == nil || first.path != r.path {
+		return h.settle(ctx, r, mayBeInvalid)
+	}
+	err := first.await(ctx, h.claim.client.config.Timeout)
+	switch {
+	case err == nil && !reflect.DeepEqual(first.body, r.body):
+		return unknownOutcome{cause: errors.New("an earlier call with other arguments has taken effect instead")}
+	case err == nil, errors.Is(err, ErrUnknownOutcome):
+		return err
+	}
+	return fmt.Errorf("%w: the earlier call was refused (%v)", ErrLost, err)
 }
 
 func (h *Hold) outcomeOf(ctx context.Context, r *request, err error) error {

@@ -151,3 +151,42 @@ func TestABadArgumentLeavesTheItemHeld(t *testing.T) {
 	m.is(item.Err(), ErrLost)
 	m.equal(len(rejections), 0)
 }
+
+// acknowledgeInVain leaves an acknowledgement under way whose caller has stopped waiting.
+func acknowledgeInVain(m *mock, puts map[string][]byte) (*Item, *exchange) {
+	item, acknowledgements := must(m.connect(Config{}).Take(background, "q")), m.intercept("queue/acknowledge")
+	ctx, cancel := context.WithCancel(background)
+	done := start(func() error { return item.Acknowledge(ctx, puts) })
+	first := next(acknowledgements)
+	cancel()
+	m.is(next(done), ErrUnknownOutcome)
+	return item, first
+}
+
+func TestARepeatedAcknowledgementReportsThatTheFirstTookEffect(t *testing.T) {
+	m, puts := newMock(t), map[string][]byte{"a": nil, "b": nil, "c": nil, "d": nil}
+	item, first := acknowledgeInVain(m, puts)
+	m.is(item.Acknowledge(item.Context(), puts), ErrUnknownOutcome)
+	first.reply(200, "{}")
+	m.is(item.Acknowledge(background, puts), nil)
+	m.is(item.Acknowledge(item.Context(), puts), nil)
+	m.is(item.Acknowledge(background, map[string][]byte{"other": nil}), ErrUnknownOutcome)
+	m.is(item.Reject(background, 0, ""), ErrLost)
+}
+
+func TestARepeatedAcknowledgementReportsALossOnlyIfTheFirstWasRefused(t *testing.T) {
+	m := newMock(t)
+	item, first := acknowledgeInVain(m, nil)
+	first.refuseFor(400, codePrecondition, "fenced")
+	m.is(item.Acknowledge(background, nil), ErrLost)
+}
+
+func TestARepeatedRejectionStaysUnknownIfNobodyCanTell(t *testing.T) {
+	m := newMock(t)
+	item, rejections := must(m.connect(Config{}).Take(background, "q")), m.intercept("queue/reject")
+	done := start(func() error { return item.Reject(background, 0, "why") })
+	next(rejections).hangUp()
+	next(rejections).refuseFor(400, codePrecondition, "fenced")
+	m.is(next(done), ErrUnknownOutcome)
+	m.is(item.Reject(background, 0, "why"), ErrUnknownOutcome)
+}

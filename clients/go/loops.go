@@ -116,6 +116,9 @@ func (i *Item) process(worker context.Context, options WorkOptions, handle func(
 		go after(options.StopTimeout, errStopped)
 		err = <-outcome
 	}
+	if i.inDoubt.Load() != nil { // handle has settled it, and knows that the outcome is open
+		return err
+	}
 	switch err {
 	case nil:
 		unsettled = i.Acknowledge(context.Background(), nil)

@@ -3,6 +3,7 @@ package conclave
 import (
 	"context"
 	"fmt"
+	"sort"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -71,19 +72,24 @@ func itemOf(hold *Hold, err error) (*Item, error) {
 // Acknowledge removes the item and sets the keys of puts, which may be nil, in one step.
 // It goes on in the background as [Hold.Release] does. After ErrInvalid the item is still held.
 // If the puts are denied or find no room, the item is rejected.
+// After ErrUnknownOutcome, call it again with the same puts to wait for the outcome.
 func (i *Item) Acknowledge(ctx context.Context, puts map[string][]byte) error {
 	if i.Hold == nil {
 		return errNotTaken
 	}
-	list := []object{}
-	for key, value := range puts {
-		list = append(list, pair(key, value))
+	keys, list := []string{}, []object{}
+	for key := range puts {
+		keys = append(keys, key)
 	}
-	return i.settle(ctx, i.claim.request("acknowledge", object{"guards": []string{i.guard}, "puts": list}), true)
+	sort.Strings(keys) // so that a repeat is equal
+	for _, key := range keys {
+		list = append(list, pair(key, puts[key]))
+	}
+	return i.settleOrRepeat(ctx, i.claim.request("acknowledge", object{"guards": []string{i.guard}, "puts": list}), true)
 }
 
 // Reject counts the attempt as failed. The item comes back after the delay, unless that was its last attempt.
-// After ErrInvalid the item is still held.
+// After ErrInvalid the item is still held. After ErrUnknownOutcome, the same call waits for the outcome.
 func (i *Item) Reject(ctx context.Context, delay time.Duration, reason string) error {
 	if i.Hold == nil {
 		return errNotTaken
@@ -95,5 +101,5 @@ func (i *Item) Reject(ctx context.Context, delay time.Duration, reason string) e
 		reason = reason[:reasonBytesMax]
 	}
 	fields := object{"guards": []string{i.guard}, "delay_ms": delay.Milliseconds(), "reason": strings.ToValidUTF8(reason, "?")}
-	return i.settle(ctx, i.claim.request("reject", fields), false)
+	return i.settleOrRepeat(ctx, i.claim.request("reject", fields), false)
 }
