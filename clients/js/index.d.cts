@@ -117,7 +117,10 @@ export interface Item extends Hold {
   readonly body: Buffer;
   /** Counts from 1. */
   readonly attempt: number;
-  /** Removes the item from its queue, and writes `puts` in the same transaction. */
+  /**
+   * Removes the item from its queue, and writes `puts` in the same transaction. After `unknown-outcome`, a repeat with the same
+   * puts succeeds if the item is acknowledged, and otherwise fails in the same way.
+   */
   acknowledge(puts?: readonly { key: Bytes; value: Bytes }[]): Promise<void>;
   /** Returns the item to its queue, and counts the attempt. */
   reject(options?: { delayMs?: number; reason?: string }): Promise<void>;

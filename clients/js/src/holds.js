@@ -15,6 +15,8 @@ export class Hold extends Store {
   #scope;
   #guard;
   #endedByOwner = false;
+  /** @type {{ verb: string, error: unknown } | undefined} The acknowledgement or rejection whose outcome is unknown. */
+  #inDoubt;
   /** @type {Set<Promise<unknown>>} */
   #writes = new Set();
 
@@ -97,6 +99,7 @@ export class Hold extends Store {
    */
   async settle(verb, body) {
     const [request, guards] = [this.#request, [this.#guard]];
+    if (this.#inDoubt?.verb === verb) return this.#repeat(this.#inDoubt, body);
     if (this.#endedByOwner) throw this.#scope.reason ?? this.#released();
     if (verb === "reject" || !this.held) this.#end();
     this.#endedByOwner = true;
@@ -107,9 +110,25 @@ export class Hold extends Store {
     } catch (error) {
       this.#endedByOwner = !(this.held && hasCode(error, "invalid") && hasFault(error, undefined));
       if (!this.#endedByOwner) throw error;
+      if (hasCode(error, "unknown-outcome")) this.#inDoubt = { verb, error };
       this.#scope.end(this.#released());
       const reason = `${verb} failed: ${error instanceof ConclaveError ? error.code : messageOf(error)}`;
       void request.finish((call) => request.call("reject", { guards, reason }, call));
+      throw error;
+    }
+  }
+
+  /**
+   * A member confirms an acknowledgement whose receipt it finds. A refusal proves nothing, since a full disk leaves no receipt.
+   * Nor does the receipt of a rejection, which may be that of the client's own rejection after the failure.
+   * @param {{ verb: string, error: unknown }} first @param {object} body
+   */
+  async #repeat({ verb, error }, body) {
+    if (verb !== "acknowledge") throw error;
+    const request = this.#request;
+    try {
+      await request.session.track(request.call(verb, { guards: [this.#guard], ...body }, { writes: true }));
+    } catch {
       throw error;
     }
   }

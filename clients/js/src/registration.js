@@ -85,6 +85,17 @@ export class Registration {
 
   /** @param {api.Instance} instance @param {Scope} scope */
   async #publish(instance, scope) {
+    try {
+      await this.#registerOnLiveLease(instance, scope);
+    } catch (cause) {
+      // An attempt with an unknown outcome has made this the instance to maintain, so a later refusal does not undo it.
+      if (this.#instance !== instance || hasCode(cause, "unknown-outcome", "replaced", "closed")) throw cause;
+      throw new ConclaveError("unknown-outcome", `${REGISTER} may or may not take effect: ${messageOf(cause)}`, { cause });
+    }
+  }
+
+  /** @param {api.Instance} instance @param {Scope} scope */
+  async #registerOnLiveLease(instance, scope) {
     for (; ; await scope.sleep(this.#cluster.settings.backoffMsMax * Math.random())) {
       const lease = this.#lease?.isAlive() ? this.#lease : await this.#replaceLease(scope);
       try {

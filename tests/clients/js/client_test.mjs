@@ -369,6 +369,30 @@ scenario("an item whose acknowledgement is refused goes back, and the attempt co
   await failsWith("lost", item.acknowledge());
 });
 
+scenario("a repeated acknowledgement asks for the outcome of the first, and never denies it", async ({ mock, client }) => {
+  const puts = [{ key: "k", value: "v" }];
+  mock.first("acknowledge", drop, refuse(...FENCED), refuse(...FENCED));
+  const item = await client.take("q");
+  await failsWith("unknown-outcome", item.acknowledge(puts));
+  await failsWith("unknown-outcome", item.acknowledge(puts));
+  await item.acknowledge(puts);
+  assert.equal(distinctBodies(mock.calls("acknowledge")), 1);
+  await failsWith("lost", item.reject());
+});
+
+scenario("a repeated rejection stays unknown", async ({ mock, client }) => {
+  mock.first("reject", drop, refuse(...FENCED));
+  const item = await client.take("q");
+  await failsWith("unknown-outcome", item.reject());
+  await failsWith("unknown-outcome", item.reject());
+});
+
+scenario("an update of an instance stays unknown if its repeat on a new lease fails", async ({ mock, client }) => {
+  const registration = await client.register("s", { id: "i", address: "a" });
+  mock.first("register", drop, refuse(404, 5, "etcdserver: requested lease not found"), refuse(429, 8, "conclave: no_space"));
+  await failsWith("unknown-outcome", registration.update({ port: 1 }));
+});
+
 scenario("calls share one new login when the token has expired, and errors have no secrets", async ({ mock }) => {
   mock.on("authenticate", (call) => call.reply({ token: `secret${mock.calls("authenticate").length}` }));
   const client = await connect(mock.endpoints, { user: "u", password: "secret" });
