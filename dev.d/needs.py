@@ -5,6 +5,7 @@ The answer comes from tests/needs.txt, and from the file of the same format in w
 """
 import fnmatch
 import pathlib
+import platform
 import re
 import shutil
 import sys
@@ -13,6 +14,8 @@ from typing import NamedTuple
 
 # Debian's packages of these programs conflict with those of Docker and of Node.js, which bring their own.
 UNLESS_ON_PATH = {"runc": "runc", "npm": "npm", "nodejs": "node"}
+# Later releases lack these, and the test that needs them shows as skipped there.
+ONLY_IN_DEBIAN_12 = {"g++-11", "clang-14"}
 
 
 class Rule(NamedTuple):
@@ -38,6 +41,8 @@ def main(section: str, build: str) -> None:
     tests = [name for test in sys.stdin.read().split() for name in (test, test.partition(".")[0])]
     rules = [rule for folder in ("tests", build) for rule in read_rules(pathlib.Path(folder, "needs.txt")) if rule.section == section]
     needs = {need for rule in rules if any(fnmatch.filter(tests, pattern) for pattern in rule.patterns) for need in rule.needs}
+    if needs & ONLY_IN_DEBIAN_12 and platform.freedesktop_os_release().get("VERSION_CODENAME") != "bookworm":
+        needs -= ONLY_IN_DEBIAN_12
     print(*sorted(needs - {package for package, program in UNLESS_ON_PATH.items() if shutil.which(program)}))
 
 
