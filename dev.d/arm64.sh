@@ -36,7 +36,7 @@ select_architecture() {
 package_cross_build() {
   rm -rf "$build_dir/packages"
   make_archive
-  make_wheel
+  make_wheel_and_c_library
   make_image "$build_dir/conclave-image.tar" >/dev/null
   say "the packages for arm64:"
   printf '  %s\n' "$build_dir"/packages/*.{tar.gz,whl} "$build_dir/conclave-image.tar"

@@ -19,9 +19,10 @@ make_archive() {
   deploy/archive/build_archive.py "$build_dir" "$build_dir/packages" >/dev/null
 }
 
-make_wheel() {
+make_wheel_and_c_library() {
   build_quietly static_wheel_library
   deploy/archive/build_wheel.py "$build_dir" "$build_dir/packages" >/dev/null
+  deploy/archive/build_c_library.py "$build_dir" "$build_dir/packages" >/dev/null
 }
 
 # make_image FILE
@@ -30,7 +31,7 @@ make_image() {
   deploy/image/build_image.py "$build_dir" "$1"
 }
 
-# The archive, the Debian packages, the Python wheel, the npm package and the Go module, in build/packages.
+# The archive, the Debian packages, the C library, the Python wheel, the npm package and the Go module, in build/packages.
 verb_package() {
   select_architecture "$@"
   [ "$build_dir" = build ] || { package_cross_build; return; }
@@ -41,7 +42,7 @@ verb_package() {
   build_quietly "${PACKAGED[@]}"
   rm -rf build/packages
   (cd build && cpack >package.log 2>&1) || { tail -n 30 build/package.log >&2; die "the packages could not be made"; }
-  make_wheel
+  make_wheel_and_c_library
   make_archive
   package_thin_clients build/packages
   say "the packages:"
@@ -50,6 +51,7 @@ verb_package() {
   say "the archive runs on any Linux; see docs/start/install.md"
   say "on this Debian release, install with: apt install ./build/packages/conclave-server_*.deb ./build/packages/conclave-client_*.deb"
   say "and for Python, in a virtual environment: pip install build/packages/conclave_client-*.whl"
+  say "for C on another distribution, unpack build/packages/libconclave-*.tar.gz; see docs/reference/archive.md"
   say "for Go and JavaScript, see docs/use/go.md and docs/use/javascript.md"
 }
 

@@ -42,21 +42,28 @@ def checksums(files: dict[str, bytes]) -> bytes:
     return "".join(f"{hashlib.sha256(files[name]).hexdigest()}  {name}\n" for name in sorted(files)).encode()
 
 
+def archive_of(top: str, files: dict[str, bytes], executable: set[str]) -> Tar:
+    archive = Tar(JANUARY_2000)
+    for name, content in {**files, "SHA256SUMS": checksums(files)}.items():
+        archive.add_file(f"{top}/{name}", content, 0o755 if name in executable else 0o644)
+    return archive
+
+
+def write_compressed(archive: Tar, path: pathlib.Path) -> pathlib.Path:
+    packed = gzip.compress(archive.to_bytes(), compresslevel=6, mtime=0)
+    path.parent.mkdir(parents=True, exist_ok=True)
+    write_whole(path, packed)
+    write_whole(path.with_name(f"{path.name}.sha256"), checksums({path.name: packed}))
+    return path
+
+
 def write_archive(build: StaticBuild, directory: pathlib.Path) -> pathlib.Path:
     with tempfile.TemporaryDirectory() as scratch:
         paths = installed_files(build, pathlib.Path(scratch))
         executable = {name for name, path in paths.items() if path.stat().st_mode & 0o100}
         files = {**{name: path.read_bytes() for name, path in paths.items()}, **documents(build)}
     top = f"conclave-{build.version}-linux-{build.architecture}"
-    archive = Tar(JANUARY_2000)
-    for name, content in {**files, "SHA256SUMS": checksums(files)}.items():
-        archive.add_file(f"{top}/{name}", content, 0o755 if name in executable else 0o644)
-    packed = gzip.compress(archive.to_bytes(), compresslevel=6, mtime=0)
-    directory.mkdir(parents=True, exist_ok=True)
-    path = directory / f"{top}.tar.gz"
-    write_whole(path, packed)
-    write_whole(directory / f"{path.name}.sha256", checksums({path.name: packed}))
-    return path
+    return write_compressed(archive_of(top, files, executable), directory / f"{top}.tar.gz")
 
 
 if __name__ == "__main__":

@@ -35,10 +35,15 @@ def documents(packages: set[Package]) -> dict[str, bytes]:
     return files | {"libraries.txt": "".join(versions).encode()}
 
 
-def write_wheel(build: pathlib.Path, directory: pathlib.Path) -> pathlib.Path:
+def portable_library(build: pathlib.Path) -> pathlib.Path:
     library = build / "static/lib/libconclave-wheel.so"
     if not library.is_file():
         raise BuildError(f"{library} is missing; build the target static_wheel_library")
+    return library
+
+
+def write_wheel(build: pathlib.Path, directory: pathlib.Path) -> pathlib.Path:
+    library = portable_library(build)
     return pack(library.read_bytes(), platform_tag(library), documents(contained_packages(build)), directory)
 
 
