@@ -90,6 +90,9 @@ conclave_script_test(tidy lint/lint.sh IDLE ${only_in_release} ARGS --tidy "${co
 set(installs SKIP_IF CONCLAVE_SANITIZE "it checks installed files, which must not depend on a sanitizer's libraries")
 conclave_script_test(packaging_library packaging/library.sh TIMEOUT 3600 ${installs}
   ARGS "${CMAKE_COMMAND}" "${conclave_BINARY_DIR}" "${CMAKE_CXX_COMPILER}" "${CMAKE_C_COMPILER}")
+conclave_script_test(packaging_libraries_alone packaging/libraries_alone.py ${only_in_release} ARGS "${bin}")
+conclave_script_test(packaging_c_library packaging/c_library.py ${installs} ARGS "${bin}")
+conclave_script_test(oldest_compilers packaging/oldest_compilers.py IDLE ${only_in_release} ARGS "${bin}" Quick)
 conclave_script_test(packaging_examples packaging/examples.py ${installs} ARGS "${CMAKE_COMMAND}" "${conclave_BINARY_DIR}" "${CMAKE_CXX_COMPILER}")
 conclave_script_test(packaging_archive packaging/archive.py TIMEOUT 900 ${installs} ARGS "${bin}")
 conclave_script_test(packaging_archive_install packaging/archive_install.py TIMEOUT 900 ${installs} ARGS "${bin}")
