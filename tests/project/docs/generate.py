@@ -12,6 +12,7 @@ sys.path.append(str(TREE / "tests/support"))
 import help_pages  # noqa: E402
 import monitoring_tables  # noqa: E402
 import options  # noqa: E402
+import protocol_tables  # noqa: E402
 
 
 def parts(programs):
@@ -26,6 +27,9 @@ def parts(programs):
     yield "docs/reference/log-events.md", "log events", monitoring_tables.log_events()
     yield "docs/operate/alarms.md", "alarms", monitoring_tables.alarms()
     yield "docs/operate/alarms.md", "alerts", monitoring_tables.alerts()
+    yield protocol_tables.PAGE, "version", protocol_tables.version()
+    yield protocol_tables.PAGE, "errors", protocol_tables.errors()
+    yield protocol_tables.PAGE, "access verbs", protocol_tables.access_verbs()
 
 
 def main():
