@@ -23,6 +23,8 @@ Compare no_key_in(std::string begin, std::string end) {
   return {Keys::range(std::move(begin), std::move(end)), Compare::Target::existence, Compare::Relation::equal, 0, {}};
 }
 
+bool is_gone(const AssignedPart& part) { return !part.place->is_kept(); }
+
 /// The first key after all that begin with `directory`, which ends in a slash.
 std::string after_directory(std::string directory) {
   ++directory.back();
@@ -270,6 +272,7 @@ Task<bool> PartitionMember::serve(Self self, PlacePtr member) {
 /// Takes over from the view which of `parts` this member owns.
 void PartitionMember::follow(const KeyMap& keys, const std::set<std::string>& parts, Place& member) {
   if (!keys.contains(member.key())) member.stop_keeping();
+  bool has_lost = false;
   for (const std::string& part : parts) {
     const std::string directory = request_.keys.owners(part);
     for (auto it = owned_.lower_bound(directory); it != owned_.end() && it->first.starts_with(directory);) {
@@ -280,6 +283,7 @@ void PartitionMember::follow(const KeyMap& keys, const std::set<std::string>& pa
       if (const PlacePtr place = it->second.place.lock()) place->lose();
       it->second.stop.request_stop();
       it = owned_.erase(it);
+      has_lost = true;
     }
     const KeyValue* const kv = request_.keys.owner_in(keys, part);
     if (kv == nullptr || !member.is_kept() || kv->lease != member.lease()->id() || owned_.contains(kv->key)) continue;
@@ -290,11 +294,13 @@ void PartitionMember::follow(const KeyMap& keys, const std::set<std::string>& pa
     pending_.push_back({part, place, owned.stop.get_token()});
     ++assignments_;
   }
+  if (has_lost) std::erase_if(pending_, is_gone);
 }
 
 /// Gives up the parts beyond `quota`: first those that the program has not begun, which go at once.
 void PartitionMember::shed(std::size_t quota) {
-  std::erase_if(pending_, [](const AssignedPart& part) { return !part.place->is_kept(); });
+  if (owned_.size() <= quota) return;  // as after most changes, which must not cost a look at every part
+  std::erase_if(pending_, is_gone);
   const auto stays = [](const auto& entry) { return !entry.second.stop.stop_requested(); };
   auto staying = static_cast<std::size_t>(std::count_if(owned_.begin(), owned_.end(), stays));
   for (; staying > quota && !pending_.empty() && !hub_->served(); --staying) pending_.pop_back();
