@@ -188,7 +188,7 @@ RevisionTimePage revision_times(const wire::Times& from) {
   RevisionTimePage page{{}, from.more()};
   for (flatbuffers::uoffset_t i = 0; from.rows() != nullptr && i < from.rows()->size(); ++i) {
     const wire::TimeRow row = protocol::struct_at(*from.rows(), i);
-    page.rows.push_back({std::chrono::sys_time<milliseconds>(milliseconds(row.millis())), Revision(row.revision())});
+    page.rows.push_back({std::chrono::sys_time<std::chrono::milliseconds>(std::chrono::milliseconds(row.millis())), Revision(row.revision())});
   }
   return page;
 }
