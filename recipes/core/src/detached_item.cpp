@@ -51,7 +51,10 @@ Task<Result<Guard>> WorkQueue::detach(TakenItemPtr item, milliseconds ttl, Call 
   moved.lease = lease->id;
   auto moving = execute(store, Write{std::move(moved), {guard}}, std::move(call));
   Result<Reply> done = co_await std::move(moving);
-  // If the outcome is unknown the item is given back with this object, under either lease.
+  if (!done && done.error().certainty() == Certainty::unknown) {  // the caller has no guard, so it goes back under either lease
+    item->doubt = TakenItem::Doubt::given_back;
+    start(Place::leave(item->claim(), Call{store.now() + seconds(5)}), [](const Result<bool>&) {});
+  }
   if (!done) co_return fail(std::move(done.error()));
   item->settle();
   guard.lease = lease->id;
@@ -62,9 +65,13 @@ Task<Result<bool>> acknowledge_claim(HubPtr hub, QueueKeys keys, Guard claim, Ca
   const std::string id = item_of_claim(keys, claim.key);
   if (id.empty()) co_return fail(no_claim(keys, claim));
   Txn txn = acknowledgement_of(keys, id, claim.key, {});
-  auto settling = settle_claim(hub->store(), std::move(txn), std::move(claim), std::move(call));
+  auto settling = settle_claim(hub->store(), std::move(txn), claim, call);
   Result<bool> settled = co_await std::move(settling);
-  co_return settled;
+  if (settled || settled.error().code != Errc::fenced) co_return settled;
+  // The guard may have passed through other programs, so any call may be a repeat.
+  auto finding = find_acknowledgement(hub->store(), std::move(keys), std::move(claim), settled.error(), std::move(call));
+  Result<bool> found = co_await std::move(finding);
+  co_return found;
 }
 
 Task<Result<Txn>> rejection_of_claim(Store& store, QueueKeys keys, Guard claim, milliseconds delay, std::optional<std::string> why,

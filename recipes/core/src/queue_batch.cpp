@@ -81,6 +81,8 @@ Task<Result<bool>> acknowledge_together(std::vector<TakenItemPtr> items, Call ca
   }
   auto writing = execute(items.front()->claim()->hub().store(), Write{std::move(txn), {}}, std::move(call));
   Result<Reply> reply = co_await std::move(writing);
+  if (!reply && reply.error().certainty() == Certainty::unknown)
+    for (const TakenItemPtr& item : items) item->doubt = TakenItem::Doubt::acknowledged;
   if (!reply) co_return fail(std::move(reply.error()));
   if (!txn_succeeded(*reply).value_or(false)) co_return false;
   for (const TakenItemPtr& item : items) item->settle(true);
@@ -164,14 +166,17 @@ Task<Result<std::vector<TakenItemPtr>>> WorkQueue::take_items(WorkQueue self, st
 
 Task<Result<std::vector<std::string>>> WorkQueue::acknowledge_batch(std::vector<TakenItemPtr> items, Call call) {
   const auto is_done = [](const TakenItemPtr& item) { return item->is_acknowledged(); };
+  const auto is_in_doubt = [](const TakenItemPtr& item) { return item->doubt == TakenItem::Doubt::acknowledged; };
   const auto failure = [&](const Error& error) {
-    if (error.certainty() == Certainty::unknown || std::none_of(items.begin(), items.end(), is_done)) return fail(error);
+    if (error.certainty() == Certainty::unknown ||
+        (std::ranges::none_of(items, is_done) && std::ranges::none_of(items, is_in_doubt)))
+      return fail(error);
     return fail(Errc::unknown_outcome, "only some of the items were acknowledged: " + error.message());
   };
   for (std::size_t next = 0; next < items.size();) {
     std::vector<TakenItemPtr> some;
     for (; next < items.size() && some.size() < acknowledgements_per_write; ++next)
-      if (items[next]->is_held()) some.push_back(items[next]);
+      if (items[next]->is_held() || is_in_doubt(items[next])) some.push_back(items[next]);
     if (some.empty()) break;
     auto together = acknowledge_together(some, call);
     const Result<bool> all = co_await std::move(together);

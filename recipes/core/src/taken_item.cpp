@@ -20,6 +20,13 @@ Task<Result<bool>> settle_by(TakenItemPtr item, Txn txn, bool acknowledges, Call
   co_return fail(std::move(reply.error()));
 }
 
+/// For an item that is not held. After a failed rejection or release it comes back in the background, so a repeat has nothing to do.
+Result<bool> given_back_before(const TakenItem& item) {
+  if (item.doubt == TakenItem::Doubt::given_back) return true;
+  const bool may_be_done = item.doubt == TakenItem::Doubt::acknowledged;
+  return fail(Errc::fenced, std::string("this consumer no longer holds the item") + (may_be_done ? ", and may have acknowledged it" : ""));
+}
+
 }  // namespace
 
 TakenItem::TakenItem(QueueKeys keys, ItemRecord record, std::string body, PlacePtr claim, Undo undo, bool goes_alone)
@@ -52,29 +59,42 @@ void TakenItem::give_back() {
 
 void TakenItem::settle(bool acknowledged) {
   acknowledged_ = acknowledged;
+  doubt = Doubt::none;
   claim_->mark_left();
   timer_.reset();
 }
 
 Task<Result<bool>> WorkQueue::acknowledge(TakenItemPtr item, std::vector<Op> with, Call call) {
-  if (!item->is_held()) co_return fail(Errc::fenced, "this consumer no longer holds the item");
+  const bool is_repeat = item->doubt == TakenItem::Doubt::acknowledged;
+  // A repeat asks the servers even so: once they have refused the guard, the first write cannot take effect any more.
+  if (!is_repeat && !item->is_held()) co_return fail(Errc::fenced, "this consumer no longer holds the item");
   Txn txn = acknowledgement_of(item->keys(), item->record().item, item->claim()->key(), std::move(with));
-  auto settling = settle_by(std::move(item), std::move(txn), true, std::move(call));
+  auto settling = settle_by(item, std::move(txn), true, call);
   Result<bool> settled = co_await std::move(settling);
+  if (is_repeat && !settled && settled.error().code == Errc::fenced) {
+    auto finding = find_acknowledgement(item->claim()->hub().store(), item->keys(), item->claim()->guard(), settled.error(), call);
+    settled = co_await std::move(finding);
+    if (settled) item->settle(true);
+  } else if (is_repeat && !settled && settled.error().certainty() == Certainty::definite) {
+    settled = fail(Errc::unknown_outcome, "the earlier acknowledgement may have taken effect; this one failed: " + settled.error().message());
+  }
+  const bool is_unknown = !settled && settled.error().certainty() == Certainty::unknown;
+  if (is_unknown || is_repeat) item->doubt = is_unknown ? TakenItem::Doubt::acknowledged : TakenItem::Doubt::none;
   co_return settled;
 }
 
 Task<Result<bool>> WorkQueue::release(TakenItemPtr item, Call call) {
-  if (!item->is_held()) co_return fail(Errc::fenced, "this consumer no longer holds the item");
+  if (!item->is_held()) co_return given_back_before(*item);
   item->refund();
   auto leaving = Place::leave(item->claim(), std::move(call));
   Result<bool> left = co_await std::move(leaving);
+  if (!left && item->doubt == TakenItem::Doubt::none) item->doubt = TakenItem::Doubt::given_back;
   co_return left;
 }
 
 /// It is nobody's from the call on: the write may be carried out at any moment.
 Task<Result<bool>> WorkQueue::reject(TakenItemPtr item, milliseconds delay, std::string why, Call call) {
-  if (!item->is_held()) co_return fail(Errc::fenced, "this consumer no longer holds the item");
+  if (!item->is_held()) co_return given_back_before(*item);
   if (delay > delay_max) co_return fail(Errc::invalid_argument, "the delay must be at most 24 hours");
   const PlacePtr claim = item->claim();
   claim->stop_keeping();
@@ -84,10 +104,11 @@ Task<Result<bool>> WorkQueue::reject(TakenItemPtr item, milliseconds delay, std:
   Result<Txn> txn = co_await std::move(planning);
   Result<bool> settled = txn ? Result<bool>(true) : Result<bool>(fail(txn.error()));
   if (txn) {
-    auto settling = settle_by(std::move(item), std::move(*txn), false, std::move(call));
+    auto settling = settle_by(item, std::move(*txn), false, std::move(call));
     settled = co_await std::move(settling);
   }
   if (!settled) {
+    if (settled.error().code != Errc::fenced && item->doubt == TakenItem::Doubt::none) item->doubt = TakenItem::Doubt::given_back;
     const Call leaving{claim->hub().store().now() + leave_patience, std::make_shared<Signal>()};
     core::start(Place::leave(claim, leaving), [](const Result<bool>&) {});
   }

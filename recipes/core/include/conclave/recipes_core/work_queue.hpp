@@ -39,6 +39,9 @@ class TakenItem : public std::enable_shared_from_this<TakenItem> {
   /// A write disposed of it.
   void settle(bool acknowledged = false);
   [[nodiscard]] bool is_acknowledged() const { return acknowledged_; }
+  /// Which call of the program has ended without a certain outcome.
+  enum class Doubt : std::uint8_t { none, acknowledged, given_back };
+  Doubt doubt = Doubt::none;
   /// A program gets it: from here on the attempt counts. It is held for `span`; Duration::max(): without a limit.
   void hand_out(Duration span);
   /// The attempt does not count if the claim is removed from here on.
@@ -120,7 +123,8 @@ class WorkQueue {
   /// No more is swept on behalf of this object.
   void stop() const { consumer_->sweeper->stop(); }
 
-  /// Done with it; `with` happens at the same revision, or neither does. Errors: fenced if it is not held any more.
+  /// Done with it; `with` happens at the same revision, or neither does. Errors: fenced if it is not held any more. After an
+  /// unknown outcome, a repeat succeeds if the first took effect, and fails with fenced only if that is proven not to have.
   static Task<Result<bool>> acknowledge(TakenItemPtr item, std::vector<Op> with, Call call);
   /// The ids of those that were not held any more. After an error the same items may be passed again.
   static Task<Result<std::vector<std::string>>> acknowledge_batch(std::vector<TakenItemPtr> items, Call call);
@@ -188,6 +192,9 @@ Task<Result<bool>> acknowledge_claim(HubPtr hub, QueueKeys keys, Guard claim, Ca
 /// `why` nothing: the item is released, and the attempt does not count.
 Task<Result<bool>> reject_claim(HubPtr hub, QueueKeys keys, Guard claim, milliseconds delay, std::optional<std::string> why,
                                 Call call);
+/// For a claim whose guard fails: succeeds if the item was acknowledged with that guard, and fails with `fenced` if it was not.
+/// If the history cannot tell, the outcome is unknown.
+Task<Result<bool>> find_acknowledgement(Store& store, QueueKeys keys, Guard claim, Error fenced, Call call);
 /// Empty if the key is no claim of this queue.
 [[nodiscard]] std::string item_of_claim(const QueueKeys& keys, const std::string& key);
 /// The writes of the two above, without the guard.
