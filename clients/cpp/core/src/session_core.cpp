@@ -48,6 +48,11 @@ QueuedUp SessionCore::queue_up(Write&& place, Instant deadline, TurnOptions turn
 }
 
 void SessionCore::unwatch(LocalWatchId watch) { parts_->watches.remove(watch); }
+void SessionCore::pause_watch(LocalWatchId watch) { parts_->watches.pause(watch); }
+void SessionCore::resume_watch(LocalWatchId watch) {
+  parts_->watches.resume(watch);
+  parts_->unsettled = true;
+}
 
 void SessionCore::keep_alive(LeaseId lease, std::chrono::milliseconds ttl, Instant granted_at) {
   parts_->leases.add(lease, ttl, granted_at);

@@ -1,6 +1,7 @@
 #include "watch_book.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include "conclave/protocol/version.hpp"
 
@@ -36,6 +37,19 @@ void WatchBook::remove(LocalWatchId id) {
   unmade_.erase(id);
   beginning_.erase(it->second.with);
   watches_.erase(it);
+}
+
+void WatchBook::pause(LocalWatchId id) {
+  const auto it = watches_.find(id);
+  if (it == watches_.end() || it->second.turn || it->second.next.is_zero() || std::exchange(it->second.is_paused, true)) return;
+  take_back(it->second, id);
+  it->second.link.reset();
+  unmade_.erase(id);
+}
+
+void WatchBook::resume(LocalWatchId id) {
+  const auto it = watches_.find(id);
+  if (it != watches_.end() && std::exchange(it->second.is_paused, false)) unmade_.insert(id);
 }
 
 /// What was asked of a member need not be answered any more.
@@ -133,7 +147,7 @@ bool WatchBook::awaits(LinkId link) const {
 
 /// The member cannot serve it at the moment, or not before a login: it is made again, after a pause if here.
 WatchBook::After WatchBook::make_again(LocalWatchId id, Watch& watch, Errc why) {
-  unmade_.insert(id);
+  if (!watch.is_paused) unmade_.insert(id);
   watch.link.reset();
   watch.partial = {};
   watch.not_before = shared_.now + shared_.pause(watch.refusals++);
@@ -154,6 +168,7 @@ WatchBook::After WatchBook::on_reply(std::uint64_t wire_id, const WireReply& rep
   }
   if (const auto* created = std::get_if<WireWatchCreated>(&reply.body)) {
     watch.refusals = 0;
+    watch.partial = {};  // a pause may have cut a revision short, which now comes again
     if (watch.next.is_zero() && !watch.turn) {
       watch.next = created->start;
       shared_.act(WatchTold{{id}, WatchProgress{created->start.prev()}});  // it stands: nothing after this is missed

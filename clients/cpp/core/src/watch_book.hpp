@@ -21,6 +21,9 @@ class WatchBook {
   LocalWatchId add_turn(TurnOptions options, OperationId with);
   /// Sends the cancellation if the watch was asked for on the present link.
   void remove(LocalWatchId id);
+  /// As in SessionCore.
+  void pause(LocalWatchId id);
+  void resume(LocalWatchId id);
 
   /// Makes what is not made on this link yet.
   void flush(LinkId link);
@@ -59,6 +62,7 @@ class WatchBook {
     WatchEvents partial;         ///< a revision that spans frames
     Instant not_before{};
     std::uint32_t refusals = 0;
+    bool is_paused = false;
   };
 
   using Watches = std::map<LocalWatchId, Watch>;

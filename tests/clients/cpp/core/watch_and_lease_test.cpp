@@ -54,6 +54,31 @@ TEST_CASE("a revision that spans frames is delivered whole, also when the link i
   CHECK(bench.notices == std::vector<std::string>{"events 5 a b"});
 }
 
+TEST_CASE("a paused watch takes what is under way, and resumes with the revision that the pause cut short") {
+  Bench bench;
+  bench.hello();
+  const LocalWatchId watch = bench.core.watch({Keys::all(), Revision(5)}, bench.now);
+  bench.pump();
+  bench.answer_watch(bench.last("watch").id, 5);
+  bench.core.pause_watch(watch);
+  bench.push_events(watch.value(), 5, "a");
+  bench.push_events(watch.value(), 6, "b", true);
+  CHECK(bench.count("cancel") == 1);
+  if (GENERATE(false, true)) {
+    bench.lose_link();
+    bench.run(milliseconds(100));
+    bench.hello(2);
+  }
+  CHECK(bench.count("watch") == 1);
+  bench.core.resume_watch(watch);
+  bench.pump();
+  CHECK(bench.last("watch").what == "watch from 6");
+  bench.answer_watch(bench.last("watch").id, 6);
+  bench.push_events(watch.value(), 6, "b", true);
+  bench.push_events(watch.value(), 6, "c");
+  CHECK(bench.notices == std::vector<std::string>{"events 5 a", "events 6 b c"});
+}
+
 TEST_CASE("one frame tells all its watches, each only of what it has not seen") {
   Bench bench;
   bench.hello();

@@ -106,6 +106,10 @@ class SessionCore {
   QueuedUp queue_up(Write&& place, Instant deadline, TurnOptions turn, Instant now);
   /// No notice comes after it. An unknown watch is ignored.
   void unwatch(LocalWatchId watch);
+  /// The member stops sending events for it, though those that are under way still come. Turns and unknown watches are ignored.
+  void pause_watch(LocalWatchId watch);
+  /// It goes on with the first revision that it has not told.
+  void resume_watch(LocalWatchId watch);
   /// Renews `lease` every TTL/5 from now on and tells when its health changes. `granted_at`: when the grant was *sent*.
   /// A TTL that is less than the granted one counts instead: the lease is lost here so much before the servers end it.
   void keep_alive(LeaseId lease, std::chrono::milliseconds ttl, Instant granted_at);
