@@ -23,7 +23,9 @@ set(api_headers
   clients/cpp/include/conclave/client_asio.hpp
   clients/cpp/include/conclave/connection_file.hpp
   clients/cpp/include/conclave/io_thread.hpp
+  clients/cpp/include/conclave/prompt_results.hpp
   clients/cpp/include/conclave/range_scan.hpp
+  clients/cpp/include/conclave/signal_stop.hpp
   clients/testing/include/conclave/testing/cluster.hpp)
 file(GLOB recipe_headers CONFIGURE_DEPENDS RELATIVE "${conclave_SOURCE_DIR}" "${conclave_SOURCE_DIR}/recipes/include/conclave/recipes/*.hpp")
 list(APPEND api_headers ${recipe_headers})

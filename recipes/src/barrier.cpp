@@ -35,7 +35,7 @@ struct Thing {
 
 template <class Core, class... Args>
 Thing<Core> thing_of(Client& client, const std::string& name, Args... args) {
-  Base base(client);
+  Base base(client.loop()->recipe_loop());
   Core made(base.hub, std::move(args)...);
   return {base, core::check_name(name), std::move(made)};
 }
@@ -162,9 +162,10 @@ DoubleBarrier& DoubleBarrier::operator=(DoubleBarrier&&) noexcept = default;
 DoubleBarrier::~DoubleBarrier() = default;
 
 void DoubleBarrier::enter(std::function<void(Result<Hold>)> done, Wait wait) {
-  state_->thing.start<core::PlacePtr>(
-      wait, [](const core::DoubleBarrier& barrier, core::Call call) { return barrier.enter(std::move(call)); },
-      to_hold(state_->thing.base.loop, std::move(done)));
+  const auto& thing = state_->thing;
+  if (!thing.valid) return done(fail(thing.valid.error()));
+  run_to_hold(
+      thing.base.loop, wait, [barrier = thing.core](core::Call call) { return barrier.enter(std::move(call)); }, std::move(done));
 }
 Result<Hold> DoubleBarrier::enter(Wait wait) {
   return blocking<Hold>(state_->thing.loop(), [&](auto done) { enter(std::move(done), wait); });

@@ -15,14 +15,15 @@ ViewStep step_of(const core::MirrorChange& change) {
 
 ViewHandle::Changed teller(std::function<void(const ViewStep&)> on_change) {
   if (!on_change) return nullptr;
-  return [tell = std::move(on_change)](const core::Mirror&, const core::MirrorChange& change) { tell(step_of(change)); };
+  return [tell = std::move(on_change)](const core::MirrorChange& change) { tell(step_of(change)); };
 }
 
 }  // namespace
 
 struct CachedView::State {
   State(Client& client, std::string prefix, CachedViewOptions options)
-      : handle(client, std::move(prefix), options.confirm_every, teller(std::move(options.on_change)), std::move(options.on_error)) {}
+      : handle(client, std::move(prefix), options.confirm_every, teller(options.on_change), options.on_change != nullptr,
+               std::move(options.on_error)) {}
   ViewHandle handle;
 };
 
@@ -33,18 +34,14 @@ CachedView& CachedView::operator=(CachedView&&) noexcept = default;
 CachedView::~CachedView() = default;
 
 void CachedView::ready(std::function<void(Result<void>)> done, Wait wait) {
-  run_to_end(
-      state_->handle.loop(), wait,
-      [view = state_->handle.view()](core::Call call) { return core::View::listed(view, std::move(call)); }, std::move(done));
+  state_->handle.ready(std::move(done), wait);
 }
 Result<void> CachedView::ready(Wait wait) {
   return blocking<void>(*state_->handle.loop(), [&](auto done) { ready(std::move(done), wait); });
 }
 
 void CachedView::sync(std::function<void(Result<Revision>)> done, Wait wait) {
-  run<Revision>(
-      state_->handle.loop(), wait,
-      [view = state_->handle.view()](core::Call call) { return core::View::sync(view, std::move(call)); }, std::move(done));
+  state_->handle.sync(std::move(done), wait);
 }
 Result<Revision> CachedView::sync(Wait wait) {
   return blocking<Revision>(*state_->handle.loop(), [&](auto done) { sync(std::move(done), wait); });

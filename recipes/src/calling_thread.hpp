@@ -16,6 +16,7 @@ namespace conclave::recipes {
 class CallingThread {
  public:
   explicit CallingThread(std::shared_ptr<ClientLoop> loop) : loop_(std::move(loop)) {}
+  [[nodiscard]] ClientLoop& loop() const { return *loop_; }
 
   /// On the client's thread. If `work` throws, the result is `cancelled`.
   template <class T>
@@ -41,8 +42,13 @@ class CallingThread {
   static Result<T> block_on(const std::shared_ptr<CallingThread>& self, const Wait& wait, Make<T> make) {
     if (self->loop_->is_this_thread()) return fail(Errc::invalid_argument, ClientLoop::blocking_in_callback);
     std::optional<Result<T>> outcome;
-    run<T>(self->loop_, wait, std::move(make),
-           [self, &outcome](Result<T> result) { self->push([&outcome, result] { outcome.emplace(result); }); });
+    const std::function<void(Result<T>)> done = [self, &outcome](Result<T> result) {
+      self->push([&outcome, result] { outcome.emplace(result); });
+    };
+    {
+      const PromptResults prompt;
+      run<T>(self->loop_, wait, std::move(make), done);
+    }
     while (!outcome) self->pop()();
     if (self->thrown_) std::rethrow_exception(std::exchange(self->thrown_, nullptr));
     return std::move(*outcome);

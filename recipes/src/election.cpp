@@ -1,10 +1,10 @@
 #include "conclave/recipes/election.hpp"
 
 #include "calling_thread.hpp"
+#include "conclave/callback_gate.hpp"
 #include "conclave/recipes_core/election.hpp"
 #include "conclave/recipes_core/names.hpp"
 #include "hold_access.hpp"
-#include "teller.hpp"
 
 namespace conclave::recipes {
 namespace {
@@ -16,14 +16,14 @@ std::optional<Leader> leader_of(const std::optional<core::Seat>& seat) {
 
 core::Task<Result<bool>> work_as_leader(std::shared_ptr<CallingThread> thread, const Election::Work* work, Guard guard,
                                         std::shared_ptr<core::Signal> stop) {
-  std::stop_source source;
-  const core::Subscription on_stop = stop->on_raise([&source] { source.request_stop(); });
-  auto working = CallingThread::call<bool>(thread, [work, guard, token = source.get_token()] {
+  const LossStop source;
+  const core::Subscription on_stop = stop->on_raise([&] { source.request(thread->loop()); });
+  auto working = CallingThread::call<bool>(thread, [work, guard, token = source.token()] {
     (*work)(token, guard);
     return Result<bool>(true);
   });
   Result<bool> worked = co_await std::move(working);
-  source.request_stop();
+  source.request(thread->loop());
   co_return worked;
 }
 
@@ -49,7 +49,7 @@ core::Task<Result<std::optional<Leader>>> await_other_leader(core::Election elec
 
 struct Election::State {
   State(Client& client, const std::string& name, const ElectionOptions& options)
-      : base(client),
+      : base(client.loop()->recipe_loop()),
         valid(core::check_name(name)),
         election(base.hub, {options.ttl, options.owner.empty() ? default_owner() : options.owner},
                  core::directory_of(core::kind::election, name), options.note) {}
@@ -66,15 +66,12 @@ Election::~Election() = default;
 
 void Election::campaign(std::string value, std::function<void(Result<Leadership>)> done, Wait wait) {
   if (!state_->valid) return done(fail(state_->valid.error()));
-  recipes::run<core::PlacePtr>(
+  run_to_hold(
       state_->base.loop, wait,
       [election = state_->election, value = std::move(value)](core::Call call) {
         return election.campaign(value, std::move(call));
       },
-      to_hold<Hold>(state_->base.loop, [done = std::move(done)](Result<Hold> hold) {
-        if (!hold) return done(fail(std::move(hold.error())));
-        done(Leadership(std::move(*hold)));
-      }));
+      std::move(done));
 }
 Result<Leadership> Election::campaign(std::string value, Wait wait) {
   return blocking<Leadership>(*state_->base.loop, [&](auto done) { campaign(std::move(value), std::move(done), wait); });
@@ -137,7 +134,7 @@ Result<void> Election::proclaim(Guard leader, std::string value, Wait wait) {
 struct Observation::State {
   std::shared_ptr<ClientLoop> loop;
   std::shared_ptr<core::Signal> stop = std::make_shared<core::Signal>();
-  Teller teller;
+  CallbackGate gate;
 };
 
 Observation::Observation() = default;
@@ -152,21 +149,21 @@ Observation& Observation::operator=(Observation&& other) noexcept {
 }
 Observation::~Observation() {
   if (!state_) return;
-  state_->teller.close();
+  state_->gate.close();
   state_->loop->post([stop = state_->stop] { stop->raise(); });
 }
 
 Observation Election::observe(OnLeader on_leader) {
+  if (!state_->valid) {
+    on_leader(fail(state_->valid.error()));
+    return {};
+  }
   auto state = std::make_unique<Observation::State>();
   state->loop = state_->base.loop;
-  const auto told = [on_leader = state->teller.pass(std::move(on_leader))](const Result<std::optional<core::Seat>>& seat) {
+  const auto told = [on_leader = state->gate.queued(*state->loop, std::move(on_leader))](const Result<std::optional<core::Seat>>& seat) {
     if (!seat) return on_leader(fail(seat.error()));
     on_leader(leader_of(*seat));
   };
-  if (!state_->valid) {
-    told(fail(state_->valid.error()));
-    return {};
-  }
   state_->base.loop->post([election = state_->election, told, stop = state->stop] { election.observe(told, stop); });
   return Observation(std::move(state));
 }

@@ -2,20 +2,21 @@
 
 #include <utility>
 
+#include "conclave/callback_gate.hpp"
 #include "conclave/recipes/own/shared_hold.hpp"
 #include "hold_access.hpp"
-#include "teller.hpp"
 
 namespace conclave::recipes {
 
 struct Hold::State {
   std::shared_ptr<ClientLoop> loop;
   core::PlacePtr place;
-  Teller teller;
+  CallbackGate gate;
   /// On the client's thread alone.
   std::shared_ptr<std::vector<core::Subscription>> told = std::make_shared<std::vector<core::Subscription>>();
   std::once_flag follows;
-  std::stop_source stop{std::nostopstate};
+  std::shared_ptr<LossStop> stop;
+  std::optional<std::stop_callback<std::function<void()>>> followed;
 };
 
 Hold::Hold(std::unique_ptr<State> state) : state_(std::move(state)) {}
@@ -32,7 +33,7 @@ Hold& Hold::operator=(Hold&& other) noexcept {
 /// The last reference is let go of on the client's thread, where the place is left; if that has ended there is nothing to be left.
 Hold::~Hold() {
   if (!state_) return;
-  state_->teller.close();
+  state_->gate.close();
   const auto loop = state_->loop;
   loop->post([state = std::shared_ptr<State>(std::move(state_))] {
     state->told->clear();
@@ -40,7 +41,7 @@ Hold::~Hold() {
   });
 }
 
-bool Hold::is_held() const { return state_ && state_->place->is_kept(); }
+bool Hold::is_held() const { return state_ && !state_->loop->is_closed() && state_->place->is_kept(); }
 
 std::chrono::milliseconds Hold::certain_for() const {
   if (!is_held()) return std::chrono::milliseconds::zero();
@@ -57,7 +58,7 @@ const std::string& Hold::key() const { return guard().key; }
 
 void Hold::on_lost(std::function<void()> handler) {
   if (!state_) return;
-  state_->loop->post([place = state_->place, told = state_->told, handler = state_->teller.pass(std::move(handler))] {
+  state_->loop->post([place = state_->place, told = state_->told, handler = state_->gate.queued(*state_->loop, std::move(handler))] {
     if (place->lost().raised()) return handler();
     told->push_back(place->lost().on_raise(handler));
   });
@@ -65,7 +66,7 @@ void Hold::on_lost(std::function<void()> handler) {
 
 void Hold::on_jeopardy(std::function<void()> handler) {
   if (!state_) return;
-  state_->loop->post([place = state_->place, told = state_->told, handler = state_->teller.pass(std::move(handler))] {
+  state_->loop->post([place = state_->place, told = state_->told, handler = state_->gate.queued(*state_->loop, std::move(handler))] {
     told->push_back(place->lease()->on_health([handler](client::LeaseHealth health) {
       if (health == client::LeaseHealth::jeopardy) handler();
     }));
@@ -80,13 +81,14 @@ void wait_for_loss(const std::shared_ptr<ClientLoop>& loop, core::PlacePtr place
 }
 
 std::stop_token stop_token_of(const std::shared_ptr<ClientLoop>& loop, const core::PlacePtr& place, std::once_flag& once,
-                              std::stop_source& source) {
+                              std::shared_ptr<LossStop>& stop) {
   std::call_once(once, [&] {
-    source = std::stop_source();
-    wait_for_loss(loop, place, [source](const Result<void>&) mutable { source.request_stop(); }, {});
+    stop = std::make_shared<LossStop>();
+    const auto make = [place](core::Call call) { return core::Place::await_loss(place, std::move(call)); };
+    if (!start_in_loop<bool>(loop, {}, make, [loop = loop.get(), stop](const Result<bool>&) { stop->request(*loop); })) stop->request_here();
   });
-  if (!place->is_kept()) source.request_stop();
-  return source.get_token();
+  if (loop->is_closed() || !place->is_kept()) stop->request_here();
+  return stop->token();
 }
 
 std::stop_token Hold::stop_token() const {
@@ -110,7 +112,7 @@ void Hold::release(std::function<void(Result<void>)> done, Wait wait) {
   const auto loop = state_->loop;
   const auto place = state_->place;
   place->stop_keeping();
-  state_->teller.close();
+  state_->gate.close();
   run_to_end(
       loop, wait,
       [place, told = state_->told](core::Call call) {
@@ -136,6 +138,14 @@ Hold HoldAccess::make(std::shared_ptr<ClientLoop> loop, core::PlacePtr place, bo
 
 Hold shared_hold(std::shared_ptr<ClientLoop> loop, core::PlacePtr place) {
   return HoldAccess::make(std::move(loop), std::move(place), false);
+}
+
+std::stop_token HoldAccess::follow(Hold& hold, const std::stop_token& stop) {
+  Hold::State& state = *hold.state_;
+  const auto own = std::make_shared<LossStop>();
+  if (stop.stop_requested()) own->request_here();  // it has no callbacks yet
+  state.followed.emplace(stop, [loop = state.loop.get(), own] { own->request(*loop); });
+  return own->token();
 }
 
 const core::PlacePtr& HoldAccess::place_of(const Hold& hold) { return hold.state_->place; }

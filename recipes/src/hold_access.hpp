@@ -6,6 +6,7 @@
 #include "conclave/recipes/hold.hpp"
 #include "conclave/recipes_core/mutex.hpp"
 #include "conclave/recipes/own/run.hpp"
+#include "loss_stop.hpp"
 
 namespace conclave::recipes {
 
@@ -13,32 +14,37 @@ namespace conclave::recipes {
 struct HoldAccess {
   /// On the client's thread. `watch_key` false: the caller notices a deleted key itself.
   [[nodiscard]] static Hold make(std::shared_ptr<ClientLoop> loop, core::PlacePtr place, bool watch_key = true);
+  /// On the client's thread: a token that follows `stop` for as long as the hold exists, and whose callbacks run outside the loop.
+  [[nodiscard]] static std::stop_token follow(Hold& hold, const std::stop_token& stop);
   /// Of a hold that is not empty.
   [[nodiscard]] static const core::PlacePtr& place_of(const Hold& hold);
   [[nodiscard]] static const std::shared_ptr<ClientLoop>& loop_of(const Hold& hold);
 };
 
-/// Turns the outcome of taking a place into one of a handle, or of perhaps a handle.
+/// T is made from a Hold, and is empty if there is no place.
 template <class T>
-auto to_hold(std::shared_ptr<ClientLoop> loop, std::function<void(Result<T>)> done) {
-  return [loop = std::move(loop), done = std::move(done)](Result<core::PlacePtr> place) {
-    if (!place) return done(fail(std::move(place.error())));
-    if constexpr (std::is_same_v<T, Hold>) {
-      done(HoldAccess::make(loop, std::move(*place)));
-    } else {
-      T held;
-      if (*place) held.emplace(HoldAccess::make(loop, std::move(*place)));
-      done(std::move(held));
-    }
-  };
+[[nodiscard]] T hold_of(const std::shared_ptr<ClientLoop>& loop, core::PlacePtr place) {
+  if constexpr (std::is_default_constructible_v<T>) {
+    if (!place) return T();
+  }
+  return T(HoldAccess::make(loop, std::move(place)));
+}
+
+/// Runs a task that takes a place, and gives `done` a handle, or perhaps a handle.
+template <class T>
+void run_to_hold(const std::shared_ptr<ClientLoop>& loop, const Wait& wait, Make<core::PlacePtr> make,
+                 std::function<void(Result<T>)> done) {
+  run_and_convert<core::PlacePtr>(loop, wait, std::move(make), std::move(done), [loop](core::PlacePtr place) {
+    return hold_of<T>(loop, std::move(place));
+  });
 }
 
 /// Hold::wait_lost(), of any place.
 void wait_for_loss(const std::shared_ptr<ClientLoop>& loop, core::PlacePtr place, std::function<void(Result<void>)> done,
                    const Wait& wait);
-/// Hold::stop_token(), of any place. The first call begins to follow the place; `once` and `source` belong to the handle.
+/// Hold::stop_token(), of any place. The first call begins to follow the place; `once` and `stop` belong to the handle.
 [[nodiscard]] std::stop_token stop_token_of(const std::shared_ptr<ClientLoop>& loop, const core::PlacePtr& place, std::once_flag& once,
-                                            std::stop_source& source);
+                                            std::shared_ptr<LossStop>& stop);
 
 struct MutexOptions;
 [[nodiscard]] Result<void> check_mutex(const std::string& name, const MutexOptions& options);

@@ -31,7 +31,7 @@ struct MultiLock::State {
 };
 
 MultiLock::MultiLock(Client& client, std::vector<std::string> names, MutexOptions options)
-    : state_(new State{Base(client),
+    : state_(new State{Base(client.loop()->recipe_loop()),
                        check_lock_names(names, options),
                        {options.ttl, options.owner.empty() ? default_owner() : options.owner, options.lock_delay},
                        options.note}) {

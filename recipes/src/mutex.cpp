@@ -15,7 +15,7 @@ Result<void> check_mutex(const std::string& name, const MutexOptions& options) {
 
 struct Mutex::State {
   State(Client& client, const std::string& name, const MutexOptions& options)
-      : base(client),
+      : base(client.loop()->recipe_loop()),
         valid(check_mutex(name, options)),
         mutex(base.hub, {options.ttl, options.owner.empty() ? default_owner() : options.owner, options.lock_delay},
               core::directory_of(core::kind::lock, name), options.note) {}
@@ -31,9 +31,9 @@ Mutex::~Mutex() = default;
 
 void Mutex::lock(std::function<void(Result<Hold>)> done, Wait wait) {
   if (!state_->valid) return done(fail(state_->valid.error()));
-  run<core::PlacePtr>(
+  run_to_hold(
       state_->base.loop, wait, [mutex = state_->mutex](core::Call call) { return mutex.lock(std::move(call)); },
-      to_hold(state_->base.loop, std::move(done)));
+      std::move(done));
 }
 Result<Hold> Mutex::lock(Wait wait) {
   return blocking<Hold>(*state_->base.loop, [&](auto done) { lock(std::move(done), wait); });
@@ -41,9 +41,9 @@ Result<Hold> Mutex::lock(Wait wait) {
 
 void Mutex::try_lock(std::function<void(Result<std::optional<Hold>>)> done, Wait wait) {
   if (!state_->valid) return done(fail(state_->valid.error()));
-  run<core::PlacePtr>(
+  run_to_hold(
       state_->base.loop, wait, [mutex = state_->mutex](core::Call call) { return mutex.try_lock(std::move(call)); },
-      to_hold(state_->base.loop, std::move(done)));
+      std::move(done));
 }
 Result<std::optional<Hold>> Mutex::try_lock(Wait wait) {
   return blocking<std::optional<Hold>>(*state_->base.loop, [&](auto done) { try_lock(std::move(done), wait); });

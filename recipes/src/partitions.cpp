@@ -59,7 +59,9 @@ Result<void> Part::wait_stop(Wait wait) {
 
 struct Partitions::State {
   State(Client& client, const std::string& name, std::vector<std::string> parts, const PartitionOptions& options)
-      : base(client), valid_name(core::check_name(name)), keys{core::directory_of(core::kind::partition, name)} {
+      : base(client.loop()->recipe_loop()),
+        valid_name(core::check_name(name)),
+        keys{core::directory_of(core::kind::partition, name)} {
     std::ranges::sort(parts);
     valid = valid_name ? check_parts(parts, options) : valid_name;
     const core::KeeperOptions keeper{options.ttl, options.owner.empty() ? default_owner() : options.owner};
@@ -89,7 +91,9 @@ void Partitions::next(std::function<void(Result<Part>)> done, Wait wait) {
   if (!state_->valid) return done(fail(state_->valid.error()));
   const auto make = [member = state_->member](core::Call call) { return core::PartitionMember::next(member, std::move(call)); };
   const auto to_part = [loop = state_->base.loop](core::AssignedPart part) {
-    return Part(std::move(part.name), HoldAccess::make(loop, std::move(part.place), false), std::move(part.stop));
+    Hold hold = HoldAccess::make(loop, std::move(part.place), false);
+    std::stop_token stop = HoldAccess::follow(hold, part.stop);
+    return Part(std::move(part.name), std::move(hold), std::move(stop));
   };
   run_and_convert<core::AssignedPart>(state_->base.loop, wait, make, std::move(done), to_part);
 }

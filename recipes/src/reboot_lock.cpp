@@ -94,7 +94,7 @@ core::Task<Result<core::RebootHolding>> take_by_policy(core::RebootLock lock, lo
 
 struct RebootLock::State {
   State(Client& client, const std::string& group, const RebootLockOptions& options)
-      : base(client),
+      : base(client.loop()->recipe_loop()),
         machine(machine_of(options)),
         valid(check(group, options)),
         may_hold(valid ? check(machine) : valid),

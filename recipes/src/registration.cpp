@@ -1,11 +1,11 @@
 #include "conclave/recipes/registration.hpp"
 
+#include "conclave/callback_gate.hpp"
 #include "conclave/recipes_core/item_record.hpp"
 #include "conclave/recipes_core/names.hpp"
 #include "conclave/recipes_core/registration.hpp"
 #include "hold_access.hpp"
 #include "service_convert.hpp"
-#include "teller.hpp"
 
 namespace conclave::recipes {
 namespace {
@@ -46,18 +46,21 @@ std::string id_or_new(std::string id, core::Store& store) {
 
 struct Registration::State {
   State(Client& client, const std::string& service, ServiceInstance instance, const RegistrationOptions& options)
-      : base(client), id(id_or_new(instance.id, base.hub->store())), valid(check(service, id)) {
-    if (!valid) return;
+      : base(client.loop()->recipe_loop()), id(id_or_new(instance.id, base.hub->store())), valid(check(service, id)) {
+    if (!valid) {
+      base.loop->post([loop = base.loop, why = valid.error()] { loop->warn("an instance cannot be registered: " + why.message()); });
+      return;
+    }
     registration = std::make_shared<core::Registration>(base.hub, request_of(service, id, std::move(instance), options));
     base.loop->post(
-        [core = registration, told = told, on_state = options.on_state ? teller.pass(options.on_state) : nullptr, hub = base.hub] {
+        [core = registration, told = told, on_state = options.on_state ? gate.queued(*base.loop, options.on_state) : nullptr, hub = base.hub] {
           if (on_state) *told = core->on_state([on_state](core::Registered state) { on_state(state_of(state)); });
           core->start();
         });
   }
   ~State() {
     if (!registration) return;
-    teller.close();
+    gate.close();
     // Moved, so that its lease ends on the client's thread.
     base.loop->post([core = std::move(registration), told = told, loop = base.loop, hub = base.hub] {
       told->end();
@@ -86,7 +89,7 @@ struct Registration::State {
   std::string id;
   Result<void> valid;
   std::shared_ptr<core::Registration> registration;
-  Teller teller;
+  CallbackGate gate;
   std::shared_ptr<core::Subscription> told = std::make_shared<core::Subscription>();
 };
 
@@ -97,7 +100,11 @@ Registration& Registration::operator=(Registration&&) noexcept = default;
 Registration::~Registration() = default;
 
 RegistrationState Registration::state() const {
-  return state_->registration ? state_of(state_->registration->state()) : RegistrationState::ended;
+  return state_->registration && !state_->base.loop->is_closed() ? state_of(state_->registration->state()) : RegistrationState::ended;
+}
+std::optional<Error> Registration::refusal() const {
+  if (!state_->valid) return state_->valid.error();
+  return state_->base.loop->is_closed() ? std::nullopt : state_->registration->refusal();
 }
 const std::string& Registration::id() const { return state_->id; }
 

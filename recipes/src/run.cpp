@@ -4,7 +4,7 @@
 
 namespace conclave::recipes {
 
-Base::Base(Client& client) : loop(client.loop()) {
+Base::Base(std::shared_ptr<ClientLoop> port) : loop(std::move(port)) {
   hub = std::static_pointer_cast<core::Hub>(loop->attachment([](ClientLoop& of) {
     auto made = std::make_shared<core::Hub>(of);
     of.post([&of, shared = made.get()] {

@@ -8,7 +8,7 @@ namespace conclave::recipes {
 
 struct RwLock::State {
   State(Client& client, const std::string& name, const RwLockOptions& options)
-      : base(client),
+      : base(client.loop()->recipe_loop()),
         valid(core::check_name(name)),
         lock(base.hub, {options.ttl, options.owner.empty() ? default_owner() : options.owner},
              core::directory_of(core::kind::rw_lock, name), options.note) {}
@@ -16,9 +16,9 @@ struct RwLock::State {
   template <class T, class Take>
   void start(std::function<void(Result<T>)> done, const Wait& wait, Take take) {
     if (!valid) return done(fail(valid.error()));
-    run<core::PlacePtr>(
+    run_to_hold(
         base.loop, wait, [lock_now = lock, take](core::Call call) { return take(lock_now, std::move(call)); },
-        to_hold(base.loop, std::move(done)));
+        std::move(done));
   }
 
   Base base;

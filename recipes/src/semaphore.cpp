@@ -8,7 +8,7 @@ namespace conclave::recipes {
 
 struct Semaphore::State {
   State(Client& client, const std::string& name, const SemaphoreOptions& options)
-      : base(client),
+      : base(client.loop()->recipe_loop()),
         valid(core::check_name(name)),
         semaphore(base.hub, {options.ttl, options.owner.empty() ? default_owner() : options.owner},
                   core::key_of(core::kind::semaphore, name), options.note, options.slots) {}
@@ -16,12 +16,9 @@ struct Semaphore::State {
   template <class T, class Take>
   void start(std::function<void(Result<T>)> done, const Wait& wait, Take take) {
     if (!valid) return done(fail(valid.error()));
-    run<core::Semaphore::Held>(
+    run_and_convert<core::Semaphore::Held>(
         base.loop, wait, [sem = semaphore, take](core::Call call) { return take(sem, std::move(call)); },
-        [made = to_hold(base.loop, std::move(done))](Result<core::Semaphore::Held> held) {
-          if (!held) return made(fail(std::move(held.error())));
-          made(std::move(held->place));
-        });
+        std::move(done), [loop = base.loop](core::Semaphore::Held held) { return hold_of<T>(loop, std::move(held.place)); });
   }
 
   Base base;

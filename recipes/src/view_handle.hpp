@@ -1,11 +1,12 @@
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <string>
 
+#include "conclave/callback_gate.hpp"
 #include "conclave/recipes/own/run.hpp"
 #include "conclave/recipes_core/cached_view.hpp"
-#include "teller.hpp"
 
 namespace conclave::recipes {
 
@@ -13,22 +14,34 @@ namespace conclave::recipes {
 /// it.
 class ViewHandle {
  public:
-  using Changed = std::function<void(const core::Mirror&, const core::MirrorChange&)>;
-  ViewHandle(Client& client, std::string prefix, std::chrono::milliseconds confirm_every, Changed changed,
+  using Changed = std::function<void(const core::MirrorChange&)>;
+  /// If `changed` calls the program, the whole view runs as the program's callbacks, so that the mirror stands still during each
+  /// step, and a slow program pauses the watch. Else it runs in the loop.
+  ViewHandle(Client& client, std::string prefix, std::chrono::milliseconds confirm_every, Changed changed, bool calls_program,
              std::function<void(const Error&)> on_error);
   ~ViewHandle();
   ViewHandle(const ViewHandle&) = delete;
   ViewHandle& operator=(const ViewHandle&) = delete;
 
-  [[nodiscard]] const std::shared_ptr<ClientLoop>& loop() const { return base_.loop; }
-  [[nodiscard]] const core::ViewPtr& view() const { return view_; }
-  [[nodiscard]] const core::Mirror& mirror() const { return view_->mirror(); }
+  /// Both succeed only after `changed` has returned from what they waited for.
+  void ready(std::function<void(Result<void>)> done, const Wait& wait) const;
+  void sync(std::function<void(Result<Revision>)> done, const Wait& wait) const;
+
+  [[nodiscard]] const std::shared_ptr<ClientLoop>& loop() const { return loop_; }
+  /// In a forked child nothing keeps the view current, and its locks may belong to threads of the parent.
+  [[nodiscard]] bool in_child() const { return forks_.in_child(); }
+  /// Empty in a forked child.
+  [[nodiscard]] const core::Mirror& mirror() const { return in_child() ? nothing_ : view_->mirror(); }
   [[nodiscard]] std::optional<std::chrono::milliseconds> age() const;
 
  private:
-  Base base_;
+  std::shared_ptr<ClientLoop> loop_;
+  std::shared_ptr<ClientLoop> view_loop_;
   core::ViewPtr view_;
-  Teller teller_;
+  std::shared_ptr<std::atomic<bool>> has_told_ = std::make_shared<std::atomic<bool>>(false);  // the first listing
+  CallbackGate gate_;
+  ForkDetector forks_;
+  core::Mirror nothing_;
 };
 
 }  // namespace conclave::recipes

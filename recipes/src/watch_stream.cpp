@@ -88,7 +88,7 @@ struct WatchStream::State : std::enable_shared_from_this<State> {
 };
 
 WatchStream::WatchStream(Client& client, WatchOptions options)
-    : state_(std::make_shared<State>(client.loop(), std::move(options))) {
+    : state_(std::make_shared<State>(client.loop()->recipe_loop(), std::move(options))) {
   state_->loop->post([state = state_] { state->watch(); });
 }
 WatchStream::WatchStream(WatchStream&&) noexcept = default;

@@ -3,19 +3,19 @@
 #include <algorithm>
 #include <utility>
 
+#include "conclave/callback_gate.hpp"
 #include "hold_access.hpp"
-#include "teller.hpp"
 
 namespace conclave::recipes {
 
 struct WorkItem::State {
   std::shared_ptr<ClientLoop> loop;
   core::TakenItemPtr item;
-  Teller teller;
+  CallbackGate gate;
   /// On the client's thread alone.
   std::shared_ptr<std::vector<core::Subscription>> told = std::make_shared<std::vector<core::Subscription>>();
   std::once_flag follows;
-  std::stop_source stop{std::nostopstate};
+  std::shared_ptr<LossStop> stop;
 };
 
 WorkItem::WorkItem() = default;
@@ -32,7 +32,7 @@ WorkItem& WorkItem::operator=(WorkItem&& other) noexcept {
 /// The last reference is let go of on the client's thread, where the item is given back.
 WorkItem::~WorkItem() {
   if (!state_) return;
-  state_->teller.close();
+  state_->gate.close();
   const auto loop = state_->loop;
   loop->post([state = std::shared_ptr<State>(std::move(state_))] {
     state->told->clear();
@@ -55,7 +55,7 @@ std::chrono::system_clock::time_point WorkItem::pushed_at() const {
   return people_time(state_ ? state_->item->record().at_millis : 0);
 }
 const std::string& WorkItem::pushed_by() const { return state_ ? state_->item->record().owner : no_text; }
-bool WorkItem::is_held() const { return state_ && state_->item->is_held(); }
+bool WorkItem::is_held() const { return state_ && !state_->loop->is_closed() && state_->item->is_held(); }
 std::chrono::milliseconds WorkItem::certain_for() const {
   if (!is_held()) return std::chrono::milliseconds::zero();
   const auto until = std::min(state_->item->claim()->lease()->until(), state_->item->until());
@@ -65,7 +65,7 @@ const Guard& WorkItem::guard() const { return state_ ? state_->item->claim()->gu
 
 void WorkItem::on_lost(std::function<void()> handler) {
   if (!state_) return;
-  state_->loop->post([item = state_->item, told = state_->told, handler = state_->teller.pass(std::move(handler))] {
+  state_->loop->post([item = state_->item, told = state_->told, handler = state_->gate.queued(*state_->loop, std::move(handler))] {
     if (item->lost().raised()) return handler();
     told->push_back(item->lost().on_raise(handler));
   });

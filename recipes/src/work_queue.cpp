@@ -3,12 +3,13 @@
 #include "conclave/recipes_core/names.hpp"
 #include "hold_access.hpp"
 #include "work_item.hpp"
+#include "worker.hpp"
 
 namespace conclave::recipes {
 
 struct WorkQueue::State {
   State(Client& client, const std::string& name, const WorkQueueOptions& options)
-      : base(client),
+      : base(client.loop()->recipe_loop()),
         valid(core::check_name(name)),
         queue(base.hub, {options.ttl, options.owner.empty() ? default_owner() : options.owner}, core::directory_of("queue", name)) {
   }
@@ -75,13 +76,10 @@ WorkQueue::~WorkQueue() = default;
 void WorkQueue::push(std::string body, PushOptions options, std::function<void(Result<Pushed>)> done, Wait wait) {
   if (!state_->valid) return done(fail(state_->valid.error()));
   core::PushRequest request{std::move(body), std::move(options.id), options.priority, options.attempts_max, options.delay};
-  run<core::Pushed>(
+  run_and_convert<core::Pushed>(
       state_->base.loop, wait,
       [queue = state_->queue, request = std::move(request)](core::Call call) { return queue.push(request, std::move(call)); },
-      [done = std::move(done)](Result<core::Pushed> pushed) {
-        if (!pushed) return done(fail(std::move(pushed.error())));
-        done(Pushed{std::move(pushed->id), pushed->is_new});
-      });
+      std::move(done), [](core::Pushed pushed) { return Pushed{std::move(pushed.id), pushed.is_new}; });
 }
 Result<Pushed> WorkQueue::push(std::string body, PushOptions options, Wait wait) {
   return blocking<Pushed>(*state_->base.loop, [&](auto done) { push(std::move(body), std::move(options), std::move(done), wait); });
@@ -130,7 +128,7 @@ void WorkQueue::acknowledge_batch(std::vector<WorkItem*> items, std::function<vo
     taken.push_back(item == nullptr ? nullptr : WorkItemAccess::item_of(*item, *state_->base.loop));
     if (!taken.back()) return done(fail(Errc::invalid_argument, "an item of the batch is empty, or was taken with another client"));
   }
-  run<std::vector<std::string>>(
+  recipes::run<std::vector<std::string>>(
       state_->base.loop, wait,
       [taken = std::move(taken)](core::Call call) { return core::WorkQueue::acknowledge_batch(taken, std::move(call)); },
       std::move(done));
@@ -147,7 +145,7 @@ Result<std::vector<std::string>> WorkQueue::acknowledge_batch(std::vector<WorkIt
 
 void WorkQueue::purge(Purge which, std::function<void(Result<std::uint64_t>)> done, Wait wait) {
   if (!state_->valid) return done(fail(state_->valid.error()));
-  run<std::uint64_t>(
+  recipes::run<std::uint64_t>(
       state_->base.loop, wait,
       [queue = state_->queue, which](core::Call call) {
         return core::purge_items(queue.hub(), queue.keys(), which == Purge::dead, std::move(call));
@@ -160,15 +158,12 @@ Result<std::uint64_t> WorkQueue::purge(Purge which, Wait wait) {
 
 void WorkQueue::take(TakeOptions options, std::function<void(Result<WorkItem>)> done, Wait wait) {
   if (!state_->valid) return done(fail(state_->valid.error()));
-  run<core::TakenItemPtr>(
+  run_and_convert<core::TakenItemPtr>(
       state_->base.loop, wait,
       [queue = state_->queue, patience = patience_of(options)](core::Call call) {
         return queue.take(true, patience, std::move(call));
       },
-      [loop = state_->base.loop, done = std::move(done)](Result<core::TakenItemPtr> item) {
-        if (!item) return done(fail(std::move(item.error())));
-        done(WorkItemAccess::make(loop, std::move(*item)));
-      });
+      std::move(done), [loop = state_->base.loop](core::TakenItemPtr item) { return WorkItemAccess::make(loop, std::move(item)); });
 }
 Result<WorkItem> WorkQueue::take(TakeOptions options, Wait wait) {
   return blocking<WorkItem>(*state_->base.loop, [&](auto done) { take(options, std::move(done), wait); });
@@ -176,16 +171,13 @@ Result<WorkItem> WorkQueue::take(TakeOptions options, Wait wait) {
 
 void WorkQueue::try_take(TakeOptions options, std::function<void(Result<std::optional<WorkItem>>)> done, Wait wait) {
   if (!state_->valid) return done(fail(state_->valid.error()));
-  run<core::TakenItemPtr>(
+  run_and_convert<core::TakenItemPtr>(
       state_->base.loop, wait,
       [queue = state_->queue, patience = patience_of(options)](core::Call call) {
         return queue.take(false, patience, std::move(call));
       },
-      [loop = state_->base.loop, done = std::move(done)](Result<core::TakenItemPtr> item) {
-        if (!item) return done(fail(std::move(item.error())));
-        std::optional<WorkItem> taken;
-        if (*item) taken.emplace(WorkItemAccess::make(loop, std::move(*item)));
-        done(std::move(taken));
+      std::move(done), [loop = state_->base.loop](core::TakenItemPtr item) {
+        return item ? std::optional(WorkItemAccess::make(loop, std::move(item))) : std::nullopt;
       });
 }
 Result<std::optional<WorkItem>> WorkQueue::try_take(TakeOptions options, Wait wait) {
@@ -232,6 +224,11 @@ Result<void> WorkQueue::release(Guard detached, Wait wait) {
   return blocking<void>(*state_->base.loop, [&](auto done) { release(std::move(done), std::move(detached), wait); });
 }
 
+Result<void> WorkQueue::run(const Handler& handler, const WorkerOptions& options) {
+  if (!state_->valid) return state_->valid;
+  return run_worker(*this, state_->base.loop, handler, options);
+}
+
 void WorkQueue::counts(std::function<void(Result<QueueCounts>)> done, Wait wait) {
   if (!state_->valid) return done(fail(state_->valid.error()));
   run_and_convert<core::QueueCounts>(
@@ -257,7 +254,7 @@ Result<QueuePage> WorkQueue::list(ItemState state, std::string from, Wait wait) 
 
 void WorkQueue::revive(std::function<void(Result<bool>)> done, std::string id, Wait wait) {
   if (!state_->valid) return done(fail(state_->valid.error()));
-  run<bool>(
+  recipes::run<bool>(
       state_->base.loop, wait,
       [queue = state_->queue, id = std::move(id)](core::Call call) {
         return core::revive_item(queue.hub(), queue.keys(), id, std::move(call));
@@ -269,7 +266,7 @@ Result<bool> WorkQueue::revive(std::string id, Wait wait) {
 }
 void WorkQueue::discard(std::function<void(Result<bool>)> done, std::string id, Wait wait) {
   if (!state_->valid) return done(fail(state_->valid.error()));
-  run<bool>(
+  recipes::run<bool>(
       state_->base.loop, wait,
       [queue = state_->queue, id = std::move(id)](core::Call call) {
         return core::discard_item(queue.hub(), queue.keys(), id, std::move(call));

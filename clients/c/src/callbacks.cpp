@@ -243,10 +243,8 @@ void conclave_complete_registration(void* tag, conclave_registration_state state
   deliver(tag, with_value(CONCLAVE_COMPLETION_REGISTRATION, nullptr, state));
 }
 void conclave_complete_instances(void* tag, const conclave_instances* instances) {
-  std::vector<conclave::recipes::ServiceInstance> all;
-  for (const auto& row : instances->rows) all.push_back(row->source);
-  Completion made = with_value(CONCLAVE_COMPLETION_INSTANCES, nullptr, static_cast<int64_t>(all.size()));
-  made.payload = std::make_unique<Copied<conclave_instances>>(std::in_place, std::move(all));
+  Completion made = with_value(CONCLAVE_COMPLETION_INSTANCES, nullptr, static_cast<int64_t>(instances->rows.size()));
+  made.payload = std::make_unique<Copied<conclave_instances>>(std::in_place, *instances);
   deliver(tag, std::move(made));
 }
 void conclave_complete_view_step(void* tag, const conclave_view_step* step) {

@@ -55,31 +55,15 @@ ClientOptions client_options(Arguments& in, const conclave_client_options* given
   return to;
 }
 
-Result<void> apply_connection_file(const conclave_client_options& from, ClientOptions& to) {
-  if (from.connection_file == nullptr) return {};
-  const auto file = read_connection_file(from.connection_file);
-  if (!file) return fail(file.error());
-  if (from.endpoints == nullptr) to.endpoints = file->endpoints;
-  const TlsOptions file_tls = file->tls.value_or(TlsOptions{});
-  TlsOptions tls = to.tls.value_or(TlsOptions{});
-  if (tls.ca_file.empty()) tls.ca_file = file_tls.ca_file;
-  if (tls.server_name.empty()) tls.server_name = file_tls.server_name;
-  if ((tls.cert_file + tls.key_file + to.user + to.password + to.password_file).empty()) {
-    tls.cert_file = file_tls.cert_file;
-    tls.key_file = file_tls.key_file;
-    to.user = file->user;
-    to.password_file = file->password_file;
-  }
-  if (to.tls || file->tls) to.tls = std::move(tls);
-  return {};
-}
-
 conclave_code open(const conclave_client_options* options, conclave_client** client, conclave_error* error) {
   Arguments in;
   ClientOptions converted = client_options(in, options);
   in.require(client != nullptr, "client is NULL");
   if (in.error()) return report(error, *in.error());
-  if (const auto read = apply_connection_file(in.options(options), converted); !read) return report(error, read.error());
+  if (const conclave_client_options from = in.options(options); from.connection_file != nullptr) {
+    if (from.endpoints == nullptr) converted.endpoints.clear();
+    if (const auto read = complete_from_connection_file(converted, from.connection_file); !read) return report(error, read.error());
+  }
   const std::chrono::milliseconds timeout = converted.request_timeout;
   auto opened = Client::open(std::move(converted));
   if (!opened) return report(error, opened.error());
@@ -125,6 +109,7 @@ conclave_code ask_async(conclave_client* client, Arguments& in, Request request,
   in.require(done != nullptr, "the callback is NULL");
   if (in.error()) return report(nullptr, *in.error());
   if (const auto why = refusal(client, false)) return report(nullptr, *why);
+  const PromptResults prompt(is_tag(user));
   client->client.execute(std::move(request), timeout, [client, done, user](Result<Reply> outcome) {
     const InCallback scope(client);
     conclave_error error;

@@ -10,7 +10,7 @@
 
 struct conclave_election : conclave::c::RecipeHandle<conclave::recipes::Election> {
   conclave_election(conclave_client* client, const std::string& name_in, const conclave::recipes::ElectionOptions& options_in)
-      : RecipeHandle(client, name_in, options_in), base(client->client), name(name_in), options(options_in) {}
+      : RecipeHandle(client, name_in, options_in), base(client->client.loop()->recipe_loop()), name(name_in), options(options_in) {}
 
   // For the leader loop with a tag: recipes::Election has only a blocking one.
   conclave::recipes::Base base;
@@ -120,18 +120,15 @@ conclave_code run_leader(conclave_election* election, conclave_bytes value, conc
   attempt.in.require(work != nullptr, "work is NULL");
   const std::string text = attempt.in.bytes(value, "the value");
   if (const auto refusal = attempt.refusal(true)) return report(error, *refusal);
-  conclave_stop either;
-  const RaisedBy by_argument(either, stop == nullptr ? std::stop_token() : stop->source.get_token());
-  const RaisedBy by_thread(either, bound_stop());
+  const EitherStop either(stop);
   const auto term = [work, user](const std::stop_token& token, const Guard& guard) {
-    conclave_stop lent;
-    const RaisedBy by_loop(lent, token);
+    conclave_stop lent(token);
     const conclave_guard view = guard_of(guard);
     const std::stop_token bound = bound_stop();
     work(user, &lent, &view);
     bound_stop() = bound;
   };
-  const Result<void> done = election->recipe.run(term, {text, either.source.get_token()});
+  const Result<void> done = election->recipe.run(term, {text, either.token()});
   return done ? report_success(error) : report(error, done.error());
 }
 
@@ -166,6 +163,7 @@ conclave_code begin_leader_loop(conclave_election* election, conclave_bytes valu
   const auto make = [candidate, loop = core::LeaderLoop{std::move(text), work, stop_in_jeopardy}](core::Call call) {
     return core::lead(candidate, loop, std::move(call));
   };
+  const PromptResults prompt;
   attempt.operations().start<void>(
       std::nullopt, nullptr, Dialogue::open(dialogue),
       [&](const Wait& wait, Done done) { recipes::run_to_end(election->base.loop, wait, make, std::move(done)); },

@@ -49,6 +49,7 @@ conclave_code call_back(const Handle* handle, std::int64_t timeout_ms, const con
     attempt.in.require(lacking == nullptr, lacking);
     auto begin = begin_of(attempt.in, std::move(how));
     if (const auto refusal = attempt.refusal(false)) return report(nullptr, *refusal);
+    const PromptResults prompt(is_tag(user));
     attempt.operations().template start<T>(attempt.timeout, stop, open_tag(user, TagUse::operation), std::move(begin),
                                            std::move(tell));
     return CONCLAVE_OK;

@@ -3,6 +3,7 @@
 
 #include "client.hpp"
 #include "conclave/c/lease.h"
+#include "conclave/callback_gate.hpp"
 #include "conclave/client/lease_health.hpp"
 #include "conclave/client_loop.hpp"
 #include "gate.hpp"
@@ -17,12 +18,16 @@ static_assert(static_cast<int>(client::LeaseHealth::jeopardy) == CONCLAVE_LEASE_
 class KeptLease final : public Body, public std::enable_shared_from_this<KeptLease> {
  public:
   KeptLease(conclave_client* client, const conclave_lease_options& options)
-      : loop_(client->client.loop()), gate_(client), on_state_(options.on_state), user_(options.user) {}
+      : loop_(client->client.loop()->recipe_loop()), gate_(client), on_state_(options.on_state), user_(options.user) {}
 
   /// On the client's thread.
   void keep(const LeaseGranted& granted, Instant sent) {
     id_ = granted.id;
     ttl_ = granted.ttl;
+    const std::function<void(client::LeaseHealth)> on_state = [weak = weak_from_this()](client::LeaseHealth health) {
+      if (const auto self = weak.lock()) self->gate_.pass([&] { self->on_state_(self->user_, static_cast<conclave_lease_state>(health)); });
+    };
+    if (on_state_ != nullptr) queue_state_ = CallbackGate().queued(*loop_, on_state);
     observer_.on_deadline = [this](Instant until) { until_ = until.time_since_epoch().count(); };
     observer_.on_health = [this](client::LeaseHealth health) { tell(health); };
     loop_->keep_alive(id_, ttl_, sent, {shared_from_this(), &observer_});
@@ -44,7 +49,7 @@ class KeptLease final : public Body, public std::enable_shared_from_this<KeptLea
  private:
   void tell(client::LeaseHealth health) {
     if (health == client::LeaseHealth::lost && !gone_.exchange(true)) loop_->forget_lease(id_);
-    if (on_state_ != nullptr) gate_.pass([&] { on_state_(user_, static_cast<conclave_lease_state>(health)); });
+    if (queue_state_) queue_state_(health);
   }
   void on_end() override {
     gate_.close();
@@ -62,6 +67,7 @@ class KeptLease final : public Body, public std::enable_shared_from_this<KeptLea
   LeaseId id_;  ///< this and the next are set before the program has the handle
   std::chrono::milliseconds ttl_{};
   client::LeaseObserver observer_;
+  std::function<void(client::LeaseHealth)> queue_state_;
   std::atomic<std::int64_t> until_{0};
   std::atomic<bool> gone_{false};  ///< lost, or not renewed any more
 };
@@ -107,12 +113,12 @@ Result<std::unique_ptr<conclave_lease>> take(const Opening& opening, Instant sen
 }
 
 /// `done` on the client's thread. False if the client is closed.
-bool start(Opening opening, std::stop_token stop, Opened done) {
-  const auto loop = opening.client->client.loop();
-  return loop->post([loop = loop.get(), opening = std::move(opening), done = std::move(done), stop = std::move(stop)] {
+bool start(Opening opening, std::stop_token stop, bool is_prompt, Opened done) {
+  const auto loop = opening.client->client.loop()->recipe_loop();
+  return loop->post([loop = loop.get(), opening = std::move(opening), done = std::move(done), stop = std::move(stop), is_prompt] {
     const Instant sent = loop->now();
     loop->submit_within(Write{opening.grant, {}}, opening.timeout,
-                        [opening, sent, done](Result<Reply> reply) { done(take(opening, sent, std::move(reply))); }, stop);
+                        [=](Result<Reply> reply) { loop->deliver(done, take(opening, sent, std::move(reply)), is_prompt); }, stop);
   });
 }
 
@@ -125,7 +131,7 @@ conclave_code open(conclave_client* client, std::int64_t ttl_ms, const conclave_
   if (const auto why = refusal(client, true)) return report(error, *why);
   const auto promise = std::make_shared<std::promise<Result<std::unique_ptr<conclave_lease>>>>();
   auto future = promise->get_future();
-  if (!start(std::move(*wanted), bound_stop(), [promise](auto result) { promise->set_value(std::move(result)); }))
+  if (!start(std::move(*wanted), bound_stop(), true, [promise](auto result) { promise->set_value(std::move(result)); }))
     return report(error, Error{Errc::shutting_down, "the client is closed"});
   auto opened = future.get();
   if (!opened) return report(error, opened.error());
@@ -141,7 +147,7 @@ conclave_code open_async(conclave_client* client, std::int64_t ttl_ms, const con
   if (in.error()) return report(nullptr, *in.error());
   if (const auto why = refusal(client, false)) return report(nullptr, *why);
   const std::stop_token stop = open_tag(user, TagUse::lease_opening);
-  const bool started = start(std::move(*wanted), stop, [client, done, user](Result<std::unique_ptr<conclave_lease>> result) {
+  const bool started = start(std::move(*wanted), stop, is_tag(user), [client, done, user](Result<std::unique_ptr<conclave_lease>> result) {
     const InCallback scope(client);
     conclave_error error;
     result ? report_success(&error) : report(&error, result.error());

@@ -1,11 +1,13 @@
 #include "operations.hpp"
 
+#include <algorithm>
 #include <vector>
 
 namespace conclave::c {
 
 std::stop_token& bound_stop() {
   thread_local std::stop_token token;
+  SignalStop::flush();  // every operation asks here, so none overtakes a stop that was raised before it
   return token;
 }
 
@@ -23,8 +25,7 @@ std::stop_token Operations::add(Number number, const conclave_stop* stop, const 
     under_way_.emplace(number, operation);
   }
   if (stop != nullptr)
-    operation->stopped_by_program.emplace(stop->source.get_token(),
-                                          [source = operation->stop]() mutable { source.request_stop(); });
+    operation->stopped_by_program.emplace(stop->token(), [source = operation->stop]() mutable { source.request_stop(); });
   operation->stopped_by_thread.emplace(also, [source = operation->stop]() mutable { source.request_stop(); });
   return operation->stop.get_token();
 }
@@ -36,16 +37,24 @@ bool Operations::finish(Number number) {
   if (found == under_way_.end()) return false;
   ended = std::move(found->second);
   under_way_.erase(found);
+  ++telling_;
   return true;
+}
+
+void Operations::told() {
+  const std::lock_guard lock(mutex_);
+  if (--telling_ == 0) all_told_.notify_all();
 }
 
 void Operations::on_loop(std::function<void()> work, bool wait_for_it) {
   if (InCallback::of(client_) || loop_->is_this_thread()) return work();
   const auto done = std::make_shared<std::promise<void>>();
   const auto shared = std::make_shared<std::function<void()>>(std::move(work));
-  const bool posted = loop_->post([shared, done] {
-    (*shared)();
-    done->set_value();
+  const bool posted = loop_->post([loop = loop_.get(), shared, done] {
+    loop->call_back([shared, done] {
+      (*shared)();
+      done->set_value();
+    });
   });
   if (!posted) return (*shared)();
   if (wait_for_it) done->get_future().wait();
@@ -59,12 +68,16 @@ void Operations::end() {
     left.swap(under_way_);
   }
   for (const auto& [number, operation] : left) operation->stop.request_stop();
-  on_loop(
-      [this, &left] {
-        const InCallback scope(client_);
-        for (const auto& [number, operation] : left) operation->refuse({Errc::cancelled, "the handle was freed"});
-      },
-      true);
+  const auto refuse = [this, &left] {
+    const InCallback scope(client_);
+    for (const auto& [number, operation] : left) operation->refuse({Errc::cancelled, "the handle was freed"});
+  };
+  // Only the handle's own callbacks are waited for: another one may be blocked by the caller.
+  const bool calls_program = std::ranges::any_of(left, [](const auto& each) { return !each.second->is_prompt; });
+  calls_program ? on_loop(refuse, true) : refuse();
+  if (InCallback::of(client_) || loop_->is_this_thread()) return;
+  std::unique_lock lock(mutex_);
+  all_told_.wait(lock, [this] { return telling_ == 0; });
 }
 
 void Attempt::set_timeout(std::int64_t timeout_ms) {
@@ -83,6 +96,17 @@ std::optional<Error> Attempt::refusal(bool blocking) const {
 
 }  // namespace conclave::c
 
+std::stop_token conclave_stop::token() const {
+  if (!followed.stop_possible()) return raised.token();
+  std::call_once(joined_, [this] {
+    either_ = std::stop_source();
+    by_raising_.emplace(raised.token(), [this] { either_.request_stop(); });
+    by_following_.emplace(followed, [this] { either_.request_stop(); });
+  });
+  if (is_raised()) either_.request_stop();
+  return either_.get_token();
+}
+
 extern "C" {
 
 conclave_stop* conclave_stop_new(void) {
@@ -93,11 +117,11 @@ conclave_stop* conclave_stop_new(void) {
   }
 }
 void conclave_stop_raise(conclave_stop* stop) {
-  if (stop != nullptr) stop->source.request_stop();
+  if (stop != nullptr) stop->raised.request();
 }
-bool conclave_stop_is_raised(const conclave_stop* stop) { return stop != nullptr && stop->source.stop_requested(); }
+bool conclave_stop_is_raised(const conclave_stop* stop) { return stop != nullptr && stop->is_raised(); }
 void conclave_stop_bind(const conclave_stop* stop) {
-  conclave::c::bound_stop() = stop == nullptr ? std::stop_token() : stop->source.get_token();
+  conclave::c::bound_stop() = stop == nullptr ? std::stop_token() : stop->token();
 }
 void conclave_stop_free(conclave_stop* stop) { delete stop; }
 

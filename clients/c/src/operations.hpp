@@ -1,5 +1,6 @@
 #pragma once
 
+#include <condition_variable>
 #include <cstdint>
 #include <functional>
 #include <future>
@@ -14,18 +15,39 @@
 #include "conclave/c/hold.h"
 #include "conclave/client_loop.hpp"
 #include "conclave/recipes/wait.hpp"
+#include "conclave/signal_stop.hpp"
 
+/// The library's own stops follow a token; the program's are raised.
 struct conclave_stop {
-  std::stop_source source;
+  conclave_stop() = default;
+  explicit conclave_stop(std::stop_token token) : followed(std::move(token)) {}
+  [[nodiscard]] bool is_raised() const { return raised.is_requested() || followed.stop_requested(); }
+  /// Requested when either is.
+  [[nodiscard]] std::stop_token token() const;
+
+  conclave::SignalStop raised;
+  const std::stop_token followed;
+
+ private:
+  using Forward = std::stop_callback<std::function<void()>>;
+  mutable std::once_flag joined_;
+  mutable std::stop_source either_{std::nostopstate};
+  mutable std::optional<Forward> by_raising_, by_following_;
 };
 
 namespace conclave::c {
 
-/// Raises `stop` when `token` is requested, as long as this lives.
-struct RaisedBy {
-  RaisedBy(const conclave_stop& stop, const std::stop_token& token)
-      : callback(token, [source = stop.source]() mutable { source.request_stop(); }) {}
-  std::stop_callback<std::function<void()>> callback;
+/// Requested when `stop`, which may be NULL, or the stop that is bound to this thread is raised, as long as this lives.
+class EitherStop {
+ public:
+  explicit EitherStop(const conclave_stop* stop)
+      : by_argument_(stop == nullptr ? std::stop_token() : stop->token(), [this] { source_.request_stop(); }),
+        by_thread_(bound_stop(), [this] { source_.request_stop(); }) {}
+  [[nodiscard]] std::stop_token token() const { return source_.get_token(); }
+
+ private:
+  std::stop_source source_;
+  std::stop_callback<std::function<void()>> by_argument_, by_thread_;
 };
 
 template <class T>
@@ -39,7 +61,7 @@ void drop_unseen(Result<T>& outcome) {
 class Operations : public std::enable_shared_from_this<Operations> {
  public:
   explicit Operations(conclave_client* client)
-      : client_(client), loop_(client->client.loop()), default_timeout_(client->request_timeout) {}
+      : client_(client), loop_(client->client.loop()->recipe_loop()), default_timeout_(client->request_timeout) {}
 
   Operations(const conclave_client* client, std::shared_ptr<ClientLoop> loop, std::chrono::milliseconds default_timeout)
       : client_(client), loop_(std::move(loop)), default_timeout_(default_timeout) {}
@@ -52,7 +74,8 @@ class Operations : public std::enable_shared_from_this<Operations> {
   [[nodiscard]] const conclave_client* client() const { return client_; }
   [[nodiscard]] std::chrono::milliseconds default_timeout() const { return default_timeout_; }
 
-  /// `begin(wait, done)` begins it; `tell` learns the outcome. Both `stop` and `also` cancel it.
+  /// `begin(wait, done)` begins it; `tell` learns the outcome, and is the program's callback unless PromptResults are wanted. Both
+  /// `stop` and `also` cancel it.
   template <class T, class Begin>
   void start(std::optional<std::chrono::milliseconds> timeout, const conclave_stop* stop, const std::stop_token& also, Begin begin,
              std::function<void(Result<T>)> tell);
@@ -67,15 +90,17 @@ class Operations : public std::enable_shared_from_this<Operations> {
     std::stop_source stop;
     std::optional<std::stop_callback<std::function<void()>>> stopped_by_program, stopped_by_thread;
     std::function<void(Error)> refuse;
+    bool is_prompt = PromptResults::are_wanted();
   };
   using Number = std::uint64_t;
 
   [[nodiscard]] std::stop_token add(Number number, const conclave_stop* stop, const std::stop_token& also,
                                     std::function<void(Error)> refuse);
-  /// False if it was told already.
+  /// False if it was told already. Else told() must follow.
   [[nodiscard]] bool finish(Number number);
+  void told();
   [[nodiscard]] Number next();
-  /// Runs it on the client's thread: at once if this is it, or if there is none any more.
+  /// Runs it as a callback on the client's thread: at once if this is it, or if there is none any more.
   void on_loop(std::function<void()> work, bool wait_for_it);
 
   const ForkDetector forks_;
@@ -84,6 +109,8 @@ class Operations : public std::enable_shared_from_this<Operations> {
   const std::chrono::milliseconds default_timeout_;
   std::mutex mutex_;
   Number last_ = 0;
+  std::size_t telling_ = 0;
+  std::condition_variable all_told_;
   std::map<Number, std::shared_ptr<Operation>> under_way_;
 };
 
@@ -92,15 +119,14 @@ void Operations::start(std::optional<std::chrono::milliseconds> timeout, const c
                        Begin begin, std::function<void(Result<T>)> tell) {
   const Number number = next();
   const std::stop_token token = add(number, stop, also, [tell](Error error) { tell(fail(std::move(error))); });
-  begin(recipes::Wait{timeout, token}, [self = shared_from_this(), number, tell](Result<T> outcome) {
-    const auto shared = std::make_shared<Result<T>>(std::move(outcome));
-    self->on_loop(
-        [self, number, tell, shared] {
-          if (!self->finish(number)) return drop_unseen(*shared);
-          const InCallback scope(self->client_);
-          tell(std::move(*shared));
-        },
-        false);
+  begin(recipes::Wait{timeout, token}, [self = shared_from_this(), number, tell, is_prompt = PromptResults::are_wanted()](Result<T> outcome) {
+    const auto give = [self, number, tell, shared = std::make_shared<Result<T>>(std::move(outcome))] {
+      if (!self->finish(number)) return drop_unseen(*shared);
+      const InCallback scope(self->client_);
+      tell(std::move(*shared));
+      self->told();
+    };
+    is_prompt ? give() : self->on_loop(give, false);
   });
 }
 
@@ -108,6 +134,7 @@ template <class T, class Begin>
 Result<T> Operations::wait(std::optional<std::chrono::milliseconds> timeout, const conclave_stop* stop, Begin begin) {
   const auto promise = std::make_shared<std::promise<Result<T>>>();
   auto future = promise->get_future();
+  const PromptResults prompt;
   start<T>(timeout, stop, bound_stop(), std::move(begin), [promise](Result<T> outcome) { promise->set_value(std::move(outcome)); });
   return future.get();
 }

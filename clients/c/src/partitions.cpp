@@ -9,8 +9,7 @@ struct conclave_partitions : conclave::c::RecipeHandle<conclave::recipes::Partit
 
 struct conclave_part : conclave::c::Held<conclave::recipes::Part> {
   using Held::Held;
-  conclave_stop stop;
-  conclave::c::RaisedBy by_group{stop, thing.stop_token()};
+  conclave_stop stop{thing.stop_token()};
 };
 
 namespace conclave::c {

@@ -81,6 +81,13 @@ conclave_code conclave_registration_ready_async(conclave_registration* registrat
                                                 conclave_done_callback done, void* user) {
   return carry_out_async(registration, timeout_ms, stop, ready_of(registration), done, user);
 }
+conclave_code conclave_registration_refusal(const conclave_registration* registration, conclave_error* error) {
+  return guarded(error, [&] {
+    if (registration == nullptr) return report(error, conclave::Error{conclave::Errc::invalid_argument, "the handle is NULL"});
+    const auto why = registration->recipe.refusal();
+    return why ? report(error, *why) : report_success(error);
+  });
+}
 conclave_registration_state conclave_registration_state_of(const conclave_registration* registration) {
   if (registration == nullptr) return CONCLAVE_REGISTRATION_ENDED;
   return static_cast<conclave_registration_state>(registration->recipe.state());

@@ -68,7 +68,7 @@ conclave_code begin_scan(conclave_client* client, const conclave_keys& keys, con
   if (range.limit_bytes == 0) range.limit_bytes = std::uint64_t{1} << 20U;
   if (const auto why = in.error() ? in.error() : refusal(client, false)) return report(nullptr, *why);
   if (const auto why = check_tag(tag)) return report(nullptr, *why);
-  scan->loop = client->client.loop();
+  scan->loop = client->client.loop()->recipe_loop();
   scan->user = conclave_tag_user(tag);
   scan->stop = open_tag(scan->user, TagUse::stream, {.on_all_seen = [scan] { scan->read_page(); }});
   scan->read_page();

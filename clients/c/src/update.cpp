@@ -73,6 +73,7 @@ void begin_update(const std::shared_ptr<ClientLoop>& loop, UpdateCall call, conc
     };
     return recipes::core::update(*store, {update.keys, compute, update.guards}, std::move(within));
   };
+  const PromptResults prompt;
   recipes::run<Revision>(loop, call.wait, make, [dialogue](const Result<Revision>& outcome) {
     dialogue->finish(CONCLAVE_COMPLETION_REVISION, outcome, outcome ? outcome->value() : 0);
   });
@@ -132,7 +133,7 @@ conclave_code conclave_update_begin(conclave_client* client, const conclave_byte
     UpdateCall call = update_call(in, client, keys, count, options, timeout_ms);
     if (const auto why = in.error() ? in.error() : refusal(client, false)) return report(nullptr, *why);
     if (const auto why = check_tag(tag)) return report(nullptr, *why);
-    begin_update(client->client.loop(), std::move(call), tag);
+    begin_update(client->client.loop()->recipe_loop(), std::move(call), tag);
     return CONCLAVE_OK;
   });
 }

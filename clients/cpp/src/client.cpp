@@ -1,13 +1,20 @@
 #include "conclave/client.hpp"
 
+#include <cstdlib>
 #include <utility>
 
 #include "client_impl.hpp"
 #include "conclave/base/member_list.hpp"
+#include "conclave/connection_file.hpp"
 #include "conclave/credentials.hpp"
 
 namespace conclave {
 namespace {
+
+std::string connection_file_of_environment() {
+  const char* const path = ::secure_getenv("CONCLAVE_CONNECTION");
+  return path == nullptr ? "" : path;
+}
 
 Result<void> validate_login(const ClientOptions& options) {
   const bool has_file = !options.password_file.empty();
@@ -35,7 +42,7 @@ Result<void> validate(const ClientOptions& options) {
 /// Asks and waits.
 template <class T>
 Result<Answer<T>> call(Client& client, Request request, const CallOptions& options) {
-  if (const auto why = static_cast<const Client::Impl&>(*client.loop()).why_not_wait()) return fail(*why);
+  if (const auto why = static_cast<const Client::Impl&>(*client.loop()->recipe_loop()).why_not_wait()) return fail(*why);
   return answer_as<T>(client.submit(std::move(request), options.timeout, options.stop).get());
 }
 
@@ -58,20 +65,22 @@ Read make_read(RangeOp op, const GetOptions& options, CallOptions& call_options)
 
 }  // namespace
 
-Result<Client> Client::open(ClientOptions options) {
-  if (const auto valid = validate(options); !valid) return fail(valid.error());
-  std::shared_ptr<client::TlsSetup> tls;
-  if (options.tls) {
-    // Told on the client's thread, where the links are made.
-    auto made = client::make_tls(*options.tls, [tell = options.on_news](const Result<void>& outcome) {
-      if (!outcome && tell) tell({ClientNews::Kind::files_not_read, outcome.error().context});
-    });
-    if (!made) return fail(made.error());
-    tls = std::move(*made);
+std::vector<std::string> default_endpoints() {
+  if (!connection_file_of_environment().empty()) return {};
+  return {"127.0.0.1:7400"};
+}
+
+Result<Client> Client::open(ClientOptions options) try {
+  if (const std::string path = connection_file_of_environment(); options.endpoints.empty() && !path.empty()) {
+    if (const auto read = complete_from_connection_file(options, path); !read)
+      return fail(read.error().code, "CONCLAVE_CONNECTION: " + read.error().context);
   }
-  auto impl = std::make_shared<Impl>(std::move(options), std::move(tls));
-  impl->start();
+  if (const auto valid = validate(options); !valid) return fail(valid.error());
+  auto impl = std::make_shared<Impl>(std::move(options));
+  if (const auto started = impl->start(); !started) return fail(started.error());
   return Client(std::move(impl));
+} catch (const std::exception& thrown) {  // no descriptor, thread or memory is left
+  return fail(Errc::io_error, std::string("cannot start the client: ") + thrown.what());
 }
 
 Client::Client(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
@@ -99,6 +108,7 @@ std::future<Result<Reply>> Client::submit(Request request, std::optional<std::ch
                                           std::stop_token stop) {
   auto promise = std::make_shared<std::promise<Result<Reply>>>();
   auto future = promise->get_future();
+  const PromptResults prompt;
   execute(std::move(request), timeout, [promise](Result<Reply> reply) { promise->set_value(std::move(reply)); }, std::move(stop));
   return future;
 }
@@ -109,11 +119,26 @@ ClientStats Client::stats() const {
   return stats;
 }
 
-std::shared_ptr<ClientLoop> Client::loop() const { return impl_; }
+std::shared_ptr<ClientLoop> Client::loop() const { return {impl_, &impl_->program_loop}; }
+
 LeaseId Client::session() const {
-  const std::scoped_lock lock(impl_->session_mutex);
-  impl_->is_session_known = true;
-  return LeaseId(impl_->session_id.load());
+  if (impl_->runner.forks.in_child()) return {};
+  {
+    const std::scoped_lock lock(impl_->session_mutex);
+    impl_->is_session_known = true;
+  }
+  // As a lease, zero would make a key permanent. So a write opens the next session, and until then the old id makes such a put fail.
+  const std::uint64_t idle = impl_->idle_session_id;
+  if (idle != 0) {
+    const auto written = std::make_shared<std::promise<void>>();
+    const auto on_reply = [impl = impl_.get(), written](const Result<Reply>&) {
+      impl->session_id = impl->core->session().value();
+      written->set_value();
+    };
+    if (impl_->try_execute(Write{Txn{}, {}}, std::nullopt, on_reply, {}) && !impl_->why_not_wait()) written->get_future().wait();
+  }
+  const std::uint64_t open = impl_->session_id;
+  return LeaseId(open != 0 ? open : idle);
 }
 
 // --- Keys

@@ -6,6 +6,7 @@
 #include <thread>
 
 #include "conclave/credentials.hpp"
+#include "process_exit.hpp"
 
 namespace conclave {
 namespace {
@@ -52,18 +53,18 @@ LeaseState state_of(client::LeaseHealth health) {
 
 }  // namespace
 
-Client::Impl::Impl(ClientOptions options_in, std::shared_ptr<client::TlsSetup> tls_in)
+Client::Impl::Impl(ClientOptions options_in)
     : options(std::move(options_in)),
-      tls(std::move(tls_in)),
       io_thread(options.io ? std::exchange(options.io, nullptr) : IoThread::start()),
       io_state(io_thread->state()),
       runner(*io_state) {
   client::SessionOptions session = core_options(options);
   session.may_end_session = [this] {
     const std::scoped_lock lock(session_mutex);
-    if (!is_session_known) session_id = 0;
+    if (!is_session_known) idle_session_id = session_id.exchange(0);
     return !is_session_known;
   };
+  if (options.on_news) on_news = CallbackGate().queued(*this, std::exchange(options.on_news, nullptr));
   core = std::make_unique<client::SessionCore>(std::move(session), Prng(random()), now());
 }
 
@@ -84,9 +85,19 @@ std::uint64_t Client::Impl::random() {
   return (static_cast<std::uint64_t>(entropy()) << 32) | entropy();
 }
 
-void Client::Impl::start() {
+Result<void> Client::Impl::start() {
+  if (options.tls) {
+    client::guard_tls_at_exit(io_state);
+    // Told in the loop, where the links are made.
+    auto made = client::make_tls(*options.tls, [this](const Result<void>& outcome) {
+      if (!outcome) tell_news({ClientNews::Kind::files_not_read, outcome.error().context});
+    });
+    if (!made) return fail(made.error());
+    tls = std::move(*made);
+  }
   open = true;
   asio::post(runner.io, [self = shared_from_this()] { self->pump(); });
+  return {};
 }
 
 /// Asked on another thread than the client's.
@@ -108,7 +119,7 @@ void Client::Impl::await_cleanup() {
   // Twice in a row, because a callback that ran just before the first look may have posted more to take back.
   for (int idle_looks = 0; idle_looks < 2 && (!succeeded || now() < std::min(until, latest));) {
     bool busy = false;
-    run_and_wait([&] {
+    run_in_turn([&] {
       busy = std::any_of(close_delays.begin(), close_delays.end(), is_busy);
       const ClientStats stats = core->stats();
       const std::uint64_t count = stats.requests - stats.failures;
@@ -124,7 +135,7 @@ void Client::Impl::await_cleanup() {
 void Client::Impl::stop() {
   if (!open.exchange(false)) return;
   await_cleanup();
-  run_and_wait([this] {
+  run_in_turn([this] {
     drain_inbox();
     for (const Work& closer : closers) closer();
     pump();
@@ -136,14 +147,10 @@ void Client::Impl::stop() {
     const std::lock_guard lock(inbox_mutex);
     refusing = true;
   }
-  if (runner.is_this_thread()) {
-    end_calls();
-    close_core();
-  } else {
-    begin([this] { end_calls(); }).wait();
-    await_revocations();
-    begin([this] { close_core(); }).wait();
-  }
+  run_in_turn([this] { end_calls(); });
+  if (!runner.is_this_thread()) await_revocations();
+  run_in_turn([this] { close_core(); });
+  for (bool is_idle = runner.is_this_thread(); !is_idle;) run_in_turn([&] { is_idle = callbacks_waiting == 0 && !pump_is_posted; });
   io_thread.reset();
   const std::lock_guard turn(ended_mutex);
   std::vector<Work> left;  // goes without the lock of the inbox
@@ -193,6 +200,7 @@ std::future<void> Client::Impl::begin(const std::function<void()>& work) {
 bool Client::Impl::run_and_wait(const std::function<void()>& work) {
   if (runner.forks.in_child()) return false;
   if (runner.is_this_thread()) {
+    const client::LoopRunner::Lock lock(runner.turns);
     work();
     return true;
   }
@@ -208,22 +216,31 @@ bool Client::Impl::run_and_wait(const std::function<void()>& work) {
 
 void Client::Impl::execute(Request&& request, std::optional<std::chrono::milliseconds> timeout, Callback&& done,
                            std::stop_token stop) {
-  if (runner.forks.in_child()) return done(fail(why_closed()));
-  if (runner.is_this_thread()) return submit_within(std::move(request), timeout, std::move(done), stop);
-  {
-    const std::lock_guard lock(inbox_mutex);
-    if (!refusing) {
-      inbox.push_back({std::move(request), timeout, std::move(done), std::move(stop)});
-      if (inbox.size() > 1) return;
-      return asio::post(runner.io, [self = shared_from_this()] {
-        const bool was_posted = std::exchange(self->pump_is_posted, true);  // the pump below serves them all
-        self->drain_inbox();
-        self->pump_is_posted = was_posted;
-        self->pump();
-      });
-    }
+  const auto waiting_done = std::make_shared<Callback>(std::move(done));
+  const auto tell = [this, waiting_done, is_prompt = PromptResults::are_wanted()](Result<Reply> reply) {
+    deliver(std::exchange(*waiting_done, nullptr), std::move(reply), is_prompt);
+  };
+  if (!try_execute(std::move(request), timeout, tell, std::move(stop))) (*waiting_done)(fail(why_closed()));
+}
+
+bool Client::Impl::try_execute(Request&& request, std::optional<std::chrono::milliseconds> timeout, Callback&& done,
+                               std::stop_token stop) {
+  if (runner.forks.in_child()) return false;
+  if (runner.is_this_thread()) {
+    submit_within(std::move(request), timeout, std::move(done), stop);
+    return true;
   }
-  done(fail(why_closed()));
+  const std::lock_guard lock(inbox_mutex);
+  if (refusing) return false;
+  inbox.push_back({std::move(request), timeout, std::move(done), std::move(stop)});
+  if (inbox.size() > 1) return true;
+  asio::post(runner.io, [self = shared_from_this()] {
+    const bool was_posted = std::exchange(self->pump_is_posted, true);  // the pump below serves them all
+    self->drain_inbox();
+    self->pump_is_posted = was_posted;
+    self->pump();
+  });
+  return true;
 }
 
 void Client::Impl::drain_inbox() {
@@ -241,6 +258,7 @@ Instant Client::Impl::deadline_after(std::optional<std::chrono::milliseconds> ti
 
 void Client::Impl::submit_within(Request&& request, std::optional<milliseconds> timeout, Callback&& done,
                                  const std::stop_token& stop) {
+  const client::LoopRunner::Lock lock(runner.turns);
   if (!stop.stop_possible()) {
     submit(std::move(request), deadline_after(timeout), std::move(done));
     return;
@@ -274,6 +292,7 @@ void Client::Impl::pump() {
   } while (ring_due());
   refresh_kept();
   session_id = core->session().value();
+  if (idle_session_id != 0 && session_id != 0) idle_session_id = 0;
   pumping = false;
   arm_timer();
 }
@@ -296,12 +315,7 @@ void Client::Impl::carry_out(client::Action& action) {
     waiting.erase(found);
     done(std::move(completed->outcome));
   } else if (auto* told = std::get_if<client::WatchTold>(&action)) {
-    for (const client::LocalWatchId watch : told->watches) {
-      const auto found = watches.find(watch);  // each anew: a handler may end watches
-      if (found == watches.end()) continue;
-      const std::shared_ptr<WatchEntry> entry = found->second;
-      entry->handler(told->notice);
-    }
+    tell_watches(*told);
   } else if (auto* lease = std::get_if<client::LeaseTold>(&action)) {
     if (const auto mine = kept.find(lease->lease); mine != kept.end()) {
       const auto observer = mine->second;  // the callback may forget the lease
@@ -313,12 +327,8 @@ void Client::Impl::carry_out(client::Action& action) {
     const LeaseHandler handler = found->second;
     handler(state_of(lease->health));
   } else if (auto* outage = std::get_if<client::OutageTold>(&action)) {
-    if (options.on_news) options.on_news({kind_of(*outage), std::move(outage->why)});
+    tell_news({kind_of(*outage), std::move(outage->why)});
   }
-}
-
-void Client::Impl::warn(const std::string& text) {
-  if (options.on_news) options.on_news({ClientNews::Kind::warning, text});
 }
 
 void Client::Impl::end_loss_waits(LeaseId lease, const Result<void>& outcome) {

@@ -9,32 +9,41 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <unordered_map>
 #include <vector>
 
+#include "conclave/callback_gate.hpp"
 #include "conclave/client.hpp"
 #include "conclave/client/session_core.hpp"
 #include "conclave/client_loop.hpp"
 #include "io_thread_state.hpp"
+#include "program_loop.hpp"
 
 namespace conclave {
 
-/// The glue between the program's threads, the pure core and the network. One thread runs everything but the public functions,
-/// which post.
+/// The glue between the program's threads, the pure core and the network. The event loop runs everything but the public functions,
+/// which post, and the program's callbacks (LoopRunner).
 struct Client::Impl final : ClientLoop, std::enable_shared_from_this<Client::Impl> {
-  Impl(ClientOptions options, std::shared_ptr<client::TlsSetup> tls);
+  explicit Impl(ClientOptions options);
   ~Impl() override;
-  void start();
+  [[nodiscard]] Result<void> start();
   void stop();
   [[nodiscard]] bool has_sent_all();
   void await_cleanup();
 
+  /// `done` runs in the loop. False, and nothing is done, once the client is closed.
+  [[nodiscard]] bool try_execute(Request&& request, std::optional<std::chrono::milliseconds> timeout, Callback&& done, std::stop_token stop);
+  /// `done` is the program's.
   void execute(Request&& request, std::optional<std::chrono::milliseconds> timeout, Callback&& done, std::stop_token stop = {});
   /// Runs `work` on the client's thread and waits for it; at once if it is that thread. False, and nothing is run, once the client
   /// is closed.
   bool run_and_wait(const std::function<void()>& work);
   /// Begins to run it there; it lives until that is done.
   [[nodiscard]] std::future<void> begin(const std::function<void()>& work);
+  /// For the steps of closing, which also end the program's own recipes: runs `work` with the loop held, after the callbacks that are
+  /// queued, and waits for it. At once on the client's thread.
+  void run_in_turn(const std::function<void()>& work);
   void end_calls();
   void await_revocations();
   void close_core();
@@ -69,12 +78,16 @@ struct Client::Impl final : ClientLoop, std::enable_shared_from_this<Client::Imp
   void forget_lease(LeaseId lease) override;
   client::TimerId call_at(Instant when, Work task) override;
   void cancel_timer(client::TimerId id) override;
-  void on_close(Work task) override { closers.push_back(std::move(task)); }
-  void delay_close(std::function<bool()> busy) override { close_delays.push_back(std::move(busy)); }
+  void on_close(Work task) override;
+  void delay_close(std::function<bool()> busy) override;
   void submit_within(Request&& request, std::optional<milliseconds> timeout, Callback&& done,
                      const std::stop_token& stop) override;
   void warn(const std::string& text) override;
-  [[nodiscard]] std::string trouble() const override { return core->last_link_error(); }
+  [[nodiscard]] std::string trouble() const override;
+  [[nodiscard]] std::shared_ptr<ClientLoop> recipe_loop() override { return shared_from_this(); }
+  void call_back(Work callback) override;
+  void hand_over(Work wake) override { runner.turns.hand_over(std::move(wake)); }
+  void request_stop(std::stop_source source) override { runner.turns.request_stop(std::move(source)); }
   [[nodiscard]] std::shared_ptr<void> attachment(const std::function<std::shared_ptr<void>(ClientLoop&)>& make) override;
   void refresh_kept();
   /// Runs the calls that are due; whether there were any.
@@ -94,8 +107,25 @@ struct Client::Impl final : ClientLoop, std::enable_shared_from_this<Client::Imp
   std::map<client::LinkId, std::shared_ptr<client::Channel>> channels;
   std::unordered_map<client::OperationId, Callback> waiting;
   struct WatchEntry {
+    enum class Delivery : std::uint8_t { in_loop, callback };
+    explicit WatchEntry(WatchHandler handler_in) : handler(std::move(handler_in)) {}
     WatchHandler handler;
+    Delivery delivery = Delivery::in_loop;
+    CallbackGate gate;
+    std::atomic<bool> is_ended = false;  ///< notices that are queued are dropped
   };
+
+  // Callbacks (client_callbacks.cpp).
+  void tell_news(const ClientNews& news);
+  void tell_watches(client::WatchTold& told);
+  void resume_watches();
+  std::function<void(const ClientNews&)> on_news;  ///< queues ClientOptions::on_news
+  std::atomic<std::size_t> callbacks_waiting{0};
+  bool has_warned = false;  ///< of the last callback
+  std::atomic<std::size_t> watch_backlog_bytes{0};
+  std::set<client::LocalWatchId> paused_watches;
+  std::atomic<bool> has_paused_watches{false};
+
   std::map<client::LocalWatchId, std::shared_ptr<WatchEntry>> watches;
   std::map<LeaseId, LeaseHandler> leases;
   /// Ends the calls of Lease::wait_lost() for a lease.
@@ -103,6 +133,7 @@ struct Client::Impl final : ClientLoop, std::enable_shared_from_this<Client::Imp
   std::map<std::pair<LeaseId, std::uint64_t>, std::function<void(Result<void>)>> loss_waits;
   std::map<std::string, asio::ip::tcp::endpoint> last_addresses;  ///< tried first, of each endpoint
   std::atomic<std::uint64_t> session_id{0};
+  std::atomic<std::uint64_t> idle_session_id{0};  ///< the session that was let go for idleness, until there is another
   std::mutex session_mutex;       ///< so that the program never learns the id of a session that has just been let go
   bool is_session_known = false;  ///< the program has asked for the id, and may have attached keys to it
   bool pumping = false;
@@ -133,6 +164,7 @@ struct Client::Impl final : ClientLoop, std::enable_shared_from_this<Client::Imp
   std::recursive_mutex ended_mutex;
   std::mutex attach_mutex;    ///< not the inbox's: what is attached may post
   std::shared_ptr<void> attached;
+  ProgramLoop program_loop{*this};  ///< last, as `attached`: a hub that goes still uses the rest
 };
 
 }  // namespace conclave

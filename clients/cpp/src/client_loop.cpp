@@ -42,10 +42,14 @@ std::optional<Error> Client::Impl::why_not_wait() const {
 }
 
 client::OperationId Client::Impl::submit(Request request, Instant deadline, Callback done) {
+  const client::LoopRunner::Lock lock(runner.turns);
   // Of several guards any may have failed, and a read may be answered by a member that lags.
-  if (const auto* write = std::get_if<Write>(&request); write != nullptr && write->guards.size() == 1 && on_fenced) {
+  if (const auto* write = std::get_if<Write>(&request); write != nullptr && write->guards.size() == 1) {
     done = [this, guard = write->guards.front(), done = std::move(done)](Result<Reply> reply) {
-      if (!reply && reply.error().code == Errc::fenced) on_fenced(guard);
+      if (!reply && reply.error().code == Errc::fenced) {
+        if (on_fenced) on_fenced(guard);
+        program_loop.tell_fenced(guard);
+      }
       done(std::move(reply));
     };
   }
@@ -56,39 +60,45 @@ client::OperationId Client::Impl::submit(Request request, Instant deadline, Call
 }
 
 void Client::Impl::cancel(client::OperationId operation) {
+  const client::LoopRunner::Lock lock(runner.turns);
   core->cancel(operation);
   pump_later();
 }
 
 client::LocalWatchId Client::Impl::watch(WatchOptions watch_options, Notice notice) {
+  const client::LoopRunner::Lock lock(runner.turns);
   const client::LocalWatchId id = core->watch(std::move(watch_options), now());
-  watches[id] = std::make_shared<WatchEntry>(WatchEntry{std::move(notice)});
+  watches[id] = std::make_shared<WatchEntry>(std::move(notice));
   pump_later();
   return id;
 }
 
 client::LocalWatchId Client::Impl::watch_turn(TurnOptions turn, Notice notice) {
+  const client::LoopRunner::Lock lock(runner.turns);
   const client::LocalWatchId id = core->watch_turn(std::move(turn), now());
-  watches[id] = std::make_shared<WatchEntry>(WatchEntry{std::move(notice)});
+  watches[id] = std::make_shared<WatchEntry>(std::move(notice));
   pump_later();
   return id;
 }
 
 client::QueuedUp Client::Impl::queue_up(Write place, Instant deadline, Callback done, TurnOptions turn, Notice notice) {
+  const client::LoopRunner::Lock lock(runner.turns);
   const client::QueuedUp both = core->queue_up(std::move(place), deadline, std::move(turn), now());
   waiting.emplace(both.place, std::move(done));
-  watches[both.turn] = std::make_shared<WatchEntry>(WatchEntry{std::move(notice)});
+  watches[both.turn] = std::make_shared<WatchEntry>(std::move(notice));
   pump_later();
   return both;
 }
 
 void Client::Impl::unwatch(client::LocalWatchId id) {
-  watches.erase(id);
+  const client::LoopRunner::Lock lock(runner.turns);
+  if (const auto entry = watches.extract(id)) entry.mapped()->is_ended = true;
   core->unwatch(id);
   pump_later();
 }
 
 void Client::Impl::keep_alive(LeaseId lease, milliseconds ttl, Instant granted_at, std::shared_ptr<client::LeaseObserver> observer) {
+  const client::LoopRunner::Lock lock(runner.turns);
   core->keep_alive(lease, ttl, granted_at);
   kept[lease] = std::move(observer);
   refresh_kept();
@@ -96,6 +106,7 @@ void Client::Impl::keep_alive(LeaseId lease, milliseconds ttl, Instant granted_a
 }
 
 void Client::Impl::forget_lease(LeaseId lease) {
+  const client::LoopRunner::Lock lock(runner.turns);
   kept.erase(lease);
   core->forget_lease(lease);
 }
@@ -111,6 +122,7 @@ void Client::Impl::refresh_kept() {
 }
 
 client::TimerId Client::Impl::call_at(Instant when, Work task) {
+  const client::LoopRunner::Lock lock(runner.turns);
   const client::TimerId id(++calls_made);
   calls.emplace(std::pair(when, id), std::move(task));
   call_times.emplace(id, when);
@@ -119,10 +131,26 @@ client::TimerId Client::Impl::call_at(Instant when, Work task) {
 }
 
 void Client::Impl::cancel_timer(client::TimerId id) {
+  const client::LoopRunner::Lock lock(runner.turns);
   const auto found = call_times.find(id);
   if (found == call_times.end()) return;
   calls.erase({found->second, id});
   call_times.erase(found);
+}
+
+void Client::Impl::on_close(Work task) {
+  const client::LoopRunner::Lock lock(runner.turns);
+  closers.push_back(std::move(task));
+}
+
+void Client::Impl::delay_close(std::function<bool()> busy) {
+  const client::LoopRunner::Lock lock(runner.turns);
+  close_delays.push_back(std::move(busy));
+}
+
+std::string Client::Impl::trouble() const {
+  const client::LoopRunner::Lock lock(runner.turns);
+  return core->last_link_error();
 }
 
 bool Client::Impl::ring_due() {

@@ -91,4 +91,22 @@ Result<ClientOptions> read_connection_file(const std::string& path) {
   return options;
 }
 
+Result<void> complete_from_connection_file(ClientOptions& options, const std::string& path) {
+  const auto file = read_connection_file(path);
+  if (!file) return fail(file.error());
+  if (options.endpoints.empty()) options.endpoints = file->endpoints;
+  const TlsOptions file_tls = file->tls.value_or(TlsOptions{});
+  TlsOptions tls = options.tls.value_or(TlsOptions{});
+  if (tls.ca_file.empty()) tls.ca_file = file_tls.ca_file;
+  if (tls.server_name.empty()) tls.server_name = file_tls.server_name;
+  if ((tls.cert_file + tls.key_file + options.user + options.password + options.password_file).empty()) {
+    tls.cert_file = file_tls.cert_file;
+    tls.key_file = file_tls.key_file;
+    options.user = file->user;
+    options.password_file = file->password_file;
+  }
+  if (options.tls || file->tls) options.tls = std::move(tls);
+  return {};
+}
+
 }  // namespace conclave

@@ -29,6 +29,8 @@ ForkDetector::ForkDetector() : forks_(count_forks()) {}
 
 bool ForkDetector::in_child() const { return forks_ != forks_so_far; }
 
+void ForkDetector::abandon_all() { ++forks_so_far; }
+
 void ForkDetector::keep(std::shared_ptr<void> what) {
   auto* node = new KeptForEver{std::move(what), kept_for_ever};
   while (!kept_for_ever.compare_exchange_weak(node->next, node)) {

@@ -11,7 +11,7 @@ std::shared_ptr<IoThread> IoThread::start() {
   auto state = std::make_shared<State>();
   // Signals belong to the program's own threads. Faults stay unblocked, or the program's crash handler would not run for them.
   const posix::SignalsBlocked blocked({SIGSEGV, SIGBUS, SIGFPE, SIGILL});
-  state->thread = std::thread([state] { state->run(); });
+  state->thread = std::thread([state] { state->turns.run(); });
   return std::shared_ptr<IoThread>(new IoThread(std::move(state)));
 }
 

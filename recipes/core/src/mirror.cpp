@@ -32,7 +32,7 @@ MirrorChange Mirror::replace(Revision revision, KeyMap keys) {
   const std::lock_guard lock(mutex_);
   MirrorChange change{revision, difference(*keys_, keys)};
   keys_ = std::make_shared<KeyMap>(std::move(keys));
-  lent_ = false;
+  lent_ = std::make_shared<std::atomic<std::size_t>>(0);
   revision_ = revision;
   return change;
 }
@@ -65,7 +65,9 @@ void Mirror::reach(Revision revision) {
 
 /// A state that was lent must not change: it keeps the map, and this goes on with a copy.
 KeyMap& Mirror::writable() {
-  if (std::exchange(lent_, false)) keys_ = std::make_shared<KeyMap>(*keys_);
+  if (*lent_ == 0) return *keys_;
+  keys_ = std::make_shared<KeyMap>(*keys_);
+  lent_ = std::make_shared<std::atomic<std::size_t>>(0);
   return *keys_;
 }
 
@@ -88,8 +90,8 @@ std::optional<KeyValue> Mirror::get(std::string_view key) const {
 
 MirrorState Mirror::state() const {
   const std::lock_guard lock(mutex_);
-  lent_ = true;
-  return {revision_, keys_};
+  ++*lent_;
+  return {revision_, {keys_.get(), [keys = keys_, lent = lent_](const KeyMap*) { --*lent; }}};
 }
 
 void Mirror::look(const std::function<void(const KeyMap&)>& look) const {

@@ -21,6 +21,11 @@ Duration some_of(Store& store, Duration span) {
   return Duration(static_cast<Duration::rep>(store.random() % static_cast<std::uint64_t>(span.count())));
 }
 
+/// Trying again at once will not help.
+bool is_lasting_refusal(const Error& why) {
+  return why.certainty() == Certainty::definite && !may_pass(why.code) && why.code != Errc::lease_not_found && why.code != Errc::cancelled;
+}
+
 }  // namespace
 
 Registration::Registration(HubPtr hub, RegistrationRequest request) : hub_(std::move(hub)), request_(std::move(request)) {
@@ -52,7 +57,21 @@ void Registration::tell(Registered state) {
   changed_.tell();
 }
 
+std::optional<Error> Registration::refusal() const {
+  const std::lock_guard lock(refusal_mutex_);
+  return refusal_;
+}
+
+void Registration::set_refusal(std::optional<Error> why) {
+  const std::lock_guard lock(refusal_mutex_);
+  refusal_ = std::move(why);
+}
+
 void Registration::note_failure(Error why) {
+  if (is_lasting_refusal(why) && why.code != deadline_passed && !hub_->store().is_closed()) {
+    if (!refusal_) hub_->store().warn("the cluster refuses to register " + request_.key + ": " + why.message() + "; trying again");
+    set_refusal(why);
+  }
   failed_ = std::move(why);
   ++failures_;
   changed_.tell();
@@ -128,6 +147,7 @@ Task<Result<bool>> Registration::serve(Self self, KeptLeasePtr lease) {
       if (written) {
         if (!lease->is_alive()) break;
         self->failed_.reset();
+        self->set_refusal(std::nullopt);
         // From the next revision on: who removes the key by hand or takes it over is noticed.
         WatchOptions options;
         options.keys = Keys::one(self->request_.key);
@@ -216,12 +236,10 @@ Task<Result<bool>> Registration::settled(Self self, Call call) {
     if (self->state_ == Registered::ended) co_return fail(Errc::shutting_down, "the instance is deregistered");
     if (self->state_ == Registered::registered && !self->dirty_ && !self->writing_ && !self->failed_) co_return true;
     // What the servers refuse is told at once; it is tried again all the same.
-    const bool is_refused = self->failed_ && self->failures_ != failures_before &&
-                            self->failed_->certainty() == Certainty::definite && !may_pass(self->failed_->code) &&
-                            self->failed_->code != Errc::lease_not_found && self->failed_->code != Errc::cancelled;
+    const bool is_refused = self->failed_ && self->failures_ != failures_before && is_lasting_refusal(*self->failed_);
     if (is_refused) co_return fail(self->failed_->code, "not registered: " + self->failed_->message());
     if (const auto going = may_go_on(store, call); !going) {
-      if (self->failed_ && !call.stop->raised()) co_return fail(unanswered, "not registered: " + self->failed_->message());
+      if (self->failed_ && !call.stop->raised()) co_return fail(unanswered, "the registration is not confirmed: " + self->failed_->message());
       co_return fail(going.error());
     }
     if (store.is_closed()) co_return fail(Errc::shutting_down, "the client is closed");

@@ -46,12 +46,12 @@
 /// ..._async
 ///     takes the same arguments, a callback and a user pointer, and returns at once: CONCLAVE_OK says that the callback will be
 ///     called, exactly once; anything else, that the operation was not started and the callback will never be called.
-/// 10. **Callbacks** run on the client's own thread, one at a time, perhaps before the function that was given them returned. They
-/// must not
-///     block: leases are renewed by the same thread. They may call everything that does not wait: ..._async, ..._free of all
-///     handles but their client, accessors. A function that would wait for that same thread returns CONCLAVE_WOULD_DEADLOCK instead
-///     and did nothing. What a callback is given is borrowed until it returns, except handles, which are yours (conclave_reply_keep
-///     keeps a reply). With a completion queue (conclave/c/completions.h) none of your code runs on that thread.
+/// 10. **Callbacks** run on the client's own thread, in order and one at a time, perhaps before the function that was given them
+///     returned. One that blocks delays the other callbacks, but no renewal, timeout, blocking call or conclave_stop. After 2 s the
+///     library reports it on standard error. Callbacks may call everything that does not wait: ..._async, ..._free of all handles but
+///     their client, accessors. A function that would wait returns CONCLAVE_WOULD_DEADLOCK instead and did nothing. What a callback
+///     is given is borrowed until it returns, except handles, which are yours (conclave_reply_keep keeps a reply). With a completion
+///     queue (conclave/c/completions.h) none of your code runs on that thread.
 /// 11. **Late callbacks do not exist.** The `user` pointer is handed back with each call and says whom it is for. Once ..._free of
 /// a watch, a
 ///     lease or another handle with callbacks returned, none of them runs or will run, so `user` may be freed. Once
@@ -61,10 +61,10 @@
 /// 12. **Threads.** Every function may be called from any thread, also on the same handle at the same time. Exceptions: ..._free is
 /// the last
 ///     call on its handle, and a conclave_txn is built by one thread at a time.
-/// 13. **Processes.** The library blocks signals on its thread, closes its descriptors on exec, and changes no other state of the process. After fork() the
-/// child has none
-///     of its threads: every call on what its parent made returns CONCLAVE_SHUTTING_DOWN at once, and ..._free does nothing. The
-///     child opens a client of its own.
+/// 13. **Processes.** The library blocks signals on its threads and closes its descriptors on exec. It turns off OpenSSL's cleanup
+///     at exit, so a program may exit without freeing its client, and changes no other state of the process. After fork() the child
+///     has none of its threads: every call on what its parent made returns CONCLAVE_SHUTTING_DOWN at once, views are empty, nothing
+///     is held, and ..._free does nothing. The child opens a client of its own.
 /// 14. **Writes happen once.** A client has a session with the cluster: what it writes is sent as often as needed and takes effect
 /// once,
 ///     across lost connections and changes of leader. Guards (conclave_guard) make a write depend on something still being held.

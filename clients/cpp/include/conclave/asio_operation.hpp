@@ -42,6 +42,7 @@
 #endif
 
 #include "conclave/base/result.hpp"
+#include "conclave/prompt_results.hpp"
 
 /// Turns a call with a callback and a stop token into an Asio operation. Programs include client_asio.hpp or recipes/asio.hpp.
 namespace conclave::detail {
@@ -131,6 +132,8 @@ class Operation final : public PendingOperation, public std::enable_shared_from_
       const std::lock_guard lock(list_->mutex);
       list_->operations.insert(this->shared_from_this());
     }
+    // Without an executor of its own, the handler runs on the client's thread like any callback.
+    const PromptResults prompt(list_ != nullptr);
     start([self = this->shared_from_this()](Result<T> result) { self->complete(std::move(result)); }, stop_.get_token());
     begun_ = true;
   }

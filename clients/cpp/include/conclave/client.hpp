@@ -17,6 +17,7 @@
 /// The client of conclave.
 ///
 ///     auto client = conclave::Client::open({.endpoints = {"127.0.0.1:7400", "127.0.0.1:7410"}});
+///     if (!client) return client.error();
 ///     auto put = client->put("greeting", "hello");
 ///     auto got = client->get("greeting");
 ///     if (got && got->kv) std::puts(got->kv->value.c_str());
@@ -27,14 +28,19 @@
 /// (Error::certainty()).
 ///
 /// Each call comes in three forms: blocking (here), with a callback or a future (execute, submit), and awaitable
-/// (conclave/client_asio.hpp). Callbacks run on the client's own thread: they must not block and must not destroy the client. A
-/// blocking call in a callback would wait for itself: it fails at once with invalid_argument, and nothing was done. Callbacks and
-/// handlers must not throw: as in any thread, an exception that leaves one calls std::terminate.
+/// (conclave/client_asio.hpp). Callbacks run on the client's own thread, in order and one at a time. They must not destroy the
+/// client. A blocking call in a callback fails at once with invalid_argument, and nothing was done. Callbacks and handlers must not
+/// throw: as in any thread, an exception that leaves one calls std::terminate.
 ///
-/// The client's thread blocks the signals that programs handle, and its descriptors are closed on exec.
+/// A callback that blocks delays the other callbacks, and nothing else: renewals, blocking calls, futures, timeouts and stop tokens
+/// go on. Watches pause once 16 MiB of their events wait, and resume without a gap. After 2 s the client writes a line to standard
+/// error, and ClientOptions::on_news gets a warning when the callback has returned.
+///
+/// The client's threads block the signals that programs handle, and its descriptors are closed on exec. A program may exit while
+/// its client is open; for that the library turns off OpenSSL's cleanup at exit.
 ///
 /// After fork() the child has none of the client's threads. There every call on its parent's clients, and on all that was made with
-/// them, fails at once with shutting_down; they may be destroyed, which leaves the parent's session and leases alone, so exit()
+/// them, fails at once with shutting_down; views are empty, and nothing is held. They may be destroyed, which leaves the parent's session and leases alone, so exit()
 /// ends. The child opens a client of its own. A child that is forked in a callback must not return from it.
 namespace conclave {
 
@@ -57,7 +63,7 @@ struct ClientNews {
     /// wrong_cluster, unless ClientOptions::follow_restore is set.
     replaced,
     login_refused,  ///< calls fail, and leases are lost at their deadlines, until a login succeeds again
-    warning,        ///< a recipe goes on, but not as its options say
+    warning,        ///< a callback has blocked, a registration was refused, or a recipe goes on but not as its options say
   };
   Kind kind = Kind::unreachable;
   std::string why{};  ///< for people; empty for reachable
@@ -65,9 +71,16 @@ struct ClientNews {
 /// What ClientOptions::on_news receives.
 using ConnectionEvent = ClientNews;
 
+/// None if the variable CONCLAVE_CONNECTION is set, and else 127.0.0.1:7400.
+[[nodiscard]] std::vector<std::string> default_endpoints();
+
 /// How to reach the cluster.
 struct ClientOptions {
-  std::vector<std::string> endpoints = {"127.0.0.1:7400"};  ///< HOST:PORT of any members; each address of a host counts
+  /// HOST:PORT of any members; each address of a host counts. If there are none, the connection file that CONCLAVE_CONNECTION names
+  /// gives them, and also the CA and the login that the other options leave empty (conclave/connection_file.hpp).
+  /// The port is that of --listen-client, of --listen-http or of etcd's client URL; unix://PATH works too. Names are resolved again
+  /// for each connection, on another thread. If a member goes silent while requests wait, the client moves on after 0.75 s.
+  std::vector<std::string> endpoints = default_endpoints();
   std::optional<TlsOptions> tls{};
   std::chrono::milliseconds request_timeout{5000};  ///< of calls that name no deadline of their own
   std::chrono::milliseconds connect_timeout{2000};  ///< then a connection attempt counts as failed, although it may still succeed
@@ -193,12 +206,13 @@ class Client {
   using Callback = std::function<void(Result<Reply>)>;
 
   /// Checks the options and starts connecting; does not wait for it. Errors: invalid_argument, io_error (certificates, the password
-  /// file). A login that is refused is the error of the calls that need it: unauthenticated.
+  /// file, no free descriptor or thread). A login that is refused is the error of the calls that need it: unauthenticated.
   [[nodiscard]] static Result<Client> open(ClientOptions options = {});
   Client(Client&&) noexcept;
   Client& operator=(Client&&) noexcept;
   /// Closes the session; calls that still wait get shutting_down or an unknown outcome. Waits up to 3 s until the leases of its
   /// recipes are revoked, except in a callback or while the cluster cannot be reached; they may then last until they expire.
+  /// It also waits for the queue items that it is giving back: 3 s if no member answers, and 60 s at most.
   ~Client();
 
   // --- Keys -------------------------------------------------------------------------------------------------------------------
@@ -216,7 +230,7 @@ class Client {
   // --- Leases
   // -------------------------------------------------------------------------------------------------------------------------
   /// Grants a lease and keeps it alive. `handler` may be empty.
-  Result<Lease> lease(std::chrono::milliseconds ttl, LeaseOptions options = {}, LeaseHandler handler = {}, CallOptions call = {});
+  [[nodiscard]] Result<Lease> lease(std::chrono::milliseconds ttl, LeaseOptions options = {}, LeaseHandler handler = {}, CallOptions call = {});
   void lease(std::function<void(Result<Lease>)> done, std::chrono::milliseconds ttl, LeaseOptions options = {},
              LeaseHandler handler = {}, CallOptions call = {});
   /// Grants a lease that nobody renews. `id` zero: the server chooses.
@@ -280,7 +294,9 @@ class Client {
   /// Requests, retries, reconnects, latency and the current member. All zero once the client is closed.
   [[nodiscard]] ClientStats stats() const;
 
-  /// The session of this client; zero while none is open. After this call the client keeps its session also while it is idle.
+  /// Zero while no session is open, as before the first write; and as a lease, zero means none. A key that is to go with the program
+  /// needs lease(). If the session has ended for idleness, this call opens the next one and waits for that. If it cannot, as in a
+  /// callback, it returns the old id. After this call the client keeps its session also while it is idle.
   [[nodiscard]] LeaseId session() const;
   /// The port for recipes: conclave/client_loop.hpp, and "Write your own recipe" in docs/internals/recipes.md.
   [[nodiscard]] std::shared_ptr<ClientLoop> loop() const;

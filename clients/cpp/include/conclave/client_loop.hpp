@@ -6,11 +6,15 @@
 #include <stop_token>
 
 #include "conclave/client/store.hpp"
+#include "conclave/prompt_results.hpp"
 
 namespace conclave {
 
 /// A client's Store, and the way onto the thread on which it may be used. Client::loop() returns it. is_closed() may be called from
 /// any thread.
+///
+/// Work that is posted to Client::loop(), and the callbacks of its Store, are callbacks of the program like all others: they run in
+/// order on one thread, and wait while another one blocks.
 class ClientLoop : public client::Store {
  public:
   using Work = std::function<void()>;
@@ -34,6 +38,23 @@ class ClientLoop : public client::Store {
                              const std::stop_token& stop) = 0;
   /// Any thread: the object that `make` returned at the first call; it lives as long as the loop. Reserved for recipes::Base.
   [[nodiscard]] virtual std::shared_ptr<void> attachment(const std::function<std::shared_ptr<void>(ClientLoop&)>& make) = 0;
+
+  /// Any thread: the port of the library's own recipes. What is given to it runs in the event loop itself, which goes on while a
+  /// callback of the program blocks. So it must not block, and must share no data with callbacks without a lock.
+  [[nodiscard]] virtual std::shared_ptr<ClientLoop> recipe_loop() = 0;
+  /// On the client's thread: queues a callback of the program, which may block. Callbacks run in order, one at a time.
+  virtual void call_back(Work callback) = 0;
+  /// On the client's thread: runs `wake`, which must not block, after the callbacks that are queued, or after 50 ms if they last.
+  virtual void hand_over(Work wake) = 0;
+  /// On the client's thread: requests the stop outside the loop, because stop callbacks may block.
+  virtual void request_stop(std::stop_source source) = 0;
+
+  /// On the client's thread: gives an operation's result to `done`. `is_prompt`: PromptResults::are_wanted() when it was started.
+  template <class T>
+  void deliver(std::function<void(T)> done, T result, bool is_prompt) {
+    Work call = [done = std::move(done), result = std::make_shared<T>(std::move(result))] { done(std::move(*result)); };
+    is_prompt ? hand_over(std::move(call)) : call_back(std::move(call));
+  }
 };
 
 }  // namespace conclave

@@ -17,6 +17,8 @@ class ForkDetector {
   [[nodiscard]] bool in_child() const;
   /// Leaks an object that this process may neither use nor destroy.
   static void keep(std::shared_ptr<void> what);
+  /// Treats all that exists as a parent's, because its threads have stopped for good.
+  static void abandon_all();
 
  private:
   std::uint64_t forks_;

@@ -503,6 +503,16 @@ class conclave_pushed(ctypes.Structure):
     ]
 
 
+class conclave_worker_options(ctypes.Structure):
+    _fields_ = [
+        ("struct_size", c_size_t),
+        ("concurrency", c_uint32),
+        ("retry_delay_ms", c_int64),
+        ("item_timeout_ms", c_int64),
+        ("stop_timeout_ms", c_int64),
+    ]
+
+
 class conclave_queue_counts(ctypes.Structure):
     _fields_ = [
         ("struct_size", c_size_t),

@@ -136,7 +136,7 @@ class DoubleBarrier {
   ~DoubleBarrier();
 
   /// Waits until all are inside; the hold is the own presence.
-  Result<Hold> enter(Wait wait = {});
+  [[nodiscard]] Result<Hold> enter(Wait wait = {});
   void enter(std::function<void(Result<Hold>)> done, Wait wait = {});
   /// Leaves, and waits until all have. It is not held from the call on, whatever the outcome.
   Result<void> leave(Hold inside, Wait wait = {});

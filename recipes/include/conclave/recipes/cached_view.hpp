@@ -40,7 +40,7 @@ struct ViewSnapshot {
 struct CachedViewOptions {
   /// Asks the cluster so often whether the view is up to date, which bounds age(): one read each time. Zero: only sync() asks.
   std::chrono::milliseconds confirm_every{0};
-  /// Told of every step, in order, on the client's thread; must not block.
+  /// Told of every step, in order, on the client's thread. The view stands still while this or another callback runs.
   std::function<void(const ViewStep&)> on_change{};
   /// Called on the client's thread when the servers begin to refuse it, for a revoked permission or a replaced cluster. What it has
   /// goes stale from then on; it keeps trying.
@@ -64,7 +64,7 @@ struct CachedViewOptions {
 /// - **Cost.** One listing, in pages, then one watch. sync() and each confirmation are one read; of prefixes with more than 100,000
 /// keys
 ///   it waits for the watch's progress instead, some seconds. A change costs the depth of a tree, and a copy of the map if a
-///   snapshot was taken since the last one.
+///   snapshot of the last revision is still in use.
 ///
 /// All functions may be called from any thread, the blocking ones not from callbacks of the client. After the destructor returned
 /// nothing is told, unless it is called from within on_change.

@@ -29,8 +29,8 @@ struct DiscoveryOptions {
   std::string tag{};  ///< only instances that have this tag; empty: all
   /// Asks the cluster so often whether the list is up to date, which bounds age(). Zero: only sync() asks.
   std::chrono::milliseconds confirm_every{0};
-  /// Called with all instances whenever one came, changed or went, and first when they are known; on the client's thread; must not
-  /// block.
+  /// Called with all instances whenever one came, changed or went, and first when they are known; on the client's thread. The list
+  /// stands still while this or another callback runs.
   std::function<void(const std::vector<ServiceInstance>&)> on_change{};
   /// Called on the client's thread when the servers begin to refuse it, for a revoked permission or a replaced cluster. What it has
   /// goes stale from then on; it keeps trying.
@@ -44,8 +44,8 @@ struct DiscoveryOptions {
 ///     if (auto instance = mailers.pick()) connect(instance->address, instance->port);
 ///
 /// It promises what a CachedView promises: no change is left out or told twice, also across lost connections and compactions, and
-/// how old the list may be is known. While the cluster cannot be reached the last list stays. Costs: see there; pick() and
-/// instances() cost no round trip.
+/// how old the list may be is known. While the cluster cannot be reached the last list stays. Costs: see there; a change
+/// parses one record, and pick() and instances() cost no round trip. Each object picks in a random order of its own.
 ///
 /// All functions may be called from any thread, the blocking ones not from callbacks of the client. After the destructor returned
 /// nothing is told, unless it is called from within on_change.

@@ -109,8 +109,9 @@ class Election {
   Election& operator=(Election&&) noexcept;
   ~Election();
 
-  /// Waits until this program leads, and proclaims `value` from then on.
-  Result<Leadership> campaign(std::string value, Wait wait = {});
+  /// Waits until this program leads, and proclaims `value` from then on. Keep the result in a variable: a temporary Leadership
+  /// resigns at once.
+  [[nodiscard]] Result<Leadership> campaign(std::string value, Wait wait = {});
   void campaign(std::string value, std::function<void(Result<Leadership>)> done, Wait wait = {});
   /// The work of a leader: it puts `guard` into its writes, and returns soon after `stop` is requested.
   using Work = std::function<void(std::stop_token stop, const Guard& guard)>;

@@ -58,7 +58,7 @@ class Hold {
   /// Called on the client's thread whenever no renewal was acknowledged for half a TTL: time to step down before it is lost.
   void on_jeopardy(std::function<void()> handler);
 
-  /// Requested, on the client's thread, when it is not held any more: lost, released, or its client closed.
+  /// Requested when it is not held any more: lost, released, or its client closed. Unlike on_lost, it waits for no callback.
   [[nodiscard]] std::stop_token stop_token() const;
   /// Waits until it is lost. Errors: those of wait.hpp; called_off also when it is released or destroyed.
   Result<void> wait_lost(Wait wait = {});

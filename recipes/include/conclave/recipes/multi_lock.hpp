@@ -13,7 +13,8 @@ namespace conclave::recipes {
 ///
 ///     conclave::recipes::MultiLock both(client, {"accounts/ann", "accounts/bob"});
 ///     auto locks = both.lock({.timeout = 10s});
-///     if (locks) client.txn(transfer, {.guards = {(*locks)[0].guard(), (*locks)[1].guard()}});
+///     if (!locks) return locks.error();
+///     auto moved = client.txn(transfer, {.guards = {(*locks)[0].guard(), (*locks)[1].guard()}});
 ///
 /// They are the same locks as those of Mutex with these names, and each Hold promises what Mutex says.
 ///
@@ -32,7 +33,8 @@ class MultiLock {
   ~MultiLock();
 
   /// Waits until all are held. The holds are in the order of the names. With a timeout of zero it takes them only if all are free.
-  Result<std::vector<Hold>> lock(Wait wait = {});
+  /// Keep the result in a variable: a temporary Hold is released at once, also in `if (both.lock())`.
+  [[nodiscard]] Result<std::vector<Hold>> lock(Wait wait = {});
   void lock(std::function<void(Result<std::vector<Hold>>)> done, Wait wait = {});
 
  private:

@@ -27,7 +27,7 @@ struct MutexOptions {
 ///     conclave::recipes::Mutex mutex(client, "reports/nightly");
 ///     auto lock = mutex.lock({.timeout = 10s});
 ///     if (!lock) return lock.error();
-///     client.put("reports/last", name, {}, {.guards = {lock->guard()}});
+///     auto put = client.put("reports/last", "done", {}, {.guards = {lock->guard()}});
 ///
 /// - **Safety.** At any moment at most one holder's guard is accepted by the server. Judged by local clocks, at most one program
 ///   believes to hold it, as long as clocks drift apart by less than 0.1 % and a program asks is_held() after it may have been
@@ -57,10 +57,13 @@ class Mutex {
   ~Mutex();
 
   /// Waits until it is held.
-  Result<Hold> lock(Wait wait = {});
+  /// Keep the result in a variable: a temporary Hold is released at once, also in `if (mutex.lock())`.
+  [[nodiscard]] Result<Hold> lock(Wait wait = {});
   void lock(std::function<void(Result<Hold>)> done, Wait wait = {});
-  /// Nothing if somebody holds it or waits for it.
-  Result<std::optional<Hold>> try_lock(Wait wait = {std::chrono::seconds(5), {}});
+  /// Beware: `if (auto lock = mutex.try_lock())` is true also when another has the lock, because the Result then has an
+  /// empty optional. Prefer `lock({.timeout = 0ms})`, which is false then.
+  /// The optional is empty if somebody holds the lock or waits for it.
+  [[nodiscard]] Result<std::optional<Hold>> try_lock(Wait wait = {std::chrono::seconds(5), {}});
   void try_lock(std::function<void(Result<std::optional<Hold>>)> done, Wait wait = {std::chrono::seconds(5), {}});
   /// The holder, then those who wait, in their order.
   Result<std::vector<Holder>> holders(Wait wait = {std::chrono::seconds(5), {}});

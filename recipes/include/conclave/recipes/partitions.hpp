@@ -38,7 +38,7 @@ class Part {
   [[nodiscard]] bool is_held() const { return hold_.is_held(); }
   /// As Hold::certain_for.
   [[nodiscard]] std::chrono::milliseconds certain_for() const { return hold_.certain_for(); }
-  /// Requested, on the client's thread, when the part is to move to another member, or is lost.
+  /// Requested when the part is to move to another member, or is lost.
   [[nodiscard]] std::stop_token stop_token() const { return stop_; }
   /// Waits until stop_token() is requested.
   Result<void> wait_stop(Wait wait = {});
@@ -87,7 +87,7 @@ class Partitions {
 
   /// Waits until this member gets one more part. The first call joins the group; keep calling it, because the member owns its share
   /// whether or not the program asks for it. Errors: those of wait.hpp; called_off also after leave(); refusals.
-  Result<Part> next(Wait wait = {});
+  [[nodiscard]] Result<Part> next(Wait wait = {});
   void next(std::function<void(Result<Part>)> done, Wait wait = {});
   /// Leaves the group for good: requests the stop of all parts, and waits until they are destroyed or their release_timeout has
   /// passed. After an error it goes on in the background.

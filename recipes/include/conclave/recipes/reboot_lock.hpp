@@ -49,9 +49,11 @@ struct RebootStatus {
 /// Machines that reboot, at most so many of a group at a time. A slot outlives the process that took it and the machine's reboot:
 /// it is given back by the same machine after the reboot, or taken away by an operator.
 ///
-///     RebootLock lock(client, "web", {.obey_policy = true});
-///     auto slot = lock.acquire("kernel 6.1.90", std::chrono::system_clock::now() + 30min);   // then reboot
-///     lock.release();                                                                        // after the reboot, at every start
+///     conclave::recipes::RebootLock lock(client, "web", {.obey_policy = true});
+///     auto slot = lock.acquire("kernel 6.1.90", std::chrono::system_clock::now() + 30min);
+///     if (!slot) return slot.error();
+///     // Reboot. Afterwards, at every start:
+///     auto released = lock.release();
 ///
 /// - **The group's policy.** Set `obey_policy` in new programs. acquire() then follows the policy that `locksmithctl group` sets:
 ///   it waits while the window is closed, while the group is paused or frozen, and for the spacing, and a timeout names the cause.

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "conclave/base/result.hpp"
@@ -31,7 +32,7 @@ struct RegistrationOptions {
   bool healthy = true;
   /// Unhealthy when no report_health(true) came for so long: a process that hangs is not found. Zero: reports need not be repeated.
   std::chrono::milliseconds health_within{0};
-  /// Every change of state, on the client's thread; must not block. None comes after the destructor, which waits for one that is
+  /// Every change of state, on the client's thread. None comes after the destructor, which waits for one that is
   /// being told, unless it runs within it.
   std::function<void(RegistrationState)> on_state{};
 };
@@ -40,9 +41,9 @@ struct RegistrationOptions {
 ///
 ///     conclave::recipes::Registration registration(client, "mailer", {.address = "10.0.0.7", .port = 2525});
 ///     if (auto ready = registration.ready({.timeout = 5s}); !ready) return ready.error();
-///     ...
-///     registration.drain();       // still found, but nothing new comes
-///     registration.deregister();
+///     serve_until_stopped();
+///     auto drained = registration.drain();  // still found, but nothing new comes
+///     auto gone = registration.deregister();
 ///
 /// - **Safety.** The entry stands on a lease of its own: when the process dies it is gone after a TTL. There is one entry for an
 ///   id; who registers last has it, and who had it before is told (replaced) and does not fight for it. Once deregister() returned
@@ -70,6 +71,9 @@ class Registration {
   void ready(std::function<void(Result<void>)> done, Wait wait = {});
   /// How it stands, as far as it knows.
   [[nodiscard]] RegistrationState state() const;
+  /// Why the state stays `waiting`, if the cluster refuses the entry, as for a missing permission or a full quota. The registration
+  /// keeps trying. ClientOptions::on_news gets a warning at the first refusal, and ready() fails with it.
+  [[nodiscard]] std::optional<Error> refusal() const;
   /// Also one that was made up.
   [[nodiscard]] const std::string& id() const;
 

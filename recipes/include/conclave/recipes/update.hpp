@@ -29,9 +29,11 @@ struct Update {
 /// Reads the keys, computes, and writes if none of them has changed; else begins again after a short random pause. Returns the
 /// revision of the write, or that of the read if there was nothing to write.
 ///
-///     auto done = conclave::recipes::update(client, {{"visitors"}, [](const Values& now) -> Result<std::vector<Op>> {
-///       return std::vector<Op>{PutOp{"visitors", std::to_string(now[0] ? std::stol(now[0]->value) + 1 : 1)}};
-///     }});
+///     const auto add_one = [](const conclave::recipes::Values& now) -> conclave::Result<std::vector<conclave::Op>> {
+///       const long visitors = now[0] ? std::stol(now[0]->value) : 0;
+///       return std::vector<conclave::Op>{conclave::PutOp{"visitors", std::to_string(visitors + 1)}};
+///     };
+///     auto done = conclave::recipes::update(client, {{"visitors"}, add_one});
 ///
 /// - **Exactly once.** After success the writes of the last compute() were applied once, also across lost connections and leader
 ///   changes. After a definite error none were. The outcome is unknown only if the call timed out, was cancelled or lost its
@@ -40,7 +42,7 @@ struct Update {
 ///
 /// This form calls compute() on the calling thread, and passes on its exceptions.
 Result<Revision> update(Client& client, Update update, Wait wait = {std::chrono::seconds(5), {}});
-/// This form calls compute() on the client's thread, where it must neither block nor throw.
+/// This form calls compute() as a callback on the client's thread, where it must not throw.
 void update(Client& client, Update update, std::function<void(Result<Revision>)> done, Wait wait = {std::chrono::seconds(5), {}});
 
 }  // namespace conclave::recipes

@@ -25,7 +25,7 @@ inline void give_back_unseen(StreamEvents& events) {
 /// A watch whose events the program fetches, by blocking, with a callback, or with co_await.
 ///
 ///     conclave::recipes::WatchStream changes(client, {.keys = conclave::Keys::prefix("config/")});
-///     while (auto next = changes.next()) apply(next->events);
+///     while (auto next = changes.next()) apply_events(next->events);
 ///
 /// It promises what Client::watch() does: every revision once, in order and whole. A next() that times out or is cancelled loses
 /// nothing. For a slow reader it buffers 1,024 revisions or 16 MiB; the rest waits in the servers' history, so the stream ends with

@@ -98,8 +98,9 @@ class WorkItem {
   void extend(std::chrono::milliseconds span);
 
   /// The item is done. `with` happens at the same revision or not at all: what the work changed in the store is changed exactly
-  /// once. One write. Errors: fenced, definite: it is another's, and nothing happened; if unknown the item is still held, try
-  /// again.
+  /// once. One write. Errors: fenced, definite: it is another's, and nothing happened. After an unknown outcome, call it again
+  /// with the same `with`. The repeat succeeds if either call took effect. It stays unknown while the cluster cannot be asked, and for
+  /// good if the history since the take has been compacted.
   Result<void> acknowledge(std::vector<Op> with = {}, Wait wait = {std::chrono::seconds(5), {}});
   void acknowledge(std::function<void(Result<void>)> done, std::vector<Op> with = {}, Wait wait = {std::chrono::seconds(5), {}});
   /// The item comes back, after `delay` if that is not zero (by the servers' clock; less than 2 s becomes 2 s); it is dead if this
@@ -166,13 +167,22 @@ struct QueueCounts {
   std::optional<QueuedItem> first;  ///< who is next; its pushed_at tells how far behind the consumers are
 };
 
+/// How WorkQueue::run() works.
+struct WorkerOptions {
+  std::stop_token stop{};                           ///< ends the loop: it takes no further item
+  unsigned concurrency = 1;                         ///< so many items at once, each on a thread; the calling one is among them
+  std::chrono::milliseconds retry_delay{10'000};    ///< until an item whose handler failed comes back; a day at most
+  std::chrono::milliseconds item_timeout{0};        ///< then an item is rejected and its handler is told to stop; zero: no limit
+  std::chrono::milliseconds stop_timeout{20'000};   ///< how long items may still take after `stop`; then they are released
+};
+
 /// A queue of work that many programs push to and take from.
 ///
 ///     conclave::recipes::WorkQueue queue(client, "mails");
-///     queue.push("to: ann", {.id = "mail-17"});
-///     ...
+///     if (auto pushed = queue.push("to: ann", {.id = "mail-17"}); !pushed) return pushed.error();
 ///     auto item = queue.take();
-///     if (item && send(item->body())) item->acknowledge(); else item->reject("no route", 30s);
+///     if (!item) return item.error();
+///     auto settled = send(item->body()) ? item->acknowledge() : item->reject("no route", 30s);
 ///
 /// - **Safety.** An item that was pushed is in the queue until it is acknowledged, or discarded once it is dead. At any moment at
 ///   most one taker's guard is accepted for it. It is handed out again when its taker gave it back or was lost (at-least-once);
@@ -215,28 +225,41 @@ class WorkQueue {
   void push_batch(std::vector<NewItem> items, std::function<void(Result<std::vector<Pushed>>)> done,
                   Wait wait = {std::chrono::seconds(30), {}});
 
-  /// Waits for an item.
-  Result<WorkItem> take(TakeOptions options = {}, Wait wait = {});
+  /// Works on one item, and returns soon after `stop` is requested. That happens when the item is lost, and at the timeouts of
+  /// WorkerOptions. It may settle the item itself, for example to store a result with WorkItem::acknowledge().
+  using Handler = std::function<Result<void>(std::stop_token stop, WorkItem& item)>;
+  /// The worker loop: takes items and calls `handler` for each. It acknowledges an item if the handler succeeds. If the handler fails
+  /// or throws, or the acknowledgement is refused, it rejects the item with the retry delay, and ClientOptions::on_news gets a
+  /// warning. Outages do not end the loop. It succeeds after `options.stop`, once the handlers have returned. Errors: refusals of a
+  /// take, such as permission_denied and wrong_cluster.
+  Result<void> run(const Handler& handler, const WorkerOptions& options = {});
+
+  /// Waits for an item. Keep the result in a variable: a temporary WorkItem is given back at once, which counts as an attempt.
+  [[nodiscard]] Result<WorkItem> take(TakeOptions options = {}, Wait wait = {});
   void take(TakeOptions options, std::function<void(Result<WorkItem>)> done, Wait wait = {});
   /// Waits for an item, and takes with it those that are ready next: 1 to `count` in all, at most 10,000. Each 60 cost two reads
   /// and one write. The items are independent of each other. One whose last taker was lost comes alone, in case it was the cause.
-  Result<std::vector<WorkItem>> take_batch(std::size_t count, TakeOptions options = {}, Wait wait = {});
+  [[nodiscard]] Result<std::vector<WorkItem>> take_batch(std::size_t count, TakeOptions options = {}, Wait wait = {});
   void take_batch(std::size_t count, TakeOptions options, std::function<void(Result<std::vector<WorkItem>>)> done, Wait wait = {});
   /// Acknowledges the items, 42 with one write, and returns the ids of those that were not held any more and so will be handed out
-  /// again. After an error pass the same items again; those of a write whose response was lost are then among the ids.
+  /// again. After an error pass the same items again, as with WorkItem::acknowledge().
   Result<std::vector<std::string>> acknowledge_batch(std::vector<WorkItem*> items, Wait wait = {std::chrono::seconds(30), {}});
   Result<std::vector<std::string>> acknowledge_batch(std::vector<WorkItem>& items, Wait wait = {std::chrono::seconds(30), {}});
   void acknowledge_batch(std::vector<WorkItem*> items, std::function<void(Result<std::vector<std::string>>)> done,
                          Wait wait = {std::chrono::seconds(30), {}});
-  /// Nothing if no item is ready or due.
-  Result<std::optional<WorkItem>> try_take(TakeOptions options = {}, Wait wait = {std::chrono::seconds(5), {}});
+  /// Beware: `if (auto item = queue.try_take())` is true also when there is no item, because the Result then has an
+  /// empty optional. Prefer `take({}, {.timeout = 0ms})`, which is false then.
+  /// The optional is empty if no item is ready or due.
+  [[nodiscard]] Result<std::optional<WorkItem>> try_take(TakeOptions options = {}, Wait wait = {std::chrono::seconds(5), {}});
   void try_take(TakeOptions options, std::function<void(Result<std::optional<WorkItem>>)> done,
                 Wait wait = {std::chrono::seconds(5), {}});
 
-  /// Of a detached item, by its guard: as the functions of WorkItem. invalid_argument: the guard is of no item of this queue.
+  /// Of a detached item, by its guard: as the functions of WorkItem. It also succeeds if the item was acknowledged with this guard
+  /// before. invalid_argument: the guard is of no item of this queue.
   Result<void> acknowledge(Guard detached, Wait wait = {std::chrono::seconds(5), {}});
   void acknowledge(std::function<void(Result<void>)> done, Guard detached, Wait wait = {std::chrono::seconds(5), {}});
-  /// Of a detached item, by its guard: it comes back, as with WorkItem::reject.
+  /// Of a detached item, by its guard: it comes back, as with WorkItem::reject. A repeat of a rejection or a release that took effect
+  /// is fenced, because the item has come back.
   Result<void> reject(Guard detached, std::string why = {}, std::chrono::milliseconds delay = {},
                       Wait wait = {std::chrono::seconds(5), {}});
   void reject(std::function<void(Result<void>)> done, Guard detached, std::string why = {}, std::chrono::milliseconds delay = {},
@@ -257,10 +280,10 @@ class WorkQueue {
   /// one read and one write. After an error some may be gone.
   Result<std::uint64_t> purge(Purge which = Purge::waiting, Wait wait = {});
   void purge(Purge which, std::function<void(Result<std::uint64_t>)> done, Wait wait = {});
-  /// A dead item waits again, with no attempt counted. False: no item with this id is dead.
+  /// A dead item waits again, with no attempt counted. False: no item with this id is dead, as after a first call that took effect.
   Result<bool> revive(std::string id, Wait wait = {});
   void revive(std::function<void(Result<bool>)> done, std::string id, Wait wait = {});
-  /// A dead item is forgotten. False: no item with this id is dead.
+  /// A dead item is forgotten. False: as for revive().
   Result<bool> discard(std::string id, Wait wait = {});
   void discard(std::function<void(Result<bool>)> done, std::string id, Wait wait = {});
 

@@ -123,12 +123,41 @@ static void a_taker_waits_for_what_comes(conclave_client* client) {
   conclave_queue_free(queue);
 }
 
+static conclave_code handle_item(void* stop_loop, conclave_stop* stop, conclave_item* item, conclave_error* error) {
+  CHECK(!conclave_stop_is_raised(stop));
+  if (same(conclave_item_body(item), "bad")) {
+    snprintf(error->message, sizeof error->message, "no route");
+    return CONCLAVE_IO_ERROR;
+  }
+  if (same(conclave_item_body(item), "last")) conclave_stop_raise(stop_loop);
+  return same(conclave_item_body(item), "settled") ? conclave_item_acknowledge(item, NULL, 20000, error) : CONCLAVE_OK;
+}
+
+static void a_worker_settles_its_items_until_it_is_stopped(conclave_client* client) {
+  conclave_error error;
+  conclave_queue* const queue = new_queue(client, "c/worker");
+  const char* const bodies[] = {"good", "bad", "settled", "last", "left"};
+  for (size_t i = 0; i < 5; ++i) WORKS(conclave_queue_push(queue, conclave_text(bodies[i]), NULL, 20000, NULL, &error));
+  conclave_stop* const stop = conclave_stop_new();
+  conclave_worker_options options = CONCLAVE_WORKER_OPTIONS;
+  options.retry_delay_ms = -1;
+  CHECK(conclave_queue_run(queue, handle_item, stop, &options, stop, &error) == CONCLAVE_INVALID_ARGUMENT);
+  options.retry_delay_ms = 3600000;
+  WORKS(conclave_queue_run(queue, handle_item, stop, &options, stop, &error));
+  conclave_queue_counts counts = CONCLAVE_QUEUE_COUNTS;
+  WORKS(conclave_queue_count(queue, 20000, &counts, &error));
+  CHECK(counts.ready == 1 && counts.delayed == 1 && counts.taken == 0);
+  conclave_stop_free(stop);
+  conclave_queue_free(queue);
+}
+
 int main(int count, char** arguments) {
   CHECK(count == 2);
   conclave_client* const client = open_client(arguments[1]);
   items_come_by_priority_and_then_in_order(client);
   what_fails_too_often_is_dead_until_it_is_revived(client);
   a_taker_waits_for_what_comes(client);
+  a_worker_settles_its_items_until_it_is_stopped(client);
   conclave_client_free(client);
   return 0;
 }

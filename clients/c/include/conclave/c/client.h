@@ -21,7 +21,7 @@ typedef enum conclave_news_kind CONCLAVE_ENUM {
   /// CONCLAVE_WRONG_CLUSTER, unless follow_restore is set.
   CONCLAVE_NEWS_REPLACED = 3,
   CONCLAVE_NEWS_LOGIN_REFUSED = 4,  ///< calls fail, and leases are lost at their deadlines, until a login succeeds again
-  CONCLAVE_NEWS_WARNING = 5         ///< a recipe goes on, but not as its options say
+  CONCLAVE_NEWS_WARNING = 5         ///< a callback has blocked, a registration or an item has failed, or a recipe ignores an option
 } conclave_news_kind;
 
 /// Takes news; `why` is for people and may be empty.
@@ -30,7 +30,7 @@ typedef void (*conclave_news_callback)(void* user, conclave_news_kind kind, cons
 /// How to reach the cluster. Files of TLS that have changed are read again for a new connection.
 typedef struct conclave_client_options {
   size_t struct_size;          ///< set by CONCLAVE_CLIENT_OPTIONS
-  const char* endpoints;       ///< HOST:PORT of any members, with commas between; NULL: 127.0.0.1:7400
+  const char* endpoints;       ///< HOST:PORT of any members, with commas between; NULL: see connection_file
   const char* name;            ///< shown beside the session and in the servers' logs
   int64_t request_timeout_ms;  ///< of calls with CONCLAVE_DEFAULT_TIMEOUT; 0: 5,000
   int64_t connect_timeout_ms;  ///< of one connection attempt; 0: 2,000
@@ -54,7 +54,8 @@ typedef struct conclave_client_options {
   /// member of the zone works, any other serves. NULL or empty: no preference. Not with `stay`.
   const char* zone;
   /// A file from `conclavectl setup`, with the endpoints, the CA and the login that the fields above leave unset. Its login counts
-  /// only if they have no user, password or certificate. NULL: none.
+  /// only if they have no user, password or certificate. NULL: if `endpoints` is NULL too, the file that the variable
+  /// CONCLAVE_CONNECTION names, or else the endpoint 127.0.0.1:7400.
   const char* connection_file;
 } conclave_client_options;
 
@@ -71,7 +72,8 @@ CONCLAVE_API conclave_code conclave_client_open(const conclave_client_options* o
 /// Returns CONCLAVE_WOULD_DEADLOCK, and does nothing, when called from one of its callbacks.
 CONCLAVE_API conclave_code conclave_client_free(conclave_client* client);
 
-/// The session with the cluster; 0 while none is open. It is opened with the first write.
+/// The session with the cluster; 0 while none is open. It is opened with the first write. If it has ended for idleness, this call
+/// opens the next one and waits for that; if it cannot, as in a callback, it returns the old id.
 CONCLAVE_API conclave_lease_id conclave_client_session(const conclave_client* client);
 
 /// A client's counters since it was opened. They include the requests that recipes make.

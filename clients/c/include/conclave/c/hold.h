@@ -23,7 +23,7 @@ extern "C" {
 typedef struct conclave_stop conclave_stop;
 /// One that was not raised; NULL if there is no memory.
 CONCLAVE_API conclave_stop* conclave_stop_new(void);
-/// Calls off all waits that were given it and those that will be.
+/// Calls off all waits that were given it and those that will be. This function and the next are safe in a signal handler.
 CONCLAVE_API void conclave_stop_raise(conclave_stop* stop);
 /// Whether it was raised; false for NULL.
 CONCLAVE_API bool conclave_stop_is_raised(const conclave_stop* stop);

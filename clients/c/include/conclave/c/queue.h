@@ -71,6 +71,27 @@ CONCLAVE_API conclave_code conclave_queue_try_take(conclave_queue* queue, int64_
 CONCLAVE_API conclave_code conclave_queue_try_take_async(conclave_queue* queue, int64_t hold_for_ms, int64_t timeout_ms,
                                                          conclave_item_callback done, void* user);
 
+/// How conclave_queue_run works.
+typedef struct conclave_worker_options {
+  size_t struct_size;       ///< set by CONCLAVE_WORKER_OPTIONS
+  uint32_t concurrency;     ///< so many items at once, each on a thread; the calling one is among them; 0: 1
+  int64_t retry_delay_ms;   ///< until an item whose handler failed comes back; 0: 10,000; a day at most
+  int64_t item_timeout_ms;  ///< then an item is rejected and its handler is told to stop; 0: no limit
+  int64_t stop_timeout_ms;  ///< how long items may still take after the stop; then they are released; 0: 20,000
+} conclave_worker_options;
+/// Defaults for conclave_worker_options.
+#define CONCLAVE_WORKER_OPTIONS CONCLAVE_OPTIONS_OF(conclave_worker_options)
+/// Works on one item, and returns soon after `stop` is raised. That happens when the item is lost, and at the timeouts of
+/// conclave_worker_options. Both are borrowed. It may settle the item itself, for example to store a result with
+/// conclave_item_acknowledge. If it returns another code than CONCLAVE_OK, the message in `error` is kept with the item.
+typedef conclave_code (*conclave_item_handler)(void* user, conclave_stop* stop, conclave_item* item, conclave_error* error);
+/// The worker loop: takes items and calls `handler` for each. It acknowledges an item if the handler succeeds. If the handler fails
+/// or the acknowledgement is refused, it rejects the item with the retry delay, and on_news gets a warning. Outages do not end the
+/// loop. It succeeds after `stop`, which may be NULL, once the handlers have returned. Errors: refusals of a take. It must return
+/// before the queue is freed.
+CONCLAVE_API conclave_code conclave_queue_run(conclave_queue* queue, conclave_item_handler handler, void* user,
+                                              const conclave_worker_options* options, conclave_stop* stop, conclave_error* error);
+
 /// The item's identity. Belongs to the item, as what the next functions give.
 CONCLAVE_API const char* conclave_item_id(const conclave_item* item);
 /// What was pushed.
@@ -95,7 +116,8 @@ CONCLAVE_API conclave_code conclave_item_on_lost(conclave_item* item, conclave_h
 CONCLAVE_API void conclave_item_extend(conclave_item* item, int64_t span_ms);
 /// The item is done. The operations of `with` (its THEN branch; it must have no conditions; may be NULL) happen at the same
 /// revision or not at all: what the work changed in the store is changed exactly once. CONCLAVE_FENCED: it is another's, and
-/// nothing happened. If the outcome is unknown it is still held: try again.
+/// nothing happened. After an unknown outcome, call it again with the same `with`. The repeat succeeds if either call took effect.
+/// It stays unknown while the cluster cannot be asked, and for good if the history since the take has been compacted.
 CONCLAVE_API conclave_code conclave_item_acknowledge(conclave_item* item, const conclave_txn* with, int64_t timeout_ms,
                                                      conclave_error* error);
 /// The same with a callback.

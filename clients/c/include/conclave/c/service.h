@@ -102,6 +102,9 @@ CONCLAVE_API conclave_code conclave_registration_ready_async(conclave_registrati
                                                              conclave_stop* stop, conclave_done_callback done, void* user);
 /// How it stands; CONCLAVE_REGISTRATION_ENDED of NULL.
 CONCLAVE_API conclave_registration_state conclave_registration_state_of(const conclave_registration* registration);
+/// Why it stays CONCLAVE_REGISTRATION_WAITING, if the cluster refuses the entry, as for a missing permission; else CONCLAVE_OK. The
+/// registration keeps trying, and on_news gets a warning at the first refusal.
+CONCLAVE_API conclave_code conclave_registration_refusal(const conclave_registration* registration, conclave_error* error);
 /// Its id. Belongs to the registration.
 CONCLAVE_API const char* conclave_registration_id(const conclave_registration* registration);
 /// Says how the instance is. Asks nobody; conclave_registration_ready waits until others know.

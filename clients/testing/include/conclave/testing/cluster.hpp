@@ -19,6 +19,7 @@ struct ClusterOptions {
 /// Real members for the tests of a program, on free ports of 127.0.0.1.
 ///
 ///     auto cluster = conclave::testing::Cluster::start({.members = 3});
+///     if (!cluster) return cluster.error();
 ///     auto client = cluster->client();
 ///     cluster->kill_leader();
 ///

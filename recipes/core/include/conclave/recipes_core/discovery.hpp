@@ -1,6 +1,6 @@
 #pragma once
 
-#include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -16,21 +16,9 @@ struct Instance {
   Revision since;  ///< of its registration
 };
 
+/// Nothing if the key has no record.
+[[nodiscard]] std::optional<Instance> instance_in(const KeyValue& kv, const std::string& directory);
 /// The instances in a mirror of a service's directory, in the order of their ids. What is no record is left out.
 [[nodiscard]] std::vector<Instance> instances_in(const KeyMap& keys, const std::string& directory);
-
-/// Chooses among instances in turn, each as often as its weight says, and as evenly as that goes: three of weights 2, 1 and 1 come
-/// as a b c a, not a a b c.
-class TurnPicker {
- public:
-  /// `weighted` false: all count the same.
-  explicit TurnPicker(bool weighted) : weighted_(weighted) {}
-  /// The index of the next of `choices`; choices.size() if none may be chosen: there is none, or all weigh nothing.
-  [[nodiscard]] std::size_t next(const std::vector<const Instance*>& choices);
-
- private:
-  bool weighted_;
-  std::map<std::string, std::int64_t> credit_;
-};
 
 }  // namespace conclave::recipes::core

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <map>
 #include <memory>
@@ -34,7 +35,7 @@ struct MirrorState {
 
 /// The keys of a prefix as they were at one revision. One thread writes, any may read.
 ///
-/// A change costs the depth of a tree; a state that was lent costs one copy of the map at the next change.
+/// A change costs the depth of a tree; a state that is still in use at the next change costs one copy of the map.
 class Mirror {
  public:
   /// The whole listing at `revision`; tells how it differs from what was there.
@@ -57,7 +58,7 @@ class Mirror {
   mutable std::mutex mutex_;
   Revision revision_;
   std::shared_ptr<KeyMap> keys_ = std::make_shared<KeyMap>();
-  mutable bool lent_ = false;
+  std::shared_ptr<std::atomic<std::size_t>> lent_ = std::make_shared<std::atomic<std::size_t>>(0);  ///< states that share keys_
 };
 
 }  // namespace conclave::recipes::core

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <vector>
@@ -31,6 +32,8 @@ class Registration : public std::enable_shared_from_this<Registration> {
   void start();
   /// Any thread.
   [[nodiscard]] Registered state() const { return state_.load(); }
+  /// Any thread: why the servers refused the latest write, if they did.
+  [[nodiscard]] std::optional<Error> refusal() const;
   [[nodiscard]] Subscription on_state(std::function<void(Registered)> listener) { return told_.add(std::move(listener)); }
 
   /// Tells this registration from others under the same name.
@@ -57,6 +60,7 @@ class Registration : public std::enable_shared_from_this<Registration> {
   void heard(const WatchNotice& notice, LeaseId lease);
   void change();
   void note_failure(Error why);
+  void set_refusal(std::optional<Error> why);
   void tell(Registered state);
   [[nodiscard]] bool wants_key() const { return reported_ && !ending_; }
   [[nodiscard]] ServiceRecord wanted() const;
@@ -81,6 +85,8 @@ class Registration : public std::enable_shared_from_this<Registration> {
   Revision known_;               ///< of the key as it was seen or written last; zero: it should not be there
   bool dirty_ = true;            ///< the key may not be what it should
   std::optional<Error> failed_;  ///< why it is not registered
+  mutable std::mutex refusal_mutex_;
+  std::optional<Error> refusal_;
   std::uint64_t failures_ = 0;   ///< who waits goes by those that come after it began to
 };
 

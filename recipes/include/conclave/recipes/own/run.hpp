@@ -16,9 +16,10 @@
 /// How a recipe's coroutine becomes a callback or a blocking call. See "Write your own recipe" in docs/internals/recipes.md.
 namespace conclave::recipes {
 
-/// What a recipe object needs of its client. It keeps the loop and the hub, which all recipes of the client share, in being.
+/// What a recipe object needs of its client. It keeps the loop and the hub, which all recipes on that loop share, in being.
 struct Base {
-  explicit Base(Client& client);
+  explicit Base(Client& client) : Base(client.loop()) {}
+  explicit Base(std::shared_ptr<ClientLoop> port);
   std::shared_ptr<ClientLoop> loop;
   core::HubPtr hub;
 };
@@ -36,29 +37,40 @@ struct StopBridge {
 template <class T>
 using Make = std::function<core::Task<Result<T>>(core::Call)>;
 
-/// Starts what `make` makes, on the client's thread; `done` comes there too, once. Or at once, here, if the client is closed.
-template <class T, class Done>
-void run(const std::shared_ptr<ClientLoop>& loop, const Wait& wait, Make<T> make, Done done) {
+/// Starts what `make` makes in the client's loop, where `on_end` gets its result. False, and nothing is done, if the client is closed.
+template <class T, class OnEnd>
+[[nodiscard]] bool start_in_loop(const std::shared_ptr<ClientLoop>& loop, const Wait& wait, Make<T> make, OnEnd on_end) {
   core::Call call;
   if (wait.timeout) call.deadline = loop->now() + client::clamp_span(*wait.timeout);
   call.no_wait = wait.timeout && wait.timeout->count() <= 0;
-  const auto shared = std::make_shared<Done>(std::move(done));
-  const bool posted = loop->post([loop, token = wait.stop, call, make = std::move(make), shared] {
+  return loop->post([loop, token = wait.stop, call, make = std::move(make), on_end = std::move(on_end)] {
     const auto bridge = token.stop_possible() ? std::make_shared<StopBridge>(token, loop, call.stop) : nullptr;
     if (token.stop_requested()) call.stop->raise();
-    core::start(make(call), [shared, bridge](Result<T> result) { (*shared)(std::move(result)); });
+    core::start(make(call), [on_end, bridge](Result<T> result) { on_end(std::move(result)); });
   });
-  if (!posted) (*shared)(Result<T>(fail(loop->why_closed())));
 }
 
-/// The same; `convert` makes of the coroutine's value what `done` is told.
+/// Starts what `make` makes, on the client's thread. `convert` runs in the loop, and makes of the coroutine's value what `done` is
+/// told. `done` is a callback of the program, and is called once; at once, here, if the client is closed.
 template <class T, class U, class Convert>
 void run_and_convert(const std::shared_ptr<ClientLoop>& loop, const Wait& wait, Make<T> make, std::function<void(Result<U>)> done,
                      Convert convert) {
-  run<T>(loop, wait, std::move(make), [done = std::move(done), convert = std::move(convert)](Result<T> result) {
-    if (!result) return done(fail(std::move(result.error())));
-    done(convert(std::move(*result)));
-  });
+  const auto waiting = std::make_shared<decltype(done)>(std::move(done));
+  auto on_end = [loop, waiting, convert = std::move(convert), is_prompt = PromptResults::are_wanted()](Result<T> result) {
+    loop->deliver(std::exchange(*waiting, nullptr), result ? Result<U>(convert(std::move(*result))) : Result<U>(fail(result.error())),
+                  is_prompt);
+  };
+  if (!start_in_loop<T>(loop, wait, std::move(make), std::move(on_end))) (*waiting)(fail(loop->why_closed()));
+}
+
+/// The same without a conversion.
+template <class T, class Done>
+void run(const std::shared_ptr<ClientLoop>& loop, const Wait& wait, Make<T> make, Done done) {
+  const auto shared = std::make_shared<Done>(std::move(done));
+  const auto tell = [shared](Result<T> result) { (*shared)(std::move(result)); };
+  if (loop == loop->recipe_loop()) return run_and_convert<T, T>(loop, wait, std::move(make), tell, [](T value) { return value; });
+  // The coroutine runs as a callback itself, and `done` may use its objects.
+  if (!start_in_loop<T>(loop, wait, std::move(make), tell)) tell(Result<T>(fail(loop->why_closed())));
 }
 /// The same for what has no answer.
 inline void run_to_end(const std::shared_ptr<ClientLoop>& loop, const Wait& wait, Make<bool> make,
@@ -72,6 +84,7 @@ Result<T> blocking(const ClientLoop& loop, Start start) {
   if (loop.is_this_thread()) return fail(Errc::invalid_argument, ClientLoop::blocking_in_callback);
   const auto promise = std::make_shared<std::promise<Result<T>>>();
   auto future = promise->get_future();
+  const PromptResults prompt;
   start([promise](Result<T> result) { promise->set_value(std::move(result)); });
   return future.get();
 }
