@@ -14,7 +14,8 @@ int main(int count, char** words) {
   if (!lock) return std::fprintf(stderr, "%s\n", lock.error().message().c_str()), 1;
   lock->on_lost([] { std::puts("the lock is lost: stop the work that depends on it"); });
   if (const auto line = mutex.holders()) std::printf("the holder is %s\n", line->front().note.c_str());
-  std::printf("another try: %s\n", *mutex.try_lock() ? "taken" : "already held");
+  const auto second = mutex.lock({.timeout = 0ms});
+  std::printf("another try: %s\n", second ? "taken" : "already held");
 
   // The guard makes the servers refuse the write once the lock is lost, however late it comes.
   const conclave::Guard guard = lock->guard();

@@ -13,7 +13,8 @@ int main(int count, char** words) {
   auto small = downloads.acquire(1, {.timeout = 10s});
   auto large = downloads.acquire(2, {.timeout = 10s});
   if (!small || !large) return 1;
-  std::printf("three of three: %s\n", *downloads.try_acquire() ? "one more" : "no permit left");
+  const auto fourth = downloads.acquire(1, {.timeout = 0ms});
+  std::printf("three of three: %s\n", fourth ? "one more" : "no permit left");
 
   // Nobody is thrown out when there are fewer; nobody is let in before there is room again.
   if (!downloads.resize(2)) return 1;
@@ -23,9 +24,9 @@ int main(int count, char** words) {
               static_cast<int>(status->over_committed));
   for (const auto& holder : status->holders) std::printf("%s: %d\n", holder.note.c_str(), static_cast<int>(holder.weight));
   if (!large->release()) return 1;
-  auto again = downloads.try_acquire();
-  std::printf("permit available again: %s\n", again && *again ? "yes" : "no");
+  auto again = downloads.acquire(1, {.timeout = 0ms});
+  std::printf("permit available again: %s\n", again ? "yes" : "no");
 
   // The number of slots stays until the semaphore is removed.
-  return again && *again && (*again)->release() && small->release() && downloads.remove().value_or(false) ? 0 : 1;
+  return again && again->release() && small->release() && downloads.remove().value_or(false) ? 0 : 1;
 }

@@ -30,9 +30,13 @@ REPLACEMENTS = {
     "sleep 12": "conclavectl lease revoke $LEASE",
     "ttl=2)": "ttl=600)",
     "time.sleep(3)": "pass",
+    # A container may have no /etc/machine-id.
+    "{.obey_policy = true}": '{.machine = "m1", .obey_policy = true}',
+    "options.obey_policy = true;": 'options.obey_policy = true, options.machine = "m1";',
+    "needs_reboot()": "true",
+    "reboot_machine()": 'put_and_exit("rebooted")',
     "conclave::testing::Cluster::start({.members = 3})": "std::optional(TestCluster{})",
     # The work of these loops never ends on the page. Here it writes without a guard, so that nothing hides that it ran.
-    "bill_next_customer(guard)": 'put_and_exit("billed")',
     "index_some(part.name(), part.guard())": 'put_and_exit("indexed")',
     "-- ./index.sh": """-- sh -c '[ $CONCLAVE_PART = a-h ] && conclavectl put indexed yes && kill $PPID; exec sleep 600'""",
 }
@@ -41,6 +45,8 @@ CPP_PRELUDE = """
 #include <conclave/recipes/election.hpp>
 #include <conclave/recipes/mutex.hpp>
 #include <conclave/recipes/partitions.hpp>
+#include <conclave/recipes/reboot_lock.hpp>
+#include <conclave/recipes/semaphore.hpp>
 #include <cstdlib>
 #include <mutex>
 #include <thread>
@@ -58,6 +64,21 @@ struct TestCluster {
   void expire_lease(conclave::LeaseId) {}
 };
 """
+C_PRELUDE = """
+#include <conclave/conclave.h>
+#include <stdlib.h>
+conclave_client* client;
+conclave_error error;
+void put_and_exit(const char* key) { _Exit(conclave_put(client, conclave_text(key), conclave_text("yes"), NULL, 5000, NULL, NULL) != 0); }
+int snippet(void);
+int main(void) {
+  conclave_client_options options = CONCLAVE_CLIENT_OPTIONS;
+  options.endpoints = "127.0.0.1:7400";
+  return conclave_client_open(&options, &client, NULL) || snippet();
+}
+"""
+# The test installed_services runs these programs whole.
+SERVICES = ("part of recipes/examples/mailer.cpp", "part of clients/c/examples/printer.c")
 PYTEST_FIXTURES = """
 import subprocess, types
 cluster = types.SimpleNamespace(expire_lease=lambda lease: subprocess.run(["conclavectl", "lease", "revoke", str(lease)], check=True))
@@ -86,6 +107,8 @@ class Snippet:
 def snippets_of(page, text):
     found = []
     for line, mark, language, lines in all_blocks(text):
+        if mark in SERVICES:
+            continue
         block = "\n".join(lines) + "\n"
         # A command that the page shows as refused takes no lock, and page.py checks its exit code.
         code = "\n".join(one.split(" # ")[0] for one in block.replace("\\\n", " ").splitlines() if "# exit code 3" not in one)
@@ -131,6 +154,8 @@ class Builder:
             tests = "".join(PYTEST_FIXTURES.format(test=test) for test in re.findall(r"^def (test_\w+)", text, re.M))
             return [sys.executable, self._save(f"{name}.py", text + tests)]
         assert snippet.language == "c", f"{snippet.page}:{snippet.line} takes a lock in {snippet.language}: teach {__file__} to run that language"
+        if "int main(" not in text:
+            text = f"{C_PRELUDE}int snippet(void) {{\n{text}return 0;\n}}\n"
         library = self.build / "lib"
         subprocess.run(["cc", self._save(f"{name}.c", text), f"-I{TREE}/clients/c/include", f"-L{library}", f"-Wl,-rpath,{library}", "-lconclave",
                         "-o", self.folder / name], check=True)

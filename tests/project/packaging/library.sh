@@ -18,8 +18,8 @@ echo "no header of an inner layer is installed, and no installed header needs on
 generated=$(find "$prefix" -name '*_generated.h' -o -path '*conclave/protocol*' -name '*.hpp')
 [ -z "$generated" ] || fail "installed by mistake: $generated"
 
-# block LANGUAGE [N]: the first block of that language in docs/use/cpp.md, or the Nth.
-block() { awk -v fence="\`\`\`$1" -v wanted="${2:-1}" '$0 == fence { inside = ++found == wanted; next } /^```/ { if (inside) exit } inside' "$page"; }
+# block LANGUAGE [N [PAGE]]: the first block of that language in docs/use/cpp.md or PAGE, or the Nth.
+block() { awk -v fence="\`\`\`$1" -v wanted="${2:-1}" '$0 == fence { inside = ++found == wanted; next } /^```/ { if (inside) exit } inside' "${3:-$page}"; }
 
 echo "with find_package: the program of docs/use/cpp.md"
 mkdir "$scratch/first"
@@ -64,7 +64,7 @@ heavy=$("$cxx" -std=c++20 -M "$sources/refused.cpp" $(pkg-config --cflags concla
 [ -z "$heavy" ] || fail "included by mistake: $heavy"
 
 echo "with a recipe: the lock of docs/use/cpp.md, and one that nobody can be asked for"
-block cpp 2 >"$scratch/lock.cpp"
+block cpp 1 <(sed -n '/^### Take a lock/,$p' "$page") >"$scratch/lock.cpp"
 grep -q Mutex "$scratch/lock.cpp" || fail "docs/use/cpp.md has no lock"
 # shellcheck disable=SC2046
 "$cxx" -std=c++20 -O0 -Wall -Wextra -Werror "$scratch/lock.cpp" $(pkg-config --cflags --libs conclave) -o "$scratch/lock"
@@ -85,8 +85,8 @@ readonly libraries
 # shellcheck disable=SC2046
 "$cc" -std=c11 -Wall -Wextra -pedantic -Werror "$sources/refused.c" $(pkg-config --cflags --libs conclave-c) -o "$scratch/refused_c"
 LD_LIBRARY_PATH=$libraries timeout 20 "$scratch/refused_c"
-block c >"$scratch/first.c"
-[ -s "$scratch/first.c" ] || fail "docs/use/cpp.md has no program in C"
+block c 1 "$tree/docs/use/c.md" >"$scratch/first.c"
+[ -s "$scratch/first.c" ] || fail "docs/use/c.md has no program"
 # shellcheck disable=SC2046
 "$cc" -std=c11 -Wall -Wextra -pedantic -Werror "$scratch/first.c" $(pkg-config --cflags --libs conclave-c) -o "$scratch/first_c"
 readelf -d "$scratch/refused_c" | grep -q 'NEEDED.*libconclave.so.0' || fail "the program does not ask for the soname"

@@ -49,10 +49,8 @@ TEST_CASE("the C examples print what they should") {
   c_prints("reboot",
            "m1 may reboot: a new kernel\nm2 has to wait\nrelease without a reboot: refused\nafter the reboot: released\n");
   c_prints("election", "leader: 10.0.0.7:9000\nleader: 10.0.0.7:9001\na former leader is fenced\n");
-  c_prints("queue", "sent: ann\nsent: bob\ndead after 2 attempts: nobody (no such mailbox)\n");
   c_prints("gates", "the start is closed\narrived after 2 laps, 0 to come\n");
   c_prints("service", "work goes to 10.0.0.7:8080\ndraining: not chosen any more\n");
-  c_prints("leader_loop", "the report was written by the leader\n");
   c_prints("partitions", "crawling a-m\ncrawling n-z\n");
   c_prints("accounts", "till/ann has 10\n");
   c_prints("batches", "2 done, 1 purged\n");
@@ -77,7 +75,6 @@ TEST_CASE("the examples of recipes print what they should") {
                 "m1 may reboot: a new kernel\nm2 has to wait\nrelease without a reboot: refused\n"
                 "after the reboot: released\n0 of 1 slots in use\n");
   recipe_prints("election", "leader: 10.0.0.7:9000\nleader: 10.0.0.7:9001\nno leader\n");
-  recipe_prints("leader_loop", "3 reports written as the leader\n");
   recipe_prints("partitions", "indexing a-h\nindexing i-q\nindexing r-z\n");
   recipe_prints("accounts", "bank/ann had -10\nbank/bob had 10\n");
   recipe_prints("batches", "100 done, 150 purged\n");
@@ -85,7 +82,6 @@ TEST_CASE("the examples of recipes print what they should") {
   recipe_prints("test_cluster", "with a new leader: still held\nwithout the lease: lost\n");
   recipe_prints("own_recipe", "received: hello\nsecond receive: timed out\n");
   recipe_prints("gates", "all have arrived after 6 laps\n");
-  recipe_prints("work_queue", "sent: ann\nsent: bob\ndead after 2 attempts: mail-to-nobody (no such mailbox)\n");
   recipe_prints("service", "we paint green\nwork goes to 10.0.0.7:8080\ndraining: not chosen any more\ninstances left: 0\n");
   recipe_prints("cached_view",
                 "limits/downloads: - -> 50\nlimits/uploads: - -> 10\nlimits/uploads: 10 -> 20\nlimits/downloads: 50 -> -\n"
