@@ -7,6 +7,8 @@
 #include <limits>
 #include <string>
 
+#include "conclave/net/client_memory.hpp"
+
 // Of jemalloc, which conclaved links; null elsewhere.
 extern "C" __attribute__((weak)) int mallctl(const char* name, void* old_value, std::size_t* old_size, void* new_value,
                                              std::size_t new_size);

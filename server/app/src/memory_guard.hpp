@@ -7,7 +7,10 @@
 
 #include "conclave/base/time.hpp"
 #include "conclave/engine/event.hpp"
-#include "conclave/net/client_memory.hpp"
+
+namespace conclave::net {
+class ClientMemory;
+}
 
 namespace conclave::app {
 
