@@ -105,7 +105,9 @@ conclave_code conclave_item_release_async(conclave_item* item, int64_t timeout_m
   return carry_out_async(item, timeout_ms, nullptr, release_of(item), done, user);
 }
 int64_t conclave_item_certain_for_ms(const conclave_item* item) { return item == nullptr ? 0 : millis_of(item->thing.certain_for()); }
-void conclave_item_free(conclave_item* item) { delete item; }
+void conclave_item_free(conclave_item* item) {
+  if (item != nullptr && !item->is_lent) delete item;
+}
 void conclave_item_free_unseen(conclave_item* item) {
   if (item != nullptr) give_back_unseen(item->thing);
   delete item;

@@ -10,6 +10,7 @@ struct conclave_queue : conclave::c::RecipeHandle<conclave::recipes::WorkQueue> 
 
 struct conclave_item : conclave::c::Held<conclave::recipes::WorkItem> {
   using Held::Held;
+  bool is_lent = false;  ///< to the handler of a worker
   conclave::Guard detached_source;
   conclave_guard detached{};  ///< into detached_source, once it was detached
 };

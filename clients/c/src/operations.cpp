@@ -123,6 +123,8 @@ bool conclave_stop_is_raised(const conclave_stop* stop) { return stop != nullptr
 void conclave_stop_bind(const conclave_stop* stop) {
   conclave::c::bound_stop() = stop == nullptr ? std::stop_token() : stop->token();
 }
-void conclave_stop_free(conclave_stop* stop) { delete stop; }
+void conclave_stop_free(conclave_stop* stop) {
+  if (stop != nullptr && !stop->is_lent) delete stop;
+}
 
 }  // extern "C"

@@ -20,13 +20,14 @@
 /// The library's own stops follow a token; the program's are raised.
 struct conclave_stop {
   conclave_stop() = default;
-  explicit conclave_stop(std::stop_token token) : followed(std::move(token)) {}
+  explicit conclave_stop(std::stop_token token) : followed(std::move(token)), is_lent(true) {}
   [[nodiscard]] bool is_raised() const { return raised.is_requested() || followed.stop_requested(); }
   /// Requested when either is.
   [[nodiscard]] std::stop_token token() const;
 
   conclave::SignalStop raised;
   const std::stop_token followed;
+  const bool is_lent = false;
 
  private:
   using Forward = std::stop_callback<std::function<void()>>;

@@ -26,6 +26,7 @@ conclave_code run_worker(conclave_queue* queue, conclave_item_handler handler, v
   const auto handle = [&](std::stop_token token, recipes::WorkItem& item) -> Result<void> {
     conclave_stop lent_stop(std::move(token));
     conclave_item lent_item(attempt.operations(), std::move(item));
+    lent_item.is_lent = true;
     conclave_error why;
     report_success(&why);
     // The stop that ends the loop must not cancel the requests with which the handler finishes its item.

@@ -6,6 +6,7 @@ namespace conclave::recipes::core {
 namespace {
 
 constexpr Duration leave_patience = seconds(5);
+constexpr const char* acknowledged_already = "this consumer has acknowledged the item already";
 
 Task<Result<bool>> settle_by(TakenItemPtr item, Txn txn, bool acknowledges, Call call) {
   const Subscription postponed = item->claim()->postpone_loss();
@@ -20,9 +21,12 @@ Task<Result<bool>> settle_by(TakenItemPtr item, Txn txn, bool acknowledges, Call
   co_return fail(std::move(reply.error()));
 }
 
-/// For an item that is not held. After a failed rejection or release it comes back in the background, so a repeat has nothing to do.
+/// For an item that is not held. After a failed rejection or release it comes back in the background, but nobody can tell a repeat
+/// whether that has happened, or with which delay.
 Result<bool> given_back_before(const TakenItem& item) {
-  if (item.doubt == TakenItem::Doubt::given_back) return true;
+  if (item.doubt == TakenItem::Doubt::given_back)
+    return fail(Errc::unknown_outcome, "an earlier call may have given the item back; if not, it comes back by itself, so do not repeat");
+  if (item.is_acknowledged()) return fail(Errc::fenced, acknowledged_already);
   const bool may_be_done = item.doubt == TakenItem::Doubt::acknowledged;
   return fail(Errc::fenced, std::string("this consumer no longer holds the item") + (may_be_done ? ", and may have acknowledged it" : ""));
 }
@@ -66,6 +70,7 @@ void TakenItem::settle(bool acknowledged) {
 
 Task<Result<bool>> WorkQueue::acknowledge(TakenItemPtr item, std::vector<Op> with, Call call) {
   const bool is_repeat = item->doubt == TakenItem::Doubt::acknowledged;
+  if (item->is_acknowledged()) co_return fail(Errc::fenced, acknowledged_already);
   // A repeat asks the servers even so: once they have refused the guard, the first write cannot take effect any more.
   if (!is_repeat && !item->is_held()) co_return fail(Errc::fenced, "this consumer no longer holds the item");
   Txn txn = acknowledgement_of(item->keys(), item->record().item, item->claim()->key(), std::move(with));

@@ -174,7 +174,7 @@ TEST_CASE_METHOD(Worker, "no repeat of a batch, of a detached acknowledgement or
   }
   SECTION("a rejection") {
     with_late_response(members, [&] { return items[0].reject("no", {}, {200ms}); });
-    CHECK(code_of(items[0].reject("no")) == "ok");
+    CHECK(code_of(items[0].reject("no")) == name_of(Errc::unknown_outcome));
     CHECK(await(30s, [&] { return must(queue.counts()).ready == 1; }));
   }
 }

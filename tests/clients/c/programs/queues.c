@@ -130,6 +130,8 @@ static conclave_code handle_item(void* stop_loop, conclave_stop* stop, conclave_
     return CONCLAVE_IO_ERROR;
   }
   if (same(conclave_item_body(item), "last")) conclave_stop_raise(stop_loop);
+  conclave_item_free(item); /* both are borrowed, so this mistake does nothing */
+  conclave_stop_free(stop);
   return same(conclave_item_body(item), "settled") ? conclave_item_acknowledge(item, NULL, 20000, error) : CONCLAVE_OK;
 }
 

@@ -82,7 +82,7 @@ typedef struct conclave_worker_options {
 /// Defaults for conclave_worker_options.
 #define CONCLAVE_WORKER_OPTIONS CONCLAVE_OPTIONS_OF(conclave_worker_options)
 /// Works on one item, and returns soon after `stop` is raised. That happens when the item is lost, and at the timeouts of
-/// conclave_worker_options. Both are borrowed. It may settle the item itself, for example to store a result with
+/// conclave_worker_options. Both are borrowed, and freeing them does nothing. It may settle the item itself, for example to store a result with
 /// conclave_item_acknowledge. If it returns another code than CONCLAVE_OK, the message in `error` is kept with the item.
 typedef conclave_code (*conclave_item_handler)(void* user, conclave_stop* stop, conclave_item* item, conclave_error* error);
 /// The worker loop: takes items and calls `handler` for each. It acknowledges an item if the handler succeeds. If the handler fails

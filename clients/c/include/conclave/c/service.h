@@ -158,8 +158,9 @@ typedef struct conclave_discovery_options {
   conclave_pick_by pick_by;               ///< how one is chosen
   const char* tag;                        ///< only instances that have this tag; NULL: all
   int64_t confirm_every_ms;               ///< asks so often whether the list is up to date, which bounds its age; 0: never
-  conclave_instances_callback on_change;  ///< may be NULL
-  void* user;                             ///< for on_change
+  /// May be NULL. With it, the list stands still while any callback of the client runs, so a sync can then time out.
+  conclave_instances_callback on_change;
+  void* user;  ///< for on_change
   /// May be NULL. Called with `user` when the servers begin to refuse it; what it has goes stale from then on, and it keeps trying.
   conclave_done_callback on_error;
 } conclave_discovery_options;

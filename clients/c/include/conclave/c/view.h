@@ -38,8 +38,9 @@ typedef void (*conclave_view_callback)(void* user, const conclave_view_step* ste
 typedef struct conclave_view_options {
   size_t struct_size;                ///< set by CONCLAVE_VIEW_OPTIONS
   int64_t confirm_every_ms;          ///< asks so often whether it is up to date, which bounds its age; 0: only when synchronised
-  conclave_view_callback on_change;  ///< may be NULL
-  void* user;                        ///< for on_change
+  /// May be NULL. With it, the view stands still while any callback of the client runs, so a sync can then time out.
+  conclave_view_callback on_change;
+  void* user;  ///< for on_change
   /// May be NULL. Called with `user` when the servers begin to refuse it; what it has goes stale from then on, and it keeps trying.
   conclave_done_callback on_error;
 } conclave_view_options;
