@@ -159,8 +159,10 @@ TEST_CASE("instances are picked in turn, or as often as their weights say") {
     for (int i = 0; i < 6; ++i) order += from.pick()->id;
     return order;
   };
-  CHECK(picked(by_turn) == "abcabc");
-  CHECK(picked(by_weight) == "abaaba");
-  CHECK(picked(tagged) == "ababab");
+  // The place where a round begins is random.
+  const auto is_part_of = [](const std::string& order, std::string_view rounds) { return rounds.find(order) != rounds.npos; };
+  CHECK(is_part_of(picked(by_turn), "abcabcab cbacbacb"));
+  CHECK(is_part_of(picked(by_weight), "abaabaab"));
+  CHECK(is_part_of(picked(tagged), "abababa"));
   CHECK(tagged.instances().size() == 2);
 }

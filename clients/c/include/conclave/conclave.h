@@ -49,10 +49,9 @@
 /// 10. **Callbacks** run on the client's own thread, in order and one at a time, perhaps before the function that was given them
 ///     returned. One that blocks delays the other callbacks and the views that have one, but no renewal, timeout or conclave_stop.
 ///     After 2 s the library reports it on standard error. Callbacks may call everything that does not wait: ..._async, ..._free of
-///     all handles but their client, accessors.
-///     A function that would wait returns CONCLAVE_WOULD_DEADLOCK instead and did nothing. What a callback
-///     is given is borrowed until it returns, except handles, which are yours (conclave_reply_keep keeps a reply). With a completion
-///     queue (conclave/c/completions.h) none of your code runs on that thread.
+///     all handles but their client, accessors. A function that would wait returns CONCLAVE_WOULD_DEADLOCK instead and did nothing.
+///     What a callback is given is borrowed until it returns, except handles, which are yours (conclave_reply_keep keeps a reply).
+///     With a completion queue (conclave/c/completions.h) none of your code runs on that thread.
 /// 11. **Late callbacks do not exist.** The `user` pointer is handed back with each call and says whom it is for. Once ..._free of
 /// a watch, a
 ///     lease or another handle with callbacks returned, none of them runs or will run, so `user` may be freed. Once
