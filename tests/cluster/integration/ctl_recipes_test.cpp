@@ -185,7 +185,7 @@ TEST_CASE("conclavectl queue: what pop hands out is acknowledged by its handle, 
   CHECK(bench.ctl({"lease", "renew", handle.substr(0, handle.find(':'))}).code == 0);
   CHECK(bench.ctl({"queue", "ack", "y", handle}).code == 2);
   CHECK(bench.ctl({"queue", "ack", "x", handle}).code == 0);
-  CHECK(bench.ctl({"queue", "ack", "x", handle}).code == 3);
+  CHECK(bench.ctl({"queue", "ack", "x", handle}).code == 0);  // a repeat does not deny that the first took effect
   const Json item = bench.json({"queue", "pop", "x"});
   CHECK(item["id"] == "1");
   CHECK(bench.ctl({"queue", "pop", "x", "--try"}).code == 3);
