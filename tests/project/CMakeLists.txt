@@ -98,6 +98,9 @@ conclave_script_test(packaging_examples packaging/examples.py ${installs} ARGS "
 # This one runs with sanitizers too, so its programs need their flags.
 set(sanitizer_flags_address -g -fsanitize=address,undefined -fno-sanitize-recover=all)
 set(sanitizer_flags_thread -g -fsanitize=thread)
+# The test builds this program itself, but clang-tidy checks only what the build has compiled.
+add_library(global_client OBJECT packaging/programs/global_client.cpp)
+target_link_libraries(global_client PRIVATE conclave::client)
 conclave_script_test(installed_services packaging/services.py TIMEOUT 900
   ARGS "${CMAKE_COMMAND}" "${bin}" "${CMAKE_CXX_COMPILER}" "${CMAKE_C_COMPILER}" ${sanitizer_flags_${CONCLAVE_SANITIZE}})
 conclave_script_test(packaging_archive packaging/archive.py TIMEOUT 900 ${installs} ARGS "${bin}")

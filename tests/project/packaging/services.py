@@ -13,6 +13,7 @@ import pathlib
 import random
 import re
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -40,6 +41,8 @@ def build(folder, cmake, bin_dir, cxx, cc, *flags):
     def package(*words):
         return output_of("pkg-config", *words, env=environment).split()
 
+    if "-fsanitize=thread" in flags:
+        flags = *flags, HERE / "programs/interruptible.c"
     cpp = [cxx, "-std=c++20"], package("--cflags", "--libs", "conclave")
     c = [cc, "-std=c11", "-pthread"], package("--cflags", "--libs", "conclave-c")
     late = [cc, "-std=c11", "-DLOAD_LATE"], [*package("--cflags", "conclave-c"), *package("--cflags", "--libs", "openssl"), "-ldl"]
@@ -173,7 +176,15 @@ class Service:
         self.cluster.ctl("del", entry)
 
     def terminate(self, instance):
-        code = self.instances[instance].stop()
+        process = self.instances[instance].process
+        process.terminate()
+
+        def has_exited():
+            process.send_signal(signal.SIGURG)  # ignored, except with programs/interruptible.c
+            return process.poll() is not None
+
+        wait_for(f"{instance} exits", has_exited)
+        code = process.returncode
         self.collectors[instance].process.wait(TIMEOUT)
         assert code == 0, f"{instance} exited with {code}"
         assert instance not in self.registered(), f"{instance} has not deregistered"

@@ -101,8 +101,8 @@ TEST_CASE("CONCLAVE_CONNECTION counts only if no endpoints are given") {
   const auto missing = Client::open();
   auto by_endpoints = members.cluster.client({.request_timeout = 30s});
   ::unsetenv("CONCLAVE_CONNECTION");
-  CHECK(must(std::move(by_variable)).put("a", ""));
-  CHECK(must(std::move(by_endpoints)).put("b", ""));
+  must(must(std::move(by_variable)).put("a", ""));
+  must(must(std::move(by_endpoints)).put("b", ""));
   REQUIRE_FALSE(missing);
   CHECK(missing.error().context.starts_with("CONCLAVE_CONNECTION: cannot read"));
   CHECK(ClientOptions().endpoints == std::vector<std::string>{"127.0.0.1:7400"});
