@@ -11,7 +11,7 @@ CLIENTS = pathlib.Path(__file__).resolve().parents[3] / "clients"
 
 NOT_USED = {
     "it calls back on a thread of the library; Python uses the form with a tag":
-        "election_run scan update update_async",
+        "election_run queue_run scan update update_async",
     "abandoning a tag cancels its operation": "stop_bind stop_free stop_is_raised stop_new stop_raise part_stop",
     "the value is copied out of the completion, which frees the handle":
         "leader_free line_free notice_free queue_page_free reboot_slot_free reboot_status_free reply_keep",
@@ -26,6 +26,7 @@ NOT_USED = {
     "a snapshot is copied into a dict": "view_snapshot_find",
     "a watch is read through its tag, and cancelled by freeing it": "watch_cancel watch_next",
     "wait_for_turn returns only when the turn has come": "notice_ahead",
+    "Registration.ready() raises the same error": "registration_refusal",
     "it serves tests that look for leaks": "completions_open_tags",
 }
 

@@ -11,6 +11,7 @@ class PromptResults {
   PromptResults(const PromptResults&) = delete;
   PromptResults& operator=(const PromptResults&) = delete;
 
+  /// What the innermost one of this thread was made with. False if there is none.
   [[nodiscard]] static bool are_wanted();
 
  private:

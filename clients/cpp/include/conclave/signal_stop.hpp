@@ -20,9 +20,11 @@ class SignalStop {
   SignalStop(const SignalStop&) = delete;
   SignalStop& operator=(const SignalStop&) = delete;
 
-  /// These two are async-signal-safe.
+  /// Asks for the stop. Async-signal-safe.
   void request() noexcept;
+  /// True from the moment of request(). Async-signal-safe.
   [[nodiscard]] bool is_requested() const noexcept;
+  /// The token to give to calls. It is stopped shortly after request().
   [[nodiscard]] std::stop_token token() const;
 
   /// Passes on now what was requested of any SignalStop, on the calling thread. Not for signal handlers.
