@@ -49,6 +49,9 @@ TEST_CASE("a forked child has no stale answer, and runs no stop callback of its 
 }
 
 TEST_CASE("open() without a free descriptor is an error") {
+#ifdef __SANITIZE_ADDRESS__
+  WARN("skipped: the sanitizer needs free descriptors itself to check an object's type");
+#else
   rlimit before{};
   REQUIRE(::getrlimit(RLIMIT_NOFILE, &before) == 0);
   const rlimit none{0, before.rlim_max};
@@ -56,6 +59,7 @@ TEST_CASE("open() without a free descriptor is an error") {
   const auto client = Client::open({.endpoints = {"127.0.0.1:1"}});
   REQUIRE(::setrlimit(RLIMIT_NOFILE, &before) == 0);
   CHECK(code_of(client) == name_of(Errc::io_error));
+#endif
 }
 
 TEST_CASE("a key that is put with the session after idleness goes with the client") {
