@@ -8,6 +8,7 @@ import (
 	"log"
 	"math"
 	"regexp"
+	"time"
 
 	"go.etcd.io/etcd/clientv3"
 	"google.golang.org/grpc"
@@ -20,7 +21,9 @@ import (
 type etcdWatch struct{ responses clientv3.WatchChan }
 
 func connectEtcd(endpoint string) (connection, error) {
-	client := must(clientv3.New(clientv3.Config{Endpoints: []string{endpoint}, TLS: tlsConfig}))
+	// The client gives a lease up if its first renewal takes longer than DialTimeout, or 5 s without one, whatever the TTL.
+	firstRenewal := time.Duration(*leaseTTL) * time.Second
+	client := must(clientv3.New(clientv3.Config{Endpoints: []string{endpoint}, TLS: tlsConfig, DialTimeout: firstRenewal}))
 	if *leaseTTL != 0 {
 		lease := must(client.Grant(context.Background(), *leaseTTL))
 		renewals := must(client.KeepAlive(context.Background(), lease.ID))
