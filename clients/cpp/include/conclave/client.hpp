@@ -32,8 +32,9 @@
 /// client. A blocking call in a callback fails at once with invalid_argument, and nothing was done. Callbacks and handlers must not
 /// throw: as in any thread, an exception that leaves one calls std::terminate.
 ///
-/// A callback that blocks delays the other callbacks, and nothing else: renewals, blocking calls, futures, timeouts and stop tokens
-/// go on. Watches pause once 16 MiB of their events wait, and resume without a gap. After 2 s the client writes a line to standard
+/// A callback that blocks delays the other callbacks, views that have an on_change, and recipes that the program builds on the
+/// client's loop. Renewals go on, as do blocking calls and futures with their timeouts and stop tokens.
+/// Watches pause once 16 MiB of their events wait, and resume without a gap. After 2 s the client writes a line to standard
 /// error, and ClientOptions::on_news gets a warning when the callback has returned.
 ///
 /// The client's threads block the signals that programs handle, and its descriptors are closed on exec. A program may exit while
