@@ -31,8 +31,8 @@ Result<void> rows_of(const mvcc::Machine& machine, const codec::SnapshotReader::
   return taken;
 }
 
-/// Whether a failed request shows that nothing is there. A refusal, a TLS failure or a closed connection all come from
-/// something.
+/// Whether a failed request shows that nothing is there. A refusal, a TLS failure, and a closed or silent connection all
+/// come from something.
 bool shows_absence(const Error& why) { return why.code == Errc::not_sent; }
 
 /// Errors: not_sent if the name has no address, and timeout if the name servers are silent. A client reports both as not_sent.
@@ -47,6 +47,17 @@ Result<net::Lookups::Endpoints> look_up(const Address& address, std::chrono::mil
   });
   io.run_for(timeout);
   return found;
+}
+
+/// The kernel accepts for a member that is paused or overloaded, too.
+Result<void> try_connect(const asio::ip::tcp::endpoint& endpoint, std::chrono::milliseconds timeout) {
+  Result<void> accepted = fail(Errc::not_sent, "the connection timed out");
+  asio::io_context io;
+  asio::ip::tcp::socket socket(io);
+  socket.async_connect(
+      endpoint, [&](const asio::error_code& error) { accepted = error ? fail(Errc::not_sent, error.message()) : Result<void>(); });
+  io.run_for(timeout);
+  return accepted;
 }
 
 /// A client whose requests fail with the connection's own error. It has no user: a login that waits for a leader would end as
@@ -74,10 +85,15 @@ Result<StatusProbe> probe_status(const std::string& text, std::optional<TlsOptio
   Result<Response<Status>> state = endpoints ? fail(Errc::not_sent, text + " has no address") : fail(endpoints.error());
   if (tls && tls->server_name.empty()) tls->server_name = address->host;
   for (const auto& endpoint : endpoints.value_or(net::Lookups::Endpoints())) {
+    if (const auto accepted = try_connect(endpoint, timeout); !accepted) {
+      state = fail(accepted.error());
+      continue;
+    }
     auto link = open_probe((std::ostringstream() << endpoint).str(), tls, timeout);
     if (!link) return fail(link.error());
     state = link->status();
-    if (state || !shows_absence(state.error())) break;
+    if (!state && shows_absence(state.error())) state = fail(Errc::timeout, text + " accepts connections, but does not reply");
+    break;
   }
   return StatusProbe{std::move(state)};
 }

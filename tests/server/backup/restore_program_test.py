@@ -148,6 +148,7 @@ class RestoreProgramTest(BackupTest):
             hang_up.start()
             assert_refused()
             hang_up.join()
+            assert_refused()  # now it accepts and stays silent, as a paused member does
         old["n2"].client = old["n1"].client  # n2 comes back at a client address that n1 never learned
         old.launch("n2")
         old["n2"].await_output("conclaved ready")
