@@ -30,7 +30,7 @@ core::Task<Result<std::string>> receive(core::HubPtr hub, std::string key, core:
 
 /// The blocking form, for any thread but the client's own.
 Result<std::string> receive(Client& client, const std::string& key, const recipes::Wait& wait) {
-  const recipes::Base base(client);
+  const recipes::Base base(client.loop()->recipe_loop());
   const auto make = [hub = base.hub, key](core::Call call) { return receive(hub, key, std::move(call)); };
   const auto start = [&](std::function<void(Result<std::string>)> done) { recipes::run<std::string>(base.loop, wait, make, done); };
   return recipes::blocking<std::string>(*base.loop, start);

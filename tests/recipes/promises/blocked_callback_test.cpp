@@ -7,6 +7,8 @@
 #include "conclave/recipes/cached_view.hpp"
 #include "conclave/recipes/election.hpp"
 #include "conclave/recipes/mutex.hpp"
+#include "conclave/recipes/own/run.hpp"
+#include "conclave/recipes_core/waiting.hpp"
 #include "members.hpp"
 
 namespace conclave::test {
@@ -37,6 +39,13 @@ class BlockedCallback {
   std::shared_ptr<Gate> gate_ = std::make_shared<Gate>();
 };
 
+core::Task<Result<bool>> wait_for_key(core::HubPtr hub, core::Call call) {
+  core::Waiting waiting(hub->store(), std::move(call));
+  waiting.on_events({.keys = Keys::one("never")});
+  Result<bool> changed = co_await waiting.wait();
+  co_return changed;
+}
+
 }  // namespace
 
 TEST_CASE("calls, timeouts and renewals go on while a callback is blocked, which is then reported") {
@@ -60,6 +69,15 @@ TEST_CASE("calls, timeouts and renewals go on while a callback is blocked, which
   auto reported = warning.get_future();
   REQUIRE(reported.wait_for(30s) == std::future_status::ready);
   CHECK(reported.get().starts_with("a callback blocked for"));
+}
+
+TEST_CASE("a program's own recipe on the recipe loop times out while a callback is blocked") {
+  Members members;
+  const Base base(members.client.loop()->recipe_loop());
+  const BlockedCallback blocked(members.client);
+  const auto make = [hub = base.hub](core::Call call) { return wait_for_key(hub, std::move(call)); };
+  const auto start = [&](std::function<void(Result<bool>)> done) { recipes::run<bool>(base.loop, {100ms}, make, std::move(done)); };
+  CHECK(code_of(blocking<bool>(*base.loop, start)) == name_of(timed_out));
 }
 
 TEST_CASE("a leader whose mutex blocks a callback and a stop callback still learns of its loss") {
