@@ -54,6 +54,24 @@ class InterruptedStore final : public RowCountingStore {
   int requests_before = -1;
 };
 
+/// Refuses all requests from a chosen one on, as after the loss of a permission.
+class RefusingStore final : public ForwardingStore {
+ public:
+  RefusingStore(Store& store, int requests_before) : ForwardingStore(store), requests_before_(requests_before) {}
+
+  client::OperationId submit(Request request, Instant deadline, Callback done) override {
+    if (requests_before_-- > 0) return ForwardingStore::submit(std::move(request), deadline, std::move(done));
+    return ForwardingStore::submit(Ask{Ask::Status{}}, deadline,
+                                   [done = std::move(done)](const Result<Reply>&) { done(fail(Errc::permission_denied)); });
+  }
+  void warn(const std::string&) override { has_warned = true; }
+
+  bool has_warned = false;
+
+ private:
+  int requests_before_;
+};
+
 template <class T>
 Task<Result<bool>> without_value(Task<Result<T>> task) {
   const Result<T> result = co_await std::move(task);
@@ -332,6 +350,31 @@ TEST_CASE("a request without a place is not reported as ended while there is no 
   bench.pass(seconds(1));
   bench.push({PushRequest()});
   CHECK(bench.error_of(bench.begin(bench.request(of_kind, bench.attempt("r")))) == request_ended);
+}
+
+TEST_CASE("a served call that fails midway does not deny a reboot slot, or a part of a batch", "[served]") {
+  const bool is_batch = GENERATE(false, true);
+  int partly_done = 0;
+  for (int requests = 0; requests < 16; ++requests) {
+    INFO(is_batch << " " << requests);
+    std::optional<RefusingStore> store;
+    ServedBench bench;
+    bench.push({PushRequest(), PushRequest()});
+    std::vector<Guard> claims;
+    for (const served::Item& item : bench.run(served::take(bench.attempt("take"), bench.queue, 2, {})))
+      claims.push_back(item.guard);
+    served::Attempt by = bench.attempt("r", seconds(1));
+    by.store = &store.emplace(bench.one->store, requests);
+    const auto outcome = bench.begin(is_batch ? served::settle(by, bench.queue, claims, {}) : bench.request(kind::reboot, by));
+    bench.pass(seconds(10));
+    REQUIRE(outcome->has_value());
+    const std::string slots = RebootSlots(nullptr, {}, key_of(kind::reboot, "a")).slots_directory();
+    const bool has_effect = is_batch ? bench.count(bench.queue.claims()) < 2 : bench.count(slots) > 0;
+    if (**outcome || !has_effect) continue;
+    ++partly_done;
+    CHECK((store->has_warned || (*outcome)->error().certainty() == Certainty::unknown));
+  }
+  CHECK(partly_done > 0);
 }
 
 TEST_CASE("a withdrawal frees a place or a hold even on a full disk", "[served]") {

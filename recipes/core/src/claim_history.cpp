@@ -1,19 +1,19 @@
-// Finds out from the history what became of an acknowledgement whose response was lost.
+// Finds out from the history what became of an acknowledgement or a rejection whose response was lost.
 #include "conclave/recipes_core/waiting.hpp"
 #include "conclave/recipes_core/work_queue.hpp"
 
 namespace conclave::recipes::core {
 namespace {
 
-/// Zero if the key does not exist at `at`, which is now if it is zero.
-Task<Result<Revision>> creation_of(Store& store, std::string key, Revision at, Call call) {
+/// The key without its value at `at`, which is now if it is zero. Its revisions are zero if it does not exist then.
+Task<Result<KeyValue>> key_at(Store& store, std::string key, Revision at, Call call) {
   RangeOp row = row_of(std::move(key));
   row.keys_only = true;
   row.at = at;
   auto reading = execute<RangeResult>(store, newest(std::move(row)), std::move(call));
   const auto found = co_await std::move(reading);
   if (!found) co_return fail(found.error());
-  co_return found->kvs.empty() ? Revision() : found->kvs.front().create_revision;
+  co_return found->kvs.empty() ? KeyValue() : found->kvs.front();
 }
 
 /// The key must have been deleted after `after`.
@@ -37,36 +37,58 @@ Task<Result<Revision>> deletion_of(Store& store, std::string key, Revision after
   co_return *revision;
 }
 
-/// Only an acknowledgement deletes an item that has a claim, and an item has one claim at a time.
-Task<Result<bool>> was_acknowledged(Store& store, std::string item_key, Guard claim, Call call) {
-  auto reading_item = creation_of(store, item_key, Revision(), call);
-  const Result<Revision> item = co_await std::move(reading_item);
-  if (!item) co_return fail(item.error());
-  if (!item->is_zero() && *item < claim.create_revision) co_return false;
+enum class ClaimEnd { none, acknowledged, rejected };
+
+/// What the write that deleted the claim did. Only an acknowledgement deletes the item with it, and only a rejection changes the
+/// item's record with it. A claim whose lease ends is deleted alone.
+Task<Result<ClaimEnd>> end_of(Store& store, QueueKeys keys, Guard claim, Call call) {
+  auto reading_now = key_at(store, claim.key, Revision(), call);
+  const Result<KeyValue> now = co_await std::move(reading_now);
+  if (!now) co_return fail(now.error());
+  if (now->create_revision == claim.create_revision) co_return ClaimEnd::none;
   // A guard that never was a claim has no deletion to wait for.
-  auto reading_start = creation_of(store, claim.key, claim.create_revision, call);
-  const Result<Revision> start = co_await std::move(reading_start);
+  auto reading_start = key_at(store, claim.key, claim.create_revision, call);
+  const Result<KeyValue> start = co_await std::move(reading_start);
   if (!start && start.error().code != Errc::future_revision) co_return fail(start.error());
-  if (!start || start->is_zero() || *start != claim.create_revision) co_return false;
-  auto searching = deletion_of(store, item_key, claim.create_revision, call);
+  if (!start || start->create_revision.is_zero() || start->create_revision != claim.create_revision) co_return ClaimEnd::none;
+  auto searching = deletion_of(store, claim.key, claim.create_revision, call);
   const Result<Revision> deleted = co_await std::move(searching);
   if (!deleted) co_return fail(deleted.error());
-  auto reading_claim = creation_of(store, claim.key, deleted->prev(), call);
-  const Result<Revision> claimed = co_await std::move(reading_claim);
-  if (!claimed) co_return fail(claimed.error());
-  co_return *claimed == claim.create_revision;
+  const std::string id = item_of_claim(keys, claim.key);
+  auto reading_item = key_at(store, keys.item(id), *deleted, call);
+  const Result<KeyValue> item = co_await std::move(reading_item);
+  if (!item) co_return fail(item.error());
+  if (item->create_revision.is_zero()) co_return ClaimEnd::acknowledged;
+  auto reading_record = key_at(store, keys.held_item(id), *deleted, call);
+  const Result<KeyValue> record = co_await std::move(reading_record);
+  if (!record) co_return fail(record.error());
+  co_return record->create_revision.is_zero() || record->mod_revision == *deleted ? ClaimEnd::rejected : ClaimEnd::none;
+}
+
+Result<bool> result_of_repeat(const Result<ClaimEnd>& found, ClaimEnd wanted, Error fenced) {
+  if (!found)
+    return fail(Errc::unknown_outcome,
+                "the item is no longer held, and an earlier call may have taken effect: " + found.error().message());
+  if (*found != wanted) return fail(std::move(fenced));
+  return true;
 }
 
 }  // namespace
 
 Task<Result<bool>> find_acknowledgement(Store& store, QueueKeys keys, Guard claim, Error fenced, Call call) {
-  auto searching = was_acknowledged(store, keys.item(item_of_claim(keys, claim.key)), claim, std::move(call));
-  const Result<bool> found = co_await std::move(searching);
-  if (!found)
-    co_return fail(Errc::unknown_outcome,
-                   "the item is no longer held, and an earlier acknowledgement may have taken effect: " + found.error().message());
-  if (!*found) co_return fail(std::move(fenced));
-  co_return true;
+  // An item that still exists was not acknowledged, whatever is left of the history.
+  auto reading = key_at(store, keys.item(item_of_claim(keys, claim.key)), Revision(), call);
+  const Result<KeyValue> item = co_await std::move(reading);
+  if (item && !item->create_revision.is_zero() && item->create_revision < claim.create_revision) co_return fail(std::move(fenced));
+  auto searching = end_of(store, std::move(keys), std::move(claim), std::move(call));
+  const Result<ClaimEnd> found = co_await std::move(searching);
+  co_return result_of_repeat(found, ClaimEnd::acknowledged, std::move(fenced));
+}
+
+Task<Result<bool>> find_rejection(Store& store, QueueKeys keys, Guard claim, Error fenced, Call call) {
+  auto searching = end_of(store, std::move(keys), std::move(claim), std::move(call));
+  const Result<ClaimEnd> found = co_await std::move(searching);
+  co_return result_of_repeat(found, ClaimEnd::rejected, std::move(fenced));
 }
 
 }  // namespace conclave::recipes::core

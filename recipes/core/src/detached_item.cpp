@@ -93,12 +93,17 @@ Task<Result<Txn>> rejection_of_claim(Store& store, QueueKeys keys, Guard claim, 
 
 Task<Result<bool>> reject_claim(HubPtr hub, QueueKeys keys, Guard claim, milliseconds delay, std::optional<std::string> why,
                                 Call call) {
-  auto planning = rejection_of_claim(hub->store(), std::move(keys), claim, delay, std::move(why), call);
+  auto planning = rejection_of_claim(hub->store(), keys, claim, delay, std::move(why), call);
   Result<Txn> txn = co_await std::move(planning);
-  if (!txn) co_return fail(std::move(txn.error()));
-  auto settling = settle_claim(hub->store(), std::move(*txn), std::move(claim), std::move(call));
-  Result<bool> settled = co_await std::move(settling);
-  co_return settled;
+  Result<bool> settled = txn ? Result<bool>(true) : Result<bool>(fail(txn.error()));
+  if (txn) {
+    auto settling = settle_claim(hub->store(), std::move(*txn), claim, call);
+    settled = co_await std::move(settling);
+  }
+  if (settled || settled.error().code != Errc::fenced) co_return settled;
+  auto finding = find_rejection(hub->store(), std::move(keys), std::move(claim), settled.error(), std::move(call));
+  Result<bool> found = co_await std::move(finding);
+  co_return found;
 }
 
 Task<Result<Txn>> rejection_of(Store& store, QueueKeys keys, ItemRecord record, std::string claim_key, milliseconds delay,

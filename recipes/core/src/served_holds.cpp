@@ -116,11 +116,14 @@ Task<Result<RebootHolding>> take_reboot_slot(Attempt attempt, RebootLock lock, s
   if (!held && !ends_wait(held.error().code)) co_return held;
   auto removing = end_request(attempt, Txn(), place);
   const Result<Reply> removed = co_await std::move(removing);
-  if (!removed && removed.error().code != Errc::no_space) co_return fail(removed.error());
+  const auto in_doubt = [](const Error& why) {
+    return fail(Errc::unknown_outcome, "the machine may have its slot: " + why.message());
+  };
+  if (!removed && removed.error().code != Errc::no_space) co_return held ? in_doubt(removed.error()) : fail(removed.error());
   if (held) co_return held;
   auto asking = lock.mine(attempt.without_deadline());
   const Result<std::optional<RebootHolding>> mine = co_await std::move(asking);
-  if (!mine) co_return fail(mine.error());
+  if (!mine) co_return in_doubt(mine.error());
   if (!*mine && !removed) co_return fail(removed.error());
   if (!*mine) co_return not_acquired(held.error().code);
   co_return **mine;

@@ -216,11 +216,14 @@ Task<Result<bool>> settle(Attempt attempt, QueueKeys keys, std::vector<Guard> cl
           [&outcome = outcomes.emplace_back()](Result<bool> done) { outcome.set(std::move(done)); });
   Result<bool> all = true;
   std::string lost;
+  bool is_any_done = false;
   for (std::size_t index = 0; index < claims.size(); ++index) {
     const Result<bool> one = co_await outcomes[index].wait();
     if (!one && one.error().code == Errc::fenced) lost += " " + item_of_claim(keys, claims[index].key);
     if (!one && one.error().code != Errc::fenced) all = one;
+    is_any_done = is_any_done || one.has_value();
   }
+  if (!all && is_any_done) attempt.store->warn("some of the items are done, and an unchanged repeat does the rest");
   std::vector<Task<bool>> revocations;
   for (const LeaseId lease : own_leases) revocations.push_back(revoke_if_empty(attempt, lease));
   auto revoking = run_together(std::move(revocations));

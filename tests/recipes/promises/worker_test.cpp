@@ -172,6 +172,30 @@ TEST_CASE_METHOD(Worker, "no repeat of a batch, of a detached acknowledgement or
     must(queue.release(released));
     CHECK(code_of(queue.acknowledge(released)) == name_of(Errc::fenced));
   }
+  SECTION("a detached item that is given back") {
+    const std::chrono::milliseconds delay = GENERATE(0ms, 3'600'000ms);
+    const Guard guard = must(items[0].detach(1h));
+    must(queue.reject(guard, "no", delay));
+    CHECK(code_of(queue.reject(guard, "no", delay)) == "ok");
+    const Guard released = must(items[1].detach(1h));
+    must(queue.release(released));
+    WorkItem again = must(queue.take());
+    CHECK(code_of(queue.release(released)) == "ok");
+    CHECK(code_of(again.acknowledge()) == "ok");  // the repeat has left the next consumer's claim alone
+    must(members.client.compact(must(members.client.put("later", "")).header.revision));
+    CHECK(code_of(queue.release(released)) == name_of(Errc::unknown_outcome));
+  }
+  SECTION("a detached item that was not given back") {
+    const Guard acknowledged = must(items[0].detach(1h));
+    must(queue.acknowledge(acknowledged));
+    CHECK(code_of(queue.reject(acknowledged)) == name_of(Errc::fenced));
+    const Guard expired = must(items[1].detach(1h));
+    must(members.cluster.expire_lease(expired.lease));
+    CHECK(code_of(queue.reject(expired)) == name_of(Errc::fenced));
+    must(must(queue.take({}, {30s})).acknowledge());
+    CHECK(code_of(queue.release(expired)) == name_of(Errc::fenced));
+    CHECK(code_of(queue.acknowledge(expired)) == name_of(Errc::fenced));
+  }
   SECTION("a rejection") {
     with_late_response(members, [&] { return items[0].reject("no", {}, {200ms}); });
     CHECK(code_of(items[0].reject("no")) == name_of(Errc::unknown_outcome));

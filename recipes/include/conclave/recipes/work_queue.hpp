@@ -258,8 +258,8 @@ class WorkQueue {
   /// before. invalid_argument: the guard is of no item of this queue.
   Result<void> acknowledge(Guard detached, Wait wait = {std::chrono::seconds(5), {}});
   void acknowledge(std::function<void(Result<void>)> done, Guard detached, Wait wait = {std::chrono::seconds(5), {}});
-  /// Of a detached item, by its guard: it comes back, as with WorkItem::reject. A repeat of a rejection or a release that took effect
-  /// is fenced, because the item has come back.
+  /// Of a detached item, by its guard: it comes back, as with WorkItem::reject. It also succeeds, and changes nothing, if the
+  /// item was rejected or released with this guard before.
   Result<void> reject(Guard detached, std::string why = {}, std::chrono::milliseconds delay = {},
                       Wait wait = {std::chrono::seconds(5), {}});
   void reject(std::function<void(Result<void>)> done, Guard detached, std::string why = {}, std::chrono::milliseconds delay = {},

@@ -22,6 +22,7 @@ Served<api::Empty> settle(RecipeCall& call, const std::string& name, const googl
   if (!how.with.empty() && guards->size() > 1) co_return fail(Errc::invalid_argument, "puts go with exactly one guard");
   auto settling = core::served::settle(call.attempt, queue_keys(name), *guards, std::move(how));
   const Result<bool> done = co_await std::move(settling);
+  call.may_be_partly_applied = !call.store->warning().empty();  // the only warning of these calls
   co_return emptied(done);
 }
 

@@ -47,11 +47,11 @@ ApiError RecipeCall::to_api_error(const Error& error) const {
   Error why = store->why_closed().value_or(error);
   if (!store->warning().empty() && why.code != Errc::unauthenticated) why.context += "; " + store->warning();
   // Clients take the texts of these two to mean that the call has had no effect.
-  if (store->had_unknown_outcome() && (why.code == Errc::no_leader || why.code == Errc::shutting_down))
-    why.code = Errc::unknown_outcome;
+  const bool is_unknown = store->had_unknown_outcome() || error.code == Errc::unknown_outcome;
+  if (is_unknown && (why.code == Errc::no_leader || why.code == Errc::shutting_down)) why.code = Errc::unknown_outcome;
   ApiError result = recipe_error(why, store->last_header());
   result.cause = why.code;
-  if (may_be_partly_applied) result.uncertain = true;
+  if (may_be_partly_applied || error.code == Errc::unknown_outcome) result.uncertain = true;
   return result;
 }
 

@@ -187,7 +187,8 @@ Task<Result<bool>> discard_item(HubPtr hub, QueueKeys keys, std::string id, Call
 /// Deletes the items that are dead, or else those that no consumer holds and that are not dead. Returns how many.
 Task<Result<std::uint64_t>> purge_items(HubPtr hub, QueueKeys keys, bool dead, Call call);
 
-/// Dispose of a detached item. Errors: fenced if it is not held any more; invalid_argument if `claim` is on no item of this queue.
+/// Dispose of a detached item. A repeat succeeds. Errors: fenced if it is not held any more; invalid_argument if `claim` is on no
+/// item of this queue.
 Task<Result<bool>> acknowledge_claim(HubPtr hub, QueueKeys keys, Guard claim, Call call);
 /// `why` nothing: the item is released, and the attempt does not count.
 Task<Result<bool>> reject_claim(HubPtr hub, QueueKeys keys, Guard claim, milliseconds delay, std::optional<std::string> why,
@@ -195,6 +196,8 @@ Task<Result<bool>> reject_claim(HubPtr hub, QueueKeys keys, Guard claim, millise
 /// For a claim whose guard fails: succeeds if the item was acknowledged with that guard, and fails with `fenced` if it was not.
 /// If the history cannot tell, the outcome is unknown.
 Task<Result<bool>> find_acknowledgement(Store& store, QueueKeys keys, Guard claim, Error fenced, Call call);
+/// The same for a rejection or a release.
+Task<Result<bool>> find_rejection(Store& store, QueueKeys keys, Guard claim, Error fenced, Call call);
 /// Empty if the key is no claim of this queue.
 [[nodiscard]] std::string item_of_claim(const QueueKeys& keys, const std::string& key);
 /// The writes of the two above, without the guard.
