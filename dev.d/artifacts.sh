@@ -62,7 +62,7 @@ package_thin_clients() {
   /usr/bin/python3 clients/go/tools/make_proxy.py "$version" "$1/go" || die "the Go module could not be packed"
   # This is the archive that `npm pack` makes. Debian's npm would add hundreds of packages to every machine that builds the server's.
   tar -czf "$1/conclave-client-$version.tgz" -C clients --transform 's,^js,package,' --sort=name --owner=0 --group=0 \
-    js/{package.json,README.md,index.d.ts,index.d.cts,src} || die "the npm package could not be made"
+    js/{package.json,README.md,index.d.ts,src} || die "the npm package could not be made"
 }
 
 verb_image() {

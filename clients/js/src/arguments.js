@@ -1,9 +1,11 @@
+"use strict";
 /** @import { Bytes } from "../index.js" */
-import { unescape } from "node:querystring";
-import { ConclaveError } from "./errors.js";
+const { unescape } = require("./node.js").querystring;
+const { types } = require("./node.js").util;
+const { ConclaveError } = require("./errors.js");
 
 /** @param {unknown} condition @param {string} message @returns {asserts condition} */
-export function check(condition, message) {
+function check(condition, message) {
   if (!condition) throw new ConclaveError("invalid", message);
 }
 
@@ -12,7 +14,7 @@ export function check(condition, message) {
  * @template {object} T
  * @param {T} object @param {...(keyof T & string)} names
  */
-export function fields(object, ...names) {
+function fields(object, ...names) {
   const expected = `expected { ${names.join(", ")} }`;
   check(Object.prototype.toString.call(object) === "[object Object]" && !("aborted" in object), expected);
   check(!("guard" in object), "a guard is not an option: call the method on the hold itself");
@@ -23,8 +25,8 @@ export function fields(object, ...names) {
 }
 
 /** @param {Bytes} bytes @param {string} what */
-export function encode(bytes, what) {
-  check(typeof bytes === "string" || bytes instanceof Uint8Array, `${what} must be a string or a Uint8Array`);
+function encode(bytes, what) {
+  check(typeof bytes === "string" || types.isUint8Array(bytes), `${what} must be a string or a Uint8Array`);
   return Buffer.from(bytes).toString("base64");
 }
 
@@ -32,25 +34,27 @@ export function encode(bytes, what) {
  * Rounds up, because a delay is a minimum.
  * @param {unknown} ms
  */
-export function wholeDelay(ms, name = "delayMs") {
+function wholeDelay(ms, name = "delayMs") {
   check(typeof ms === "number" && ms >= 0 && ms <= 86_400_000, `${name} must be a number of milliseconds, from 0 to 24 hours`);
   return Math.ceil(ms);
 }
 
 /** Responses leave out empty fields. */
-export const decode = (base64 = "") => Buffer.from(base64, "base64");
+const decode = (base64 = "") => Buffer.from(base64, "base64");
 
 /**
  * Members of 0.3.0 refuse a percent-encoded guard, and all members accept the decoded one.
  * @param {string} guard
  */
-export const decodeGuard = (guard) => (guard.startsWith("pct:") ? unescape(guard.slice("pct:".length)) : guard);
+const decodeGuard = (guard) => (guard.startsWith("pct:") ? unescape(guard.slice("pct:".length)) : guard);
 
 /** @param {object} body */
-export function toJson(body) {
+function toJson(body) {
   return JSON.stringify(body, (name, value) => {
     // NaN would become null, which a member takes for the default.
     check(typeof value !== "number" || Number.isSafeInteger(value), `${name} must be a whole number`);
     return typeof value === "bigint" ? String(value) : value;
   });
 }
+
+module.exports = { check, fields, encode, wholeDelay, decode, decodeGuard, toJson };

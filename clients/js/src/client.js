@@ -1,22 +1,23 @@
+"use strict";
 /** @import * as api from "../index.js" */
 /** @import { Message } from "./member.js" */
 /** @import { Request, Wanted } from "./request.js" */
-import { check, decode, encode, fields } from "./arguments.js";
-import { Cluster } from "./cluster.js";
-import { Hold, Item, Leadership } from "./holds.js";
-import { lead, work } from "./loops.js";
-import { Registration } from "./registration.js";
-import { acquire } from "./request.js";
-import { Session } from "./session.js";
-import { readSettings } from "./settings.js";
-import { Store } from "./store.js";
-import { states } from "./stream.js";
+const { check, decode, encode, fields } = require("./arguments.js");
+const { Cluster } = require("./cluster.js");
+const { Hold, Item, Leadership } = require("./holds.js");
+const { lead, work } = require("./loops.js");
+const { Registration } = require("./registration.js");
+const { acquire } = require("./request.js");
+const { Session } = require("./session.js");
+const { readSettings } = require("./settings.js");
+const { Store } = require("./store.js");
+const { states } = require("./stream.js");
 
 /**
  * @param {string | readonly string[] | api.ConnectOptions} [first] @param {api.ConnectOptions} [second]
  * @returns {Promise<api.Client>}
  */
-export async function connect(first, second) {
+async function connect(first, second) {
   const hasOnlyOptions = second === undefined && typeof first === "object" && !Array.isArray(first);
   const [endpoints, options = {}] = hasOnlyOptions ? [undefined, /** @type {api.ConnectOptions} */ (first)] : [first, second];
   const cluster = new Cluster(readSettings(endpoints, options));
@@ -29,7 +30,7 @@ export async function connect(first, second) {
   return new Client(new Session(cluster));
 }
 
-/** index.d.cts documents the methods. */
+/** index.d.ts documents the methods. */
 class Client extends Store {
   #session;
   /** @type {Promise<void> | undefined} */
@@ -154,3 +155,5 @@ function instancesOf({ instances = [] }) {
   const defaults = () => ({ port: 0, weight: 1, version: "", tags: [], meta: {}, state: "UP" });
   return instances.map((/** @type {Message} */ instance) => ({ ...defaults(), ...instance }));
 }
+
+module.exports = { connect };

@@ -1,13 +1,14 @@
+"use strict";
 /** @import { Message } from "./member.js" */
 /** @import { Settings } from "./settings.js" */
-import { toJson } from "./arguments.js";
-import { AttemptError, ConclaveError, hasCode, hasFault, messageOf } from "./errors.js";
-import { Gate } from "./gate.js";
-import { Member } from "./member.js";
-import { RollbackDetector } from "./rollback.js";
-import { Scope } from "./scope.js";
-import { Timelines } from "./timelines.js";
-import { Writes } from "./writes.js";
+const { toJson } = require("./arguments.js");
+const { AttemptError, ConclaveError, hasCode, hasFault, messageOf } = require("./errors.js");
+const { Gate } = require("./gate.js");
+const { Member } = require("./member.js");
+const { RollbackDetector } = require("./rollback.js");
+const { Scope } = require("./scope.js");
+const { Timelines } = require("./timelines.js");
+const { Writes } = require("./writes.js");
 
 /**
  * @typedef {object} Call
@@ -51,7 +52,7 @@ const newRotation = () => ({ turns: new Gate(() => TURNS_MAX), lasting: new Gate
 const isUrgent = (path) => path === LOGIN || path === "/v3/lease/keepalive";
 
 /** Retries calls across the members, and logs in. */
-export class Cluster {
+class Cluster {
   #members;
   #current = 0;
   #scope = new Scope();
@@ -314,3 +315,5 @@ function throwAsNotSent(error) {
   if (!(error instanceof ConclaveError)) throw error;
   throw new AttemptError(error.code, error.message, false, error instanceof AttemptError ? error.fault : undefined);
 }
+
+module.exports = { Cluster };

@@ -1,8 +1,9 @@
+"use strict";
 /** @import { ConnectOptions } from "../index.js" */
-import { readFileSync, statSync } from "node:fs";
-import { resolve } from "node:path";
-import { check } from "./arguments.js";
-import { ConclaveError, messageOf } from "./errors.js";
+const { readFileSync, statSync } = require("./node.js").fs;
+const { resolve } = require("./node.js").path;
+const { check } = require("./arguments.js");
+const { ConclaveError, messageOf } = require("./errors.js");
 
 const LINE = /^\s*(?:([\w-]+)\s*=\s*(?:"([^"\\]+)"|'([^']+)')\s*)?(?:#.*)?$/;
 const PATHS = ["cacert", "cert", "key", "password-file"];
@@ -12,7 +13,7 @@ const NAMES = [...PATHS, "endpoints", "server-name", "user"];
  * Returns what the options leave open. A login in the options replaces the file's whole login.
  * @param {string} path @param {ConnectOptions} options
  */
-export function readConnectionFile(path, { user, tls }) {
+function readConnectionFile(path, { user, tls }) {
   try {
     const file = parse(resolve(path, statSync(path).isDirectory() ? "connection.toml" : ""));
     const hasOwnLogin = user !== undefined || tls?.cert || tls?.certFile;
@@ -76,3 +77,5 @@ function followPassword(name, path) {
     return { name, password };
   };
 }
+
+module.exports = { readConnectionFile };

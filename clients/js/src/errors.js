@@ -1,13 +1,20 @@
+"use strict";
 /** @import { ErrorCode } from "../index.js" */
-import { format } from "node:util";
-import { ConclaveError } from "./index.cjs";
+const { format } = require("./node.js").util;
 
-export { ConclaveError };
+class ConclaveError extends Error {
+  /** @param {ErrorCode} code @param {string} message @param {{ cause?: unknown }} [options] */
+  constructor(code, message, options) {
+    super(message, options);
+    this.name = "ConclaveError";
+    this.code = code;
+  }
+}
 
 /** @typedef {"login" | "lease" | "session" | "unsupported" | "endpoint" | "connection" | "hangup" | "reopen" | "foreign"} Fault */
 
 /** The failure of one attempt at one member. Those with the code `unavailable` are retried. */
-export class AttemptError extends ConclaveError {
+class AttemptError extends ConclaveError {
   /** The gRPC status, if a member has refused the request. */
   status = 0;
 
@@ -25,16 +32,18 @@ export class AttemptError extends ConclaveError {
 }
 
 /** @param {unknown} error @param {...ErrorCode} codes */
-export const hasCode = (error, ...codes) => error instanceof ConclaveError && codes.includes(error.code);
+const hasCode = (error, ...codes) => error instanceof ConclaveError && codes.includes(error.code);
 
 /** @param {unknown} error @param {...(Fault | undefined)} faults */
-export const hasFault = (error, ...faults) => error instanceof AttemptError && faults.includes(error.fault);
+const hasFault = (error, ...faults) => error instanceof AttemptError && faults.includes(error.fault);
 
 /**
  * The failure behind an `unknown-outcome`, or else the error itself.
  * @param {unknown} error
  */
-export const causeOf = (error) => (error instanceof ConclaveError ? (error.cause ?? error) : error);
+const causeOf = (error) => (error instanceof ConclaveError ? (error.cause ?? error) : error);
 
 /** @param {unknown} error */
-export const messageOf = (error) => (error instanceof Error ? error.message : format("%s", error));
+const messageOf = (error) => (error instanceof Error ? error.message : format("%s", error));
+
+module.exports = { ConclaveError, AttemptError, hasCode, hasFault, causeOf, messageOf };

@@ -1,7 +1,8 @@
-import { Scope } from "./scope.js";
+"use strict";
+const { Scope } = require("./scope.js");
 
 /** Bounds how many attempts are under way at once, and admits the others in order. */
-export class Gate {
+class Gate {
   #limit;
   #inside = 0;
   /** @type {Set<() => void>} */
@@ -43,3 +44,5 @@ export class Gate {
     }
   }
 }
+
+module.exports = { Gate };

@@ -1,16 +1,17 @@
+"use strict";
 /** @import * as api from "../index.js" */
 /** @import { Call } from "./cluster.js" */
 /** @import { Message } from "./member.js" */
 /** @import { Request } from "./request.js" */
-import { check, decode, decodeGuard, encode, fields, wholeDelay } from "./arguments.js";
-import { ConclaveError, causeOf, hasCode, hasFault, messageOf } from "./errors.js";
-import { Scope, waitAtMost } from "./scope.js";
-import { Store, encodePut, once } from "./store.js";
+const { check, decode, decodeGuard, encode, fields, wholeDelay } = require("./arguments.js");
+const { ConclaveError, causeOf, hasCode, hasFault, messageOf } = require("./errors.js");
+const { Scope, waitAtMost } = require("./scope.js");
+const { Store, encodePut, once } = require("./store.js");
 
 const REASON_LENGTH_MAX = 16 << 10;
 
 /** A request that was granted. */
-export class Hold extends Store {
+class Hold extends Store {
   #request;
   #scope;
   #guard;
@@ -172,7 +173,7 @@ export class Hold extends Store {
   }
 }
 
-export class Leadership extends Hold {
+class Leadership extends Hold {
   #name;
 
   /** @param {Request} request @param {Message} granted */
@@ -190,7 +191,7 @@ export class Leadership extends Hold {
   }
 }
 
-export class Item extends Hold {
+class Item extends Hold {
   /** @param {Request} request @param {Message} granted */
   constructor(request, granted) {
     super(request, granted);
@@ -214,3 +215,5 @@ export class Item extends Hold {
     await this.settle("reject", { delay_ms: wholeDelay(delayMs ?? 0), reason: text });
   }
 }
+
+module.exports = { Hold, Leadership, Item };

@@ -1,10 +1,11 @@
+"use strict";
 /** @import { Cluster } from "./cluster.js" */
 /** @import { Message } from "./member.js" */
-import { ConclaveError, hasCode, hasFault, messageOf } from "./errors.js";
-import { Scope } from "./scope.js";
+const { ConclaveError, hasCode, hasFault, messageOf } = require("./errors.js");
+const { Scope } = require("./scope.js");
 
 /** Members remember an ended request for five minutes. This is the part that the client relies on. */
-export const RECEIPT_MS = 240_000;
+const RECEIPT_MS = 240_000;
 const CLOCK_DRIFT = 0.01;
 const MARGIN_MS = 50;
 const CLOCK_CHECK_MS = 500; // Timers stand still while the machine is suspended.
@@ -16,7 +17,7 @@ function startStopwatch() {
 }
 
 /** A lease that renews itself. Its scope ends before the cluster can expire it, and nothing revives it then. */
-export class Lease {
+class Lease {
   #cluster;
   #ttlMs;
   #sinceRenewal;
@@ -113,3 +114,5 @@ export class Lease {
     await this.#cluster.call("/v3/lease/revoke", { ID: this.id }, call).catch(() => {}); // It expires anyway.
   }
 }
+
+module.exports = { RECEIPT_MS, Lease };

@@ -1,11 +1,11 @@
+"use strict";
+/** @import { IncomingHttpHeaders } from "node:http" */
+/** @import { ClientHttp2Session } from "node:http2" */
 /** @import { Readable } from "node:stream" */
+/** @import { TLSSocket } from "node:tls" */
 /** @import { Settings } from "./settings.js" */
-import http from "node:http";
-import http2 from "node:http2";
-import https from "node:https";
-import { isIP } from "node:net";
-import tls from "node:tls";
-import { Scope } from "./scope.js";
+const { http, http2, https, net, tls } = require("./node.js");
+const { Scope } = require("./scope.js");
 
 /**
  * @typedef {object} Exchange
@@ -15,7 +15,7 @@ import { Scope } from "./scope.js";
  * @property {Scope} scope Its end cancels the request.
  * @property {(sent: boolean) => void} [onSent] Learns whether the member may have got the request.
  */
-/** @typedef {{ status: number, headers: http.IncomingHttpHeaders, body: Readable }} Response */
+/** @typedef {{ status: number, headers: IncomingHttpHeaders, body: Readable }} Response */
 
 const IDLE_MS = 30_000; // Less than members and common proxies allow.
 const WINDOW_BYTES = 4 << 20;
@@ -23,13 +23,13 @@ const WINDOW_BYTES = 4 << 20;
 const LARGE_BODY_BYTES = 1 << 20;
 
 /** One HTTP/2 connection to a member, or else a pool of HTTP/1.1 connections. fetch has neither HTTP/2 nor certificates. */
-export class Link {
+class Link {
   #url;
   #tls;
   #agent;
-  /** @type {Map<http2.ClientHttp2Session, { streams: number }>} There are more only if the first has no stream left. */
+  /** @type {Map<ClientHttp2Session, { streams: number }>} There are more only if the first has no stream left. */
   #sessions = new Map();
-  /** @type {Set<tls.TLSSocket>} */
+  /** @type {Set<TLSSocket>} */
   #sockets = new Set();
   /** @type {Promise<void> | undefined} */
   #dialing;
@@ -76,7 +76,7 @@ export class Link {
   /** @param {string[]} ALPNProtocols */
   #connect(ALPNProtocols) {
     const host = this.#url.hostname.replace(/^\[|\]$/g, "");
-    const server = { host, port: Number(this.#url.port || 443), servername: isIP(host) ? undefined : host };
+    const server = { host, port: Number(this.#url.port || 443), servername: net.isIP(host) ? undefined : host };
     const socket = tls.connect({ ...server, ALPNProtocols, ...this.#tls?.() });
     this.#sockets.add(socket.on("close", () => this.#sockets.delete(socket)));
     return socket.setNoDelay().unref();
@@ -99,7 +99,7 @@ export class Link {
     this.#sessions.set(session, load);
   }
 
-  /** @param {http2.ClientHttp2Session} session @param {Exchange} exchange */
+  /** @param {ClientHttp2Session} session @param {Exchange} exchange */
   async #sendHttp2(session, { path, json, headers, scope, onSent }) {
     const stream = session.request({ ":method": json ? "POST" : "GET", ":path": path, ...headers });
     onSent?.(true);
@@ -140,7 +140,7 @@ export class Link {
  * The listener for errors stays, so that a later one does not end the process.
  * @param {NodeJS.EventEmitter} source @param {string} event @returns {Promise<any>}
  */
-export function eventOf(source, event) {
+function eventOf(source, event) {
   return new Promise((resolve, reject) => {
     const onClose = () => reject(Object.assign(new Error("socket hang up"), { code: "ECONNRESET" }));
     source.on("error", reject).on("close", onClose);
@@ -150,3 +150,5 @@ export function eventOf(source, event) {
     });
   });
 }
+
+module.exports = { Link, eventOf };

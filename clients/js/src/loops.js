@@ -1,12 +1,13 @@
+"use strict";
 /** @import * as api from "../index.js" */
 /** @import { Message } from "./member.js" */
 /** @import { Request, Wanted } from "./request.js" */
 /** @import { Session } from "./session.js" */
-import { check, fields, wholeDelay } from "./arguments.js";
-import { hasCode, messageOf } from "./errors.js";
-import { Hold, Item, Leadership } from "./holds.js";
-import { acquire } from "./request.js";
-import { Scope } from "./scope.js";
+const { check, fields, wholeDelay } = require("./arguments.js");
+const { hasCode, messageOf } = require("./errors.js");
+const { Hold, Item, Leadership } = require("./holds.js");
+const { acquire } = require("./request.js");
+const { Scope } = require("./scope.js");
 
 const STOPPED = new Error("the worker has stopped before the item was done");
 
@@ -30,7 +31,7 @@ async function* holds(session, wanted, Kind, stop) {
 }
 
 /** @param {Session} session @param {Wanted} wanted @param {Parameters<api.Client["lead"]>[2]} work @param {AbortSignal} [signal] */
-export async function lead(session, wanted, work, signal) {
+async function lead(session, wanted, work, signal) {
   check(typeof work === "function", "the third argument of lead must be a function");
   const stop = new Scope(signal).keepProcessRunning();
   try {
@@ -55,7 +56,7 @@ export async function lead(session, wanted, work, signal) {
 }
 
 /** @param {Session} session @param {string} name @param {(item: Item) => unknown} handle @param {api.WorkOptions} options */
-export async function work(session, name, handle, options) {
+async function work(session, name, handle, options) {
   fields(options, "signal", "concurrency", "itemTimeoutMs", "stopTimeoutMs", "retryDelayMs");
   const { concurrency = 1, itemTimeoutMs = Infinity, stopTimeoutMs = 20_000, retryDelayMs = 10_000 } = options;
   check(typeof handle === "function", "the second argument of work must be a function");
@@ -89,3 +90,5 @@ export async function work(session, name, handle, options) {
   await Promise.allSettled(workers);
   await Promise.all(workers);
 }
+
+module.exports = { lead, work };

@@ -1,10 +1,11 @@
+"use strict";
 /** @import { ErrorCode } from "../index.js" */
 /** @import { Settings } from "./settings.js" */
 /** @import { Timelines } from "./timelines.js" */
 /** @import { Response } from "./link.js" */
-import { AttemptError, hasFault, messageOf } from "./errors.js";
-import { Link, eventOf } from "./link.js";
-import { Scope } from "./scope.js";
+const { AttemptError, hasFault, messageOf } = require("./errors.js");
+const { Link, eventOf } = require("./link.js");
+const { Scope } = require("./scope.js");
 
 /** @typedef {Record<string, any>} Message A response, as recipes.proto or etcd's API defines it. */
 
@@ -41,7 +42,7 @@ const OLD_TEXTS = Object.entries({
 });
 
 /** Sends single attempts to one member. It has two links, so that no renewal queues behind calls. */
-export class Member {
+class Member {
   #tls;
   #timelines;
   /** @type {boolean | undefined} Unknown until the first response. */
@@ -211,3 +212,5 @@ export class Member {
     return new AttemptError("unavailable", `${this.url.origin}: ${problem}${hint}`, connected, fault);
   }
 }
+
+module.exports = { Member };

@@ -1,16 +1,17 @@
+"use strict";
 /** @import * as api from "../index.js" */
 /** @import { Session } from "./session.js" */
-import { isDeepStrictEqual } from "node:util";
-import { encode, fields } from "./arguments.js";
-import { ConclaveError, causeOf, hasCode, hasFault, messageOf } from "./errors.js";
-import { Lease } from "./lease.js";
-import { Scope, waitAtMost } from "./scope.js";
+const { isDeepStrictEqual } = require("./node.js").util;
+const { encode, fields } = require("./arguments.js");
+const { ConclaveError, causeOf, hasCode, hasFault, messageOf } = require("./errors.js");
+const { Lease } = require("./lease.js");
+const { Scope, waitAtMost } = require("./scope.js");
 
 const REGISTER = "/recipes/v1/service/register";
 const CHANGEABLE = /** @type {const} */ (["address", "port", "weight", "version", "tags", "meta", "state"]);
 
 /** An instance has a lease of its own, because it leaves by revoking that lease. */
-export class Registration {
+class Registration {
   #cluster;
   #name;
   #instance;
@@ -146,3 +147,5 @@ export class Registration {
     }
   }
 }
+
+module.exports = { Registration };

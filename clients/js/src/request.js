@@ -1,12 +1,13 @@
+"use strict";
 /** @import { Call } from "./cluster.js" */
 /** @import { Lease } from "./lease.js" */
 /** @import { Message } from "./member.js" */
 /** @import { Session } from "./session.js" */
-import { randomUUID } from "node:crypto";
-import { check, decodeGuard } from "./arguments.js";
-import { ConclaveError, hasCode, hasFault, messageOf } from "./errors.js";
-import { RECEIPT_MS } from "./lease.js";
-import { Scope } from "./scope.js";
+const { randomUUID } = require("./node.js").crypto;
+const { check, decodeGuard } = require("./arguments.js");
+const { ConclaveError, hasCode, hasFault, messageOf } = require("./errors.js");
+const { RECEIPT_MS } = require("./lease.js");
+const { Scope } = require("./scope.js");
 
 /** @typedef {{ kind: "lock" | "semaphore" | "election" | "queue", name: string, tries?: boolean, extra?: object }} Wanted */
 
@@ -22,7 +23,7 @@ const LATE_WITHDRAWALS = 15;
  * @param {new (request: Request, granted: Message) => T} Hold
  * @param {import("./scope.js").Parent} [signal]
  */
-export async function acquire(session, wanted, Hold, signal) {
+async function acquire(session, wanted, Hold, signal) {
   check(typeof wanted.name === "string", "the name must be a string");
   const scope = new Scope(signal, session.scope).keepProcessRunning();
   const { timeoutMs, backoffMsMax } = session.cluster.settings;
@@ -53,7 +54,7 @@ export async function acquire(session, wanted, Hold, signal) {
 }
 
 /** One request id on one lease, from its first attempt until the cluster has confirmed its end. */
-export class Request {
+class Request {
   #wanted;
   #identity;
   #silencesBefore;
@@ -166,3 +167,5 @@ export class Request {
     return this.call("reject", { guards: [decodeGuard(items[0].guard)], untouched: true }, call);
   }
 }
+
+module.exports = { acquire, Request };

@@ -1,3 +1,4 @@
+"use strict";
 /** @import { Cluster } from "./cluster.js" */
 /** @import { Message } from "./member.js" */
 
@@ -18,7 +19,7 @@ function revisionOf(response) {
  * Finds a rollback of the members' disks, which keeps the timeline. A lagging member or a repeated write may rightly name an old
  * revision, so that only starts a check. The check is a linearizable read, which may not.
  */
-export class RollbackDetector {
+class RollbackDetector {
   #cluster;
   #isChecking = false;
 
@@ -50,3 +51,5 @@ export class RollbackDetector {
     this.#isChecking = false;
   }
 }
+
+module.exports = { RollbackDetector };

@@ -1,6 +1,7 @@
-import { setMaxListeners } from "node:events";
-import { check } from "./arguments.js";
-import { ConclaveError } from "./errors.js";
+"use strict";
+const { setMaxListeners } = require("./node.js").events;
+const { check } = require("./arguments.js");
+const { ConclaveError } = require("./errors.js");
 
 const TIMER_MS_MAX = 2 ** 31 - 1;
 const FINISHED = new Error("the operation has finished");
@@ -16,7 +17,7 @@ const running = { scopes: 0 };
  * A lifetime that ends with any of its parents. Its end removes all listeners and timers that it added.
  * It is not built on AbortSignal, where adding a listener takes longer with each one that is there.
  */
-export class Scope {
+class Scope {
   ended = false;
   /** @type {any} */
   reason;
@@ -149,7 +150,9 @@ export class Scope {
  * @template T
  * @param {Promise<T>} promise @param {number} ms
  */
-export function waitAtMost(promise, ms) {
+function waitAtMost(promise, ms) {
   const scope = new Scope().keepProcessRunning();
   return Promise.race([promise, scope.sleep(ms)]).finally(() => scope.end());
 }
+
+module.exports = { Scope, waitAtMost };

@@ -1,14 +1,15 @@
+"use strict";
 /** @import { Cluster } from "./cluster.js" */
-import { ConclaveError } from "./errors.js";
-import { Gate } from "./gate.js";
-import { Lease } from "./lease.js";
-import { Scope, waitAtMost } from "./scope.js";
+const { ConclaveError } = require("./errors.js");
+const { Gate } = require("./gate.js");
+const { Lease } = require("./lease.js");
+const { Scope, waitAtMost } = require("./scope.js");
 
 // Each waiter costs the members work, and without HTTP/2 a connection. A few for one name keep its handovers just as fast.
 const WAITERS_PER_NAME = 16;
 
 /** What the calls of one client share: its lease, and the work that must finish before it closes. */
-export class Session {
+class Session {
   /** @type {Lease | undefined} */
   #lease;
   /** @type {Promise<Lease> | undefined} */
@@ -68,3 +69,5 @@ export class Session {
     while (this.#pending.size > 0) await Promise.allSettled(this.#pending);
   }
 }
+
+module.exports = { Session };

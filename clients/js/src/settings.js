@@ -1,16 +1,17 @@
+"use strict";
 /** @import { ConnectOptions } from "../index.js" */
-import { readFileSync } from "node:fs";
-import { hostname } from "node:os";
-import { createSecureContext } from "node:tls";
-import { check, fields } from "./arguments.js";
-import { readConnectionFile } from "./connection_file.js";
-import { ConclaveError, messageOf } from "./errors.js";
-import { RECEIPT_MS } from "./lease.js";
+const { readFileSync } = require("./node.js").fs;
+const { hostname } = require("./node.js").os;
+const { createSecureContext } = require("./node.js").tls;
+const { check, fields } = require("./arguments.js");
+const { readConnectionFile } = require("./connection_file.js");
+const { ConclaveError, messageOf } = require("./errors.js");
+const { RECEIPT_MS } = require("./lease.js");
 
 /** @typedef {ReturnType<typeof readSettings>} Settings */
 
 /** @param {unknown} endpoints @param {ConnectOptions} options */
-export function readSettings(endpoints, options) {
+function readSettings(endpoints, options) {
   fields(options, "ttlMs", "timeoutMs", "owner", "tls", "user", "password", "connectionFile", "log", "signal");
   const { ttlMs = 10_000, timeoutMs = 15_000, owner = `${hostname()}:${process.pid}`, user, password, log } = options;
   const path = options.connectionFile ?? (endpoints === undefined ? process.env.CONCLAVE_CONNECTION || undefined : undefined);
@@ -93,3 +94,5 @@ function readPem(tls, name) {
   check(pem === undefined || String(pem).includes("-----END"), problem);
   return pem;
 }
+
+module.exports = { readSettings };

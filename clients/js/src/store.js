@@ -1,8 +1,9 @@
+"use strict";
 /** @import * as api from "../index.js" */
 /** @import { Call } from "./cluster.js" */
 /** @import { Message } from "./member.js" */
-import { randomUUID } from "node:crypto";
-import { check, decode, encode, fields, wholeDelay } from "./arguments.js";
+const { randomUUID } = require("./node.js").crypto;
+const { check, decode, encode, fields, wholeDelay } = require("./arguments.js");
 
 /** @typedef {(path: string, body: object, call: Call, options?: api.CallOptions) => Promise<Message>} Send */
 
@@ -10,10 +11,10 @@ import { check, decode, encode, fields, wholeDelay } from "./arguments.js";
  * For a write that takes effect once. The arguments are its form for members that know no write ids.
  * @param {string} path @param {object} body @param {string} probe @returns {Call}
  */
-export const once = (path, body, probe) => ({ writes: true, withoutId: { path, body, probe } });
+const once = (path, body, probe) => ({ writes: true, withoutId: { path, body, probe } });
 
 /** The reads and writes that clients and holds have in common. */
-export class Store {
+class Store {
   #send;
   #owner;
 
@@ -63,7 +64,7 @@ export class Store {
 }
 
 /** @param {{ key: api.Bytes, value: api.Bytes }} put */
-export function encodePut(put) {
+function encodePut(put) {
   const { key, value } = fields(put, "key", "value");
   return { key: encode(key, "the key"), value: encode(value, "the value") };
 }
@@ -73,3 +74,5 @@ function encodeItem(item) {
   const { body, id, priority, maxAttempts, delayMs } = fields(item, "body", "id", "priority", "maxAttempts", "delayMs");
   return { body: encode(body, "the body"), id, priority, max_attempts: maxAttempts, delay_ms: wholeDelay(delayMs ?? 0) };
 }
+
+module.exports = { once, Store, encodePut };

@@ -1,8 +1,9 @@
+"use strict";
 /** @import { Call } from "./cluster.js" */
 /** @import { Message } from "./member.js" */
 /** @import { Session } from "./session.js" */
-import { isDeepStrictEqual } from "node:util";
-import { Scope } from "./scope.js";
+const { isDeepStrictEqual } = require("./node.js").util;
+const { Scope } = require("./scope.js");
 
 /**
  * Yields the states of a stream across reconnections. The connection is read all the time, so that a slow reader
@@ -10,7 +11,7 @@ import { Scope } from "./scope.js";
  * @param {Session} session @param {string} path @param {object} body @param {Call} call
  * @returns {AsyncGenerator<Message, never, void>}
  */
-export async function* states(session, path, body, { signals = [], timeoutMs = Infinity }) {
+async function* states(session, path, body, { signals = [], timeoutMs = Infinity }) {
   const scope = new Scope(...signals, session.scope);
   /** @type {Message | undefined} */
   let newest;
@@ -39,3 +40,5 @@ export async function* states(session, path, body, { signals = [], timeoutMs = I
     scope.end();
   }
 }
+
+module.exports = { states };

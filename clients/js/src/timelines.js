@@ -1,5 +1,6 @@
-import { ConclaveError } from "./errors.js";
-import { Scope } from "./scope.js";
+"use strict";
+const { ConclaveError } = require("./errors.js");
+const { Scope } = require("./scope.js");
 
 /** A recovery or restore adds at least a billion to the revision. Half of that allows for the writes that it has lost. */
 const REVISION_JUMP = 500_000_000;
@@ -40,7 +41,7 @@ class Lineage {
 }
 
 /** Decides which cluster the client uses, by the rule in docs/concepts/timelines.md. */
-export class Timelines {
+class Timelines {
   #endpoints;
   #onMove;
   #own = new Lineage();
@@ -131,3 +132,5 @@ export class Timelines {
     return this.#failed.size === this.#endpoints && 2 * count > this.#endpoints;
   }
 }
+
+module.exports = { Timelines };

@@ -1,7 +1,8 @@
+"use strict";
 /** @import { Call, Cluster } from "./cluster.js" */
 /** @import { Message } from "./member.js" */
-import { causeOf, hasCode, hasFault } from "./errors.js";
-import { Scope } from "./scope.js";
+const { causeOf, hasCode, hasFault } = require("./errors.js");
+const { Scope } = require("./scope.js");
 
 /** The cluster remembers the results of so many writes of a session, from the first outstanding one on. */
 const WINDOW = 1024;
@@ -13,7 +14,7 @@ const newSession = (name = "", useUntil = 0) => ({ name, useUntil, next: 1, outs
  * Numbers writes in a session of the cluster, which applies each of them once. Nobody renews a session: it takes new writes
  * for half its life, and the other half is for their repeats.
  */
-export class Writes {
+class Writes {
   #cluster;
   #session = newSession();
   /** @type {Promise<void> | undefined} */
@@ -77,3 +78,5 @@ export class Writes {
     }
   }
 }
+
+module.exports = { Writes };

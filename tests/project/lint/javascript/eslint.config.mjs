@@ -9,5 +9,5 @@ export default [
   { files: ["**/page/terminal.js"], rules: { "no-control-regex": "off" } },
   // The syntax of Node 18.
   { ignores: ["**/page/*.js"], languageOptions: { ecmaVersion: 2023, globals: globals.nodeBuiltin } },
-  { files: ["tests/**/*.js"], languageOptions: { sourceType: "commonjs", globals: globals.node } },
+  { files: ["tests/**/*.js", "clients/js/**/*.js"], languageOptions: { sourceType: "commonjs", globals: globals.node } },
 ];
