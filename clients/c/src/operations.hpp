@@ -26,7 +26,7 @@ struct conclave_stop {
   [[nodiscard]] std::stop_token token() const;
 
   conclave::SignalStop raised;
-  const std::stop_token followed;
+  const std::stop_token followed{};
   const bool is_lent = false;
 
  private:
