@@ -82,6 +82,8 @@ void read_repeated(const JsonObject& json, const FieldDescriptor& field, Message
   if (field.cpp_type() == FieldDescriptor::CPPTYPE_ENUM)
     return json.for_each_enumeration(field.name(), names_of(*field.enum_type()),
                                      [&](std::size_t value) { set.AddEnumValue(&message, &field, static_cast<int>(value)); });
+  if (field.type() != FieldDescriptor::TYPE_STRING)  // no request has such a list, and it must not pass for text
+    return json.refuse(Code::unimplemented, "the field " + json.path_to(field.name()) + " cannot be given in JSON");
   json.for_each_text(field.name(), [&](std::string text) { set.AddString(&message, &field, std::move(text)); });
 }
 

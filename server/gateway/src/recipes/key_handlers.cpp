@@ -17,6 +17,12 @@ Served<api::WriteResponse> write_once(RecipeCall& call, const api::WriteId& id, 
   co_return response;
 }
 
+Compare has_revision(const std::string& key, std::int64_t revision) {
+  return {Keys::one(key), Compare::Target::mod, Compare::Relation::equal, static_cast<std::uint64_t>(revision), {}};
+}
+
+Served<api::WriteResponse> refuse(std::string why) { co_return fail(Errc::invalid_argument, std::move(why)); }
+
 }  // namespace
 
 /// Before machine version 7, a session's number comes from the log index, which a restore takes back. So its name also has the
@@ -62,10 +68,18 @@ Served<api::WriteResponse> erase(RecipeCall& call, const api::DeleteRequest& req
 }
 
 Served<api::WriteResponse> compare_and_swap(RecipeCall& call, const api::CompareAndSwapRequest& request) {
-  const auto revision = static_cast<std::uint64_t>(request.revision());
+  const api::Transaction& several = request.transaction();
   Txn txn;
-  txn.when(Compare{Keys::one(request.key()), Compare::Target::mod, Compare::Relation::equal, revision, {}});
-  txn.then(PutOp{request.key(), request.value()});
+  if (!request.has_transaction()) {
+    txn.when(has_revision(request.key(), request.revision())).then(PutOp{request.key(), request.value()});
+  } else if (!request.key().empty() || !request.value().empty() || request.revision() != 0) {
+    return refuse("give either a transaction, or key, value and revision");
+  } else if (several.puts().empty() && several.deletes().empty()) {
+    return refuse("the transaction has neither a put nor a delete");
+  }
+  for (const api::Transaction::Condition& condition : several.conditions()) txn.when(has_revision(condition.key(), condition.revision()));
+  for (const api::Transaction::Put& one : several.puts()) txn.then(PutOp{one.key(), one.value()});
+  for (const api::Transaction::Delete& one : several.deletes()) txn.then(DeleteOp{Keys::one(one.key()), false});
   return write_once(call, request.write_id(), {std::move(txn), {}});
 }
 
