@@ -10,53 +10,72 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
-// An attempt is one HTTP request to one member.
+// An attempt is one HTTP request to one endpoint.
 type attempt struct {
 	*request
 	transport *transport
 	link      *link
-	calls     *link // of the same member
 	token     string
 	isFirst   bool
-	limit     time.Duration // for a response that needs no wait
+	limit     time.Duration // of silence, for a response that needs no wait
 	makeRoom  func()        // lets another request through the gate
 	seen      uint64        // the highest revision that the client knew before this attempt
 	seenIn    *scope        // the timeline of that revision
 
-	quiet    *time.Timer // limits how long a dead connection can hide that the caller's turn has come
-	answered context.CancelFunc
-	streamed bool
+	moved        moment      // the last bytes of its own request or response
+	isReceiving  atomic.Bool // the program is busy with a message, which is not the member's silence
+	streamed     atomic.Bool
+	isOwnCluster bool // the response names the client's timeline
 }
 
-// Beyond this size, a member gets the chance to refuse a request before it is sent. Its refusal could get lost afterwards.
-const largeBodyBytes = 1 << 20
-
-// A large request is not late while a slow network could still be sending it.
-const slowBytesPerSecond = 256 << 10
+const (
+	// Beyond this size, a member gets the chance to refuse a request before it is sent. Its refusal could get lost afterwards.
+	largeBodyBytes = 1 << 20
+	// A smaller request goes out in one piece, so it has no progress to show.
+	frameBytes = 16 << 10
+	// For so many limits a request may be overtaken on a connection that delivers. A member may serve reads and no writes, and a
+	// proxy sends the requests of one connection to several members.
+	overtakenLimits = 3
+)
 
 func (a *attempt) run(ctx context.Context, response any) *failure {
+	t := a.transport
 	a.sentAt = time.Now()
 	if a.probe != nil {
 		// A read can be repeated. After it, only a fault during the write leaves the outcome unknown.
-		read := *a
-		read.request = a.probe
+		read := &attempt{request: a.probe, transport: t, link: a.link, token: a.token, limit: a.limit, makeRoom: a.makeRoom}
 		if f := read.run(ctx, nil); f != nil && f.code != codeDenied {
 			f.uncertain = false
 			return f
 		}
 	}
+	defer a.link.tidy()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	post, err := a.encode(ctx)
 	if err != nil {
 		return &failure{kind: ErrInvalid, code: codeInvalid, text: err.Error()}
 	}
-	defer a.watch(ctx, cancel, a.limit+time.Duration(post.ContentLength/slowBytesPerSecond)*time.Second)()
+	if a.lasts() {
+		defer a.link.onEnd(func(error) { cancel() })()
+	}
+	a.moved.set()
+	watched := make(chan struct{})
+	watcher := time.AfterFunc(a.patience(), func() {
+		defer close(watched)
+		a.watch(ctx, cancel)
+	})
+	defer func() {
+		if cancel(); !watcher.Stop() {
+			<-watched // the caller may change the request
+		}
+	}()
 	var once sync.Once
-	t, f := a.transport, a.exchange(post, response, func() {
+	f := a.exchange(post, response, func() {
 		if a.lasts() {
 			once.Do(func() { go a.takeTurn(ctx, cancel) })
 		}
@@ -67,72 +86,95 @@ func (a *attempt) run(ctx context.Context, response any) *failure {
 	if f.broken && ctx.Err() != nil {
 		f = &failure{kind: ErrUnavailable, text: "no response in time", uncertain: f.uncertain}
 	}
-	// Also at the caller's deadline: calls with short ones would else stay at a frozen member for ever.
 	if ctx.Err() == nil {
-		t.leave(a.link.member, f.text)
-	} else if ctx.Err() == context.DeadlineExceeded && !a.waits && !a.streamed {
-		t.leave(a.link.member, f.text)
-		go a.link.check(a.limit)
+		t.leave(a.link, f.text, f.cause != "overloaded")
+	} else if ctx.Err() == context.DeadlineExceeded && !a.isRightlySilent() {
+		// Calls with short deadlines would else stay at a frozen member for ever. They prove nothing against the connection.
+		t.leave(a.link, f.text, false)
+		t.mustList.Store(true)
 	}
-	f.text = t.members[a.link.member] + ": " + f.text
+	f.text = a.link.endpoint.url + ": " + f.text
 	return f
 }
 
-// watch cancels the attempt when a new one has a better chance.
-func (a *attempt) watch(ctx context.Context, cancel func(), limit time.Duration) (stop func()) {
-	t, giveUp, hedge := a.transport, cancel, a.hedge
-	if hedge != nil || a.probe != nil { // a slow renewal still counts, and only this member can tell the outcome of a write
-		giveUp = func() {}
+func (a *attempt) isRightlySilent() bool { return a.waits || a.lasts() && a.streamed.Load() }
+
+// patience returns how much longer the attempt may stay silent.
+func (a *attempt) patience() time.Duration {
+	own := a.moved.age()
+	switch {
+	case a.isReceiving.Load():
+		return a.limit
+	case a.isRightlySilent():
+		return a.transport.quietTime() - own
+	case a.hedge != nil: // a renewal has no time to wait for others
+		return a.limit - own
 	}
-	if ctx, a.answered = context.WithCancel(ctx); !a.waits {
-		go whenLate(ctx, limit, func() {
-			t.silences.Add(1)
-			t.leave(a.link.member, "no response in time")
-			a.makeRoom()
-			if a.link != a.calls { // a renewal has no time for the check, and behind a proxy a new connection finds another member
-				t.replace(a.link)
-			}
-			if giveUp(); hedge != nil {
-				hedge()
-			}
-			a.calls.check(a.limit)
-		})
-	}
-	detach := a.link.onEnd(func(error) { giveUp() })
-	if !a.lasts() {
-		return detach
-	}
-	a.quiet = time.AfterFunc(shorter(t.config.TTL, quietMax), func() {
-		if cancel(); !t.http1.Load() { // the repeat takes the same connection
-			a.link.check(a.limit)
+	return shorter(a.limit-shorter(own, a.link.delivered.age()), overtakenLimits*a.limit-own)
+}
+
+// watch cancels the attempt when a new one has a better chance. The second sleep lets a process that was paused read what has
+// arrived meanwhile.
+func (a *attempt) watch(ctx context.Context, cancel func()) {
+	for sleep(ctx, a.patience()) {
+		if a.patience() > 0 || !sleep(ctx, shorter(a.limit, attemptMax)/10) || a.patience() > 0 {
+			continue
 		}
-	})
-	return func() {
-		a.quiet.Stop()
-		detach()
+		if a.isRightlySilent() {
+			cancel()
+			return
+		}
+		a.transport.silences.Add(1)
+		a.transport.leave(a.link, "no response in time", true)
+		a.makeRoom()
+		if a.hedge != nil { // a slow renewal still counts
+			a.hedge()
+		} else if a.probe == nil { // only this member can tell the outcome of a write without an ID
+			cancel()
+		}
+		return
 	}
 }
 
 // takeTurn cancels a wait or a stream at the end of its turn, unless it may stay open.
 func (a *attempt) takeTurn(ctx context.Context, cancel func()) {
-	if t := a.transport; t.rotates.Load() {
-		end := time.AfterFunc(turnTime, cancel)
-		defer t.rotations[a.waits].lasting.enter(ctx)()
-		end.Stop()
+	if a.isFirst && !sleep(ctx, newWaitTime) {
+		return
 	}
-	if a.isFirst {
-		sleep(ctx, newWaitTime)
+	if !a.transport.keepOpen(a.request, a.isFirst, cancel) && sleep(ctx, turnTime) && !a.transport.keepOpen(a.request, false, cancel) {
+		cancel()
+		return
 	}
 	a.makeRoom()
-	<-ctx.Done()
+}
+
+func (a *attempt) noteResponse(reply *http.Response) {
+	t, isHTTP1 := a.transport, reply.ProtoMajor == 1
+	t.http1.Store(isHTTP1)
+	switch {
+	case reply.Header.Get("Server")+reply.Header.Get("Via") != "": // no member sends these
+		t.openMax.Store(openBehindProxy)
+	case isHTTP1:
+		t.openMax.Store(openOverHTTP1)
+	default:
+		t.openMax.Store(openOverHTTP2)
+	}
+	moved := func() {
+		if a.moved.set(); !isHTTP1 {
+			a.link.delivered.set()
+		}
+	}
+	moved()
+	reply.Body = meteredBody{reply.Body, moved}
 }
 
 func (a *attempt) exchange(post *http.Request, response any, connected func()) *failure {
-	reply, sent, err := a.link.roundTrip(post, connected)
+	reply, sent, err := a.link.roundTrip(post, a.transport.http1.Load(), connected)
 	if err != nil {
 		return connectionFailure(err, sent)
 	}
 	defer reply.Body.Close()
+	a.noteResponse(reply)
 	if reply.StatusCode == http.StatusOK && a.receive != nil {
 		if f := a.checkTimeline(reply, nil); f != nil {
 			return f
@@ -173,14 +215,15 @@ func (a *attempt) checkTimeline(reply *http.Response, body []byte) *failure {
 		from = lineageOfBody(body)
 	}
 	var err error
-	if a.timeline, err = a.transport.admit(a.link.member, from, reply.StatusCode == http.StatusOK); err != nil {
+	if a.timeline, err = a.transport.admit(a.link.endpoint, from, reply.StatusCode == http.StatusOK); err != nil {
 		return &failure{kind: ErrUnavailable, text: err.Error(), uncertain: !refused, foreign: true}
 	}
 	if refused {
 		return &failure{kind: ErrUnavailable, text: "the cluster was restored or replaced", outdated: true}
 	}
+	a.isOwnCluster = from.cluster != 0
 	if reply.StatusCode == http.StatusOK && a.transport.trouble.Swap(nil) != nil {
-		a.transport.config.logf("%s answers", a.transport.members[a.link.member])
+		a.transport.config.logf("%s answers", a.link.endpoint.url)
 	}
 	return nil
 }
@@ -190,9 +233,12 @@ func (a *attempt) encode(ctx context.Context) (*http.Request, error) {
 	if err != nil {
 		return nil, err
 	}
-	post, err := http.NewRequestWithContext(ctx, http.MethodPost, a.transport.members[a.link.member]+a.path, bytes.NewReader(body))
+	post, err := http.NewRequestWithContext(ctx, http.MethodPost, a.link.endpoint.url+a.path, bytes.NewReader(body))
 	if err != nil {
 		return nil, err
+	}
+	if len(body) > frameBytes {
+		post.Body = meteredBody{post.Body, a.moved.set}
 	}
 	post.Header.Set("Content-Type", "application/json")
 	post.Header.Set(timelineHeader, a.transport.expectedTimeline())
@@ -223,12 +269,16 @@ func (a *attempt) readStream(lines *json.Decoder) *failure {
 		if line.Error != nil {
 			return line.Error.failure()
 		}
-		a.answered()
-		a.quiet.Stop() // a slow receiver is not a quiet member
-		a.streamed = true
+		a.streamed.Store(true)
+		a.isReceiving.Store(true)
 		if line.Result != nil {
-			a.receive(line.Result)
+			if err := a.receive(line.Result); err == io.EOF {
+				return nil
+			} else if err != nil {
+				return &failure{kind: ErrInvalid, text: err.Error()}
+			}
 		}
-		a.quiet.Reset(shorter(a.transport.config.TTL, quietMax))
+		a.moved.set()
+		a.isReceiving.Store(false)
 	}
 }

@@ -14,9 +14,10 @@ import (
 
 // A Client talks to one cluster. A program needs only one.
 type Client struct {
-	access // its scope is that of all calls and holds
-	config Config
-	leases *scope // ends after life, so that withdrawals can finish
+	access     // its scope is that of all calls and holds
+	config     Config
+	retryDelay time.Duration // by default
+	leases     *scope        // ends after life, so that withdrawals can finish
 
 	mu          sync.Mutex     // orders additions to the two groups before Close waits for them
 	requests    sync.WaitGroup // acquisitions, withdrawals and releases under way
@@ -50,7 +51,7 @@ func (config Config) Connect(ctx context.Context, endpoints string) (*Client, er
 	}
 	life := newScope()
 	c := &Client{access: access{t, life, life.err, ""}, config: config, leases: newScope(), shared: make(chan *lease, 1)}
-	c.waiters = map[string]*waiters{}
+	c.waiters, c.retryDelay = map[string]*waiters{}, 10*time.Second
 	c.shared <- nil
 	return c, nil
 }

@@ -24,7 +24,7 @@ type Config struct {
 	User, Password    string      // not needed if the certificate names the user
 
 	ConnectionFile string // or its folder, as `conclavectl setup user` writes it; the fields above win over it
-	Log            Logger // gets failed members, lost leases and failed items; default: nothing is logged
+	Log            Logger // gets failed members, lost leases and failed items; default: only a refused acknowledgement in Work, once
 }
 
 // A Logger, such as a *log.Logger, may be called by several goroutines at once, and must not block.
@@ -83,6 +83,7 @@ func (config *Config) complete(endpoints *string) (*credentials, error) {
 type credentials struct {
 	config                   *Config
 	passwordFile, serverName string
+	hasEndpoints             bool // they come from the connection file
 	lastGood                 atomic.Pointer[tls.Config]
 }
 

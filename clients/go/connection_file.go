@@ -88,6 +88,24 @@ func readConnectionFile(path string) (map[string]string, error) {
 	return file, nil
 }
 
+// httpEndpoints changes the port: `setup` lists that of the native protocol, and its ports are fixed.
+func httpEndpoints(file map[string]string) string {
+	return nativePort.ReplaceAllString(file["endpoints"], ":7402$1")
+}
+
+// endpointsInFile returns nil if the endpoints are not the file's, or if the file is unusable now.
+func (c *credentials) endpointsInFile() []string {
+	if !c.hasEndpoints {
+		return nil
+	}
+	file, err := readConnectionFile(c.config.ConnectionFile)
+	if err != nil {
+		return nil
+	}
+	urls, _ := c.config.parseEndpoints(httpEndpoints(file))
+	return urls
+}
+
 // useConnectionFile fills in what the Config leaves open. A login in the Config replaces the file's whole login.
 func (c *credentials) useConnectionFile(endpoints *string) error {
 	config := c.config
@@ -95,8 +113,9 @@ func (c *credentials) useConnectionFile(endpoints *string) error {
 	if err != nil {
 		return err
 	}
-	// `setup` lists the port of the native protocol, and its ports are fixed.
-	setDefault(endpoints, nativePort.ReplaceAllString(file["endpoints"], ":7402$1"))
+	config.ConnectionFile, _ = filepath.Abs(config.ConnectionFile) // the program may change its directory; the read has checked this
+	c.hasEndpoints = *endpoints == ""
+	setDefault(endpoints, httpEndpoints(file))
 	if config.TLS == nil || config.TLS.RootCAs == nil {
 		setDefault(&config.CAFile, file["cacert"])
 	}

@@ -45,6 +45,7 @@ const (
 	codeExhausted       = 8
 	codePrecondition    = 9
 	codeAborted         = 10
+	codeOutOfRange      = 11
 	codeUnauthenticated = 16
 )
 
@@ -110,6 +111,9 @@ func (e apiError) failure() *failure {
 			}
 		}
 		e.Uncertain = isTemporary && e.Cause == "" || strings.Contains(e.Message, "may have been pushed")
+	}
+	if e.Code == codeInvalid && strings.HasPrefix(e.Message, "unknown field transaction") { // up to version 0.5
+		e.Cause = "unsupported"
 	}
 	f := &failure{kind: ErrUnavailable, code: e.Code, cause: e.Cause, uncertain: e.Uncertain, text: strings.TrimPrefix(e.Message, "conclave: ")}
 	switch {

@@ -23,11 +23,14 @@ type Hold struct {
 	token    int64
 	settling atomic.Bool // a release, acknowledgement or rejection is under way, or done
 	inDoubt  atomic.Pointer[settlement]
+	refused  atomic.Pointer[settlement] // the last acknowledgement that was denied or found no room
+	inWork   bool                       // Work settles the item
 }
 
 // A settlement is a release, acknowledgement or rejection. A hold keeps the one whose caller got ErrUnknownOutcome.
 type settlement struct {
 	*request
+	delay   time.Duration // of a rejection
 	done    chan struct{}
 	outcome error // set before done is closed
 }
@@ -93,15 +96,15 @@ func (h *Hold) Warning() string { return h.got.Warning }
 // It returns ErrLost if the hold was lost before. After ErrUnknownOutcome, as when ctx has ended,
 // the release goes on in the background. A second release does nothing.
 func (h *Hold) Release(ctx context.Context) error {
-	if err := h.settle(ctx, h.claim.release(h.guard), false); err != errReleased {
+	if err := h.settle(ctx, &settlement{request: h.claim.release(h.guard)}, false); err != errReleased {
 		return err
 	}
 	return nil
 }
 
-// settle ends the hold with r. The caller may stop waiting, but cannot stop the request.
-// With mayBeInvalid, no other holder can follow, and the hold stays if the caller is told that r is invalid.
-func (h *Hold) settle(ctx context.Context, r *request, mayBeInvalid bool) error {
+// settle ends the hold with s. The caller may stop waiting, but cannot stop the request.
+// No other holder can follow an acknowledgement, so there the hold stays if the caller is told of a refusal.
+func (h *Hold) settle(ctx context.Context, s *settlement, acknowledges bool) error {
 	c, wasLive := h.claim.client, ctx.Err() == nil
 	if err := h.Err(); err != nil { // a deadline that has passed comes first
 		return err
@@ -109,7 +112,7 @@ func (h *Hold) settle(ctx context.Context, r *request, mayBeInvalid bool) error 
 	if h.settling.Swap(true) {
 		return errReleased
 	}
-	if !mayBeInvalid {
+	if !acknowledges {
 		h.life.end(errReleased)
 	}
 	if wasLive && ctx.Err() != nil {
@@ -119,7 +122,8 @@ func (h *Hold) settle(ctx context.Context, r *request, mayBeInvalid bool) error 
 		return err
 	}
 	// The caller's context may end with the hold, so the hold ends only when the caller has the answer or has stopped waiting.
-	s, stays := &settlement{request: r, done: make(chan struct{})}, make(chan bool, 1)
+	r, stays := s.request, make(chan bool, 1)
+	s.done = make(chan struct{})
 	go func() {
 		defer c.requests.Done()
 		ctx, cancel := context.WithTimeout(h.claim.lease.ctx, receiptLife)
@@ -128,14 +132,18 @@ func (h *Hold) settle(ctx context.Context, r *request, mayBeInvalid bool) error 
 		s.outcome = h.outcomeOf(ctx, r, err)
 		close(s.done)
 		if err != nil && !<-stays {
-			h.freeAfter(ctx, err)
+			h.freeAfter(s, err)
 		}
 	}()
 	err := s.await(ctx, c.config.Timeout)
 	if errors.Is(err, ErrUnknownOutcome) {
 		h.inDoubt.Store(s)
 	}
-	isKept := mayBeInvalid && codeOf(err) == codeInvalid
+	isRefused := acknowledges && (errors.Is(err, ErrDenied) || errors.Is(err, ErrExhausted))
+	isKept := isRefused || acknowledges && codeOf(err) == codeInvalid
+	if isRefused {
+		h.refused.Store(s)
+	}
 	if h.settling.Store(!isKept); !isKept {
 		h.life.end(errReleased)
 	}
@@ -160,10 +168,10 @@ func (s *settlement) await(ctx context.Context, timeout time.Duration) error {
 }
 
 // settleOrRepeat gives a repeat the outcome of the first call. The hold has ended by then, but ErrLost would say that nothing happened.
-func (h *Hold) settleOrRepeat(ctx context.Context, r *request, mayBeInvalid bool) error {
+func (h *Hold) settleOrRepeat(ctx context.Context, r *settlement, acknowledges bool) error {
 	first := h.inDoubt.Load()
 	if first == nil || first.path != r.path {
-		return h.settle(ctx, r, mayBeInvalid)
+		return h.settle(ctx, r, acknowledges)
 	}
 	err := first.await(ctx, h.claim.client.config.Timeout)
 	switch {
@@ -189,11 +197,16 @@ func (h *Hold) outcomeOf(ctx context.Context, r *request, err error) error {
 }
 
 // freeAfter frees the hold in another way after a failure to settle it.
-func (h *Hold) freeAfter(ctx context.Context, err error) {
+func (h *Hold) freeAfter(s *settlement, err error) {
 	m := h.claim
 	if m.kind == "queue" && codeOf(err) != codePrecondition {
-		// The program is done with the item, even if the member had no room for the puts or the delay.
-		reject := m.request("reject", object{"guards": []string{h.guard}, "reason": "the worker's result was refused"})
+		// The member may have had no room for the delay. The item then spends it here.
+		if s.delay > 0 && !sleep(m.client.life.ctx, s.delay) {
+			return // Close revokes the lease
+		}
+		ctx, cancel := context.WithTimeout(m.lease.ctx, receiptLife)
+		defer cancel()
+		reject := m.request("reject", object{"guards": []string{h.guard}, "reason": "the worker's result was refused: " + err.Error()})
 		err = m.client.transport.call(ctx, reject, nil)
 	}
 	if err != nil && codeOf(err) != codePrecondition {

@@ -91,15 +91,34 @@ func TestAnItemIsSettledOnceAlsoWithItsOwnContext(t *testing.T) {
 	m.is(item.Reject(background, 0, ""), ErrLost)
 }
 
-func TestAnItemWhosePutsAreRefusedIsRejected(t *testing.T) {
+func TestAnItemWhosePutsAreRefusedStaysHeldUntilTheProgramDropsIt(t *testing.T) {
 	m := newMock(t)
-	item := must(m.connect(Config{}).Take(background, "q"))
-	acknowledgements, rejections := m.intercept("queue/acknowledge"), m.intercept("queue/reject")
-	done := start(func() error { return item.Acknowledge(background, map[string][]byte{"k": nil}) })
-	next(acknowledgements).refuse(403, codeDenied, "permission denied")
+	c, acknowledgements, rejections := m.connect(Config{}), m.intercept("queue/acknowledge"), m.intercept("queue/reject")
+	refused := func(code int, kind error) *Item {
+		item := must(c.Take(background, "q"))
+		done := start(func() error { return item.Acknowledge(background, map[string][]byte{"k": nil}) })
+		next(acknowledgements).refuse(400, code, "no")
+		m.is(next(done), kind)
+		return item
+	}
+	c.retryDelay = time.Millisecond
+	dropped := refused(codeDenied, ErrDenied)
 	next(rejections).reply(200, "{}")
-	m.is(next(done), ErrDenied)
-	m.is(item.claim.lease.check(), nil)
+	m.is(dropped.Err(), ErrLost)
+	c.retryDelay = time.Hour
+	m.is(refused(codeExhausted, ErrExhausted).Err(), nil)
+	m.equal(len(rejections), 0)
+}
+
+func TestAnItemSpendsADelayThatFindsNoRoomInTheClient(t *testing.T) {
+	m := newMock(t)
+	item, rejections := must(m.connect(Config{}).Take(background, "q")), m.intercept("queue/reject")
+	const delay = 300 * time.Millisecond
+	began, done := time.Now(), start(func() error { return item.Reject(background, delay, "why") })
+	next(rejections).refuse(429, codeExhausted, "no space")
+	m.is(next(done), ErrExhausted)
+	next(rejections).reply(200, "{}")
+	m.equal(time.Since(began) >= delay, true)
 }
 
 func TestCloseEndsHoldsAndWaitsBeforeItRevokes(t *testing.T) {

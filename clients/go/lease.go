@@ -127,7 +127,7 @@ func (l *lease) renew(round context.Context, finish context.CancelFunc) {
 		l.mu.Lock()
 		l.refused = err
 		l.mu.Unlock()
-		sleep(round, shorter(l.client.config.TTL/10, time.Second))
+		sleep(round, l.client.transport.backoffMax())
 	}
 }
 

@@ -67,7 +67,6 @@ func TestOnlyAnAnswerWithoutATTLEndsALeaseEarly(t *testing.T) {
 
 func TestARenewalAtAFrozenMemberMovesTheWaitsAndStillCounts(t *testing.T) {
 	m := newMock(t)
-	m.intercept("/version")
 	c, waits, renewals := m.connect(Config{TTL: time.Minute}), m.intercept("lock/acquire"), m.intercept("lease/keepalive")
 	start(func() error { return errorOf(c.Lock(background, "l")) })
 	first := next(waits)

@@ -7,30 +7,24 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptrace"
-	"sync"
 	"sync/atomic"
 	"time"
 )
 
-// A link is one HTTP/2 connection to a member, or else a pool of HTTP/1.1 connections. Its scope ends when it is replaced.
+// A link is one HTTP/2 connection to an endpoint, or else a pool of HTTP/1.1 connections. Its scope ends when it is replaced.
+// Its waits and streams then start again, and its calls go on until they have a response or are late.
 type link struct {
 	*scope
-	transport *transport
-	member    int
+	endpoint  *endpoint
 	http      *http.Transport
 	dialing   gate
-	checking  atomic.Bool
+	created   time.Time
+	delivered moment // the last bytes of any response over HTTP/2
 }
 
-// Each member has two links, so that no renewal queues behind calls.
-const (
-	forCalls = iota
-	forRenewals
-)
-
-func (t *transport) newLink(member int) *link {
+func (t *transport) newLink(e *endpoint) *link {
 	dialer := &net.Dialer{Timeout: quietMax}
-	return &link{scope: newScope(), transport: t, member: member, dialing: make(gate, 1), http: &http.Transport{
+	return &link{scope: newScope(), endpoint: e, dialing: make(gate, 1), created: time.Now(), http: &http.Transport{
 		DialContext: dialer.DialContext,
 		DialTLSContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 			return (&tls.Dialer{NetDialer: dialer, Config: t.credentials.forConnection()}).DialContext(ctx, network, address)
@@ -44,9 +38,9 @@ func (t *transport) newLink(member int) *link {
 }
 
 // roundTrip calls connected each time that the request gets a connection, and reports whether the member may have got it.
-func (l *link) roundTrip(r *http.Request, connected func()) (_ *http.Response, sent bool, err error) {
+func (l *link) roundTrip(r *http.Request, isHTTP1 bool, connected func()) (_ *http.Response, sent bool, err error) {
 	dialed := func() {}
-	if !l.transport.http1.Load() { // until it has an HTTP/2 connection, net/http dials one for each request
+	if !isHTTP1 { // until it has an HTTP/2 connection, net/http dials one for each request
 		dialed = l.dialing.enter(r.Context())
 		defer dialed()
 	}
@@ -59,53 +53,41 @@ func (l *link) roundTrip(r *http.Request, connected func()) (_ *http.Response, s
 			connected()
 		},
 	})))
-	if err == nil {
-		l.transport.http1.Store(response.ProtoMajor == 1)
-		l.transport.rotates.Store(response.ProtoMajor == 1 || response.Header.Get("Server")+response.Header.Get("Via") != "") // no member sends these
-	}
 	return response, hasConnection.Load(), err
-}
-
-// check replaces the link unless the member answers a request that needs neither its disk nor a leader.
-// So a slow member keeps the waits, and a frozen member or a dead connection does not.
-func (l *link) check(limit time.Duration) {
-	if l.checking.Swap(true) {
-		return
-	}
-	defer l.checking.Store(false)
-	ctx, cancel := context.WithCancel(l.ctx)
-	defer cancel()
-	go whenLate(ctx, limit, func() { l.transport.replace(l) })
-	// newTransport has checked the URL.
-	get, _ := http.NewRequestWithContext(ctx, http.MethodGet, l.transport.members[l.member]+"/version", nil)
-	if response, _, err := l.roundTrip(get, func() {}); err == nil {
-		_, _ = io.Copy(io.Discard, response.Body) // only so that the connection can be used again
-		response.Body.Close()
-	}
 }
 
 func (l *link) close() {
 	l.end(ErrUnavailable)
-	l.http.CloseIdleConnections() // the others close when they have become idle
+	l.tidy()
 }
 
-// whenLate calls late if ctx outlasts the limit. The second step lets a process that was paused read what has arrived meanwhile.
-func whenLate(ctx context.Context, limit time.Duration, late func()) {
-	if sleep(ctx, limit) && sleep(ctx, limit/10) {
-		late()
+// tidy closes the unused connections of a link that was replaced. Any that it misses close after IdleConnTimeout.
+func (l *link) tidy() {
+	if l.ctx.Err() != nil {
+		l.http.CloseIdleConnections()
 	}
 }
 
-// A gate bounds how many goroutines do something at once, and admits them in order.
-type gate chan struct{}
+var processStart = time.Now()
 
-// enter waits for a place or for the end of ctx. The function that it returns may be called more than once.
-func (g gate) enter(ctx context.Context) (leave func()) {
-	select {
-	case g <- struct{}{}:
-		var once sync.Once
-		return func() { once.Do(func() { <-g }) }
-	case <-ctx.Done():
-		return func() {}
+// A moment is a time on the monotonic clock that goroutines share. Its zero value is the start of the process.
+type moment struct{ sinceStart atomic.Int64 }
+
+func (m *moment) set() { m.sinceStart.Store(int64(time.Since(processStart))) }
+func (m *moment) age() time.Duration {
+	return time.Since(processStart) - time.Duration(m.sinceStart.Load())
+}
+
+// A meteredBody reports each piece of a request or a response that moves.
+type meteredBody struct {
+	io.ReadCloser
+	moved func()
+}
+
+func (b meteredBody) Read(into []byte) (int, error) {
+	n, err := b.ReadCloser.Read(into)
+	if n > 0 {
+		b.moved()
 	}
+	return n, err
 }

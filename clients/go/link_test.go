@@ -2,6 +2,9 @@ package conclave
 
 import (
 	"context"
+	"fmt"
+	"io"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -10,7 +13,7 @@ import (
 func TestABurstOpensOneHTTP2Connection(t *testing.T) {
 	m := startMock(t, withHTTP2)
 	c, reads := m.connect(Config{}), m.intercept("kv/range")
-	c.transport.leave(0, "so that the burst finds no connection")
+	c.transport.leave(c.transport.current.links[forCalls], "so that the burst finds no connection", false)
 	const burst = 100 // the streams that net/http assumes until it has the server's settings
 	for i := 0; i < burst; i++ {
 		start(func() error { return errorOf(c.Get(background, "k")) })
@@ -21,10 +24,10 @@ func TestABurstOpensOneHTTP2Connection(t *testing.T) {
 	m.equal(m.connections.Load(), 2)
 }
 
-func TestCallsOverHTTP1QueueButRenewalsAndWaitsDoNot(t *testing.T) {
+func TestCallsOverHTTP1QueueButRenewalsReleasesAndWaitsDoNot(t *testing.T) {
 	m := newMock(t)
 	c := m.connect(Config{})
-	l := must(c.sharedLease(background))
+	l, held := must(c.sharedLease(background)), must(c.Lock(background, "held"))
 	reads, waits, renewals := m.intercept("kv/range"), m.intercept("lock/acquire"), m.intercept("lease/keepalive")
 	for i := 0; i < 2*http1Requests; i++ {
 		name := strings.Repeat("l", i+1)
@@ -40,33 +43,95 @@ func TestCallsOverHTTP1QueueButRenewalsAndWaitsDoNot(t *testing.T) {
 	renewed := renewNow(l)
 	next(renewals).reply(200, aRenewal)
 	next(renewed)
+	m.is(held.Release(background), nil)
 	m.equal(len(reads), 0)
 }
 
-func TestALateAnswerRestartsNoWait(t *testing.T) {
+func TestARequestWaitsWhileItsConnectionDeliversButNotForEver(t *testing.T) {
+	c := newMock(t).connect(Config{})
+	a := &attempt{request: &request{}, transport: c.transport, link: &link{}, limit: time.Hour}
+	silentFor := func(own, connection time.Duration) bool {
+		a.moved.sinceStart.Store(int64(time.Since(processStart) - own))
+		a.link.delivered.sinceStart.Store(int64(time.Since(processStart) - connection))
+		return a.patience() <= 0
+	}
+	got := fmt.Sprint(silentFor(0, 9*time.Hour), silentFor(2*time.Hour, 0), silentFor(2*time.Hour, 2*time.Hour), silentFor(4*time.Hour, 0))
+	a.hedge = func() {}
+	if got += fmt.Sprint(" ", silentFor(2*time.Hour, 0)); got != "false false true true true" {
+		t.Fatal(got)
+	}
+}
+
+func TestASlowResponseRestartsNeitherItselfNorAWait(t *testing.T) {
 	m := startMock(t, withHTTP2)
-	c := m.connect(Config{TTL: time.Minute})
-	reads, waits, checks := m.intercept("kv/range"), m.intercept("lock/acquire"), m.intercept("/version")
+	c, reads, waits := m.connect(Config{}), m.intercept("kv/range"), m.intercept("lock/acquire")
+	c.transport.silentAfter = 2 * time.Second
 	locked := start(func() error { return errorOf(c.Lock(background, "l")) })
 	wait := next(waits)
-	read := start(func() error { return errorOf(c.Get(background, "k")) })
-	next(reads)
-	next(checks).reply(200, "{}")
-	next(reads).reply(200, "{}")
-	m.is(next(read), nil)
+	get := func() error { return errorOf(c.Get(background, "k")) }
+	slowRead, slow := start(get), next(reads)
+	quietRead, quiet := start(get), next(reads)
+	slow.answer <- func(w http.ResponseWriter) {
+		for began := time.Now(); time.Since(began) < 3*time.Second; sleep(background, 10*time.Millisecond) {
+			io.WriteString(w, " ")
+			w.(http.Flusher).Flush()
+		}
+		io.WriteString(w, "{}")
+	}
+	m.is(next(slowRead), nil)
+	quiet.reply(200, "{}")
+	m.is(next(quietRead), nil)
 	wait.reply(200, aHold)
 	m.is(next(locked), nil)
+	m.equal(len(reads)+len(waits), 0)
+}
+
+func TestBehindOneAddressOnlyAMemberThatCannotServeCostsTheConnection(t *testing.T) {
+	m := startMock(t, withHTTP2)
+	c, reads, waits := m.connectTo(Config{}, m.members[0].URL), m.intercept("kv/range"), m.intercept("lock/acquire")
+	start(func() error { return errorOf(c.Lock(background, "l")) })
+	first := next(waits)
+	refuse := func(status int, cause string) (repeatedFrom string) {
+		read := start(func() error { return errorOf(c.Get(background, "k")) })
+		next(reads).refuseFor(status, 14, cause)
+		repeat := next(reads)
+		repeat.reply(200, "{}")
+		m.is(next(read), nil)
+		return repeat.RemoteAddr
+	}
+	c.transport.current.links[forCalls].created = time.Now().Add(time.Hour)
+	m.equal(refuse(503, "no_leader"), first.RemoteAddr) // the connection is too young
+	c.transport.current.links[forCalls].created = time.Time{}
+	m.equal(refuse(429, "overloaded"), first.RemoteAddr)
+	second := refuse(503, "no_leader")
+	m.equal(second == first.RemoteAddr, false)
+	m.equal(next(waits).RemoteAddr, second)
 }
 
 func TestAQuietWaitLeavesADeadHTTP2Connection(t *testing.T) {
 	m := startMock(t, withHTTP2)
-	m.intercept("/version")
-	c, waits := m.connect(Config{TTL: time.Second}), m.intercept("lock/acquire")
+	c, waits := m.connectTo(Config{TTL: time.Second}, m.members[0].URL), m.intercept("lock/acquire")
+	m.intercept("cluster/member/list")
 	start(func() error { return errorOf(c.Lock(background, "l")) })
 	first := next(waits)
 	for repeats := 0; next(waits).RemoteAddr == first.RemoteAddr; repeats++ {
+		c.transport.listMembersIfDue() // as each renewal does; the mock's lease needs none
 		m.equal(repeats < 20, true)
 	}
+}
+
+func TestTheNewestWaitsStayOpen(t *testing.T) {
+	m, o, displaced := newMock(t), &rotation{}, ""
+	requests := map[string]*request{"a": {}, "b": {}, "c": {}}
+	stays := func(name string, isNew bool) bool {
+		return o.keepOpen(requests[name], isNew, 2, func() { displaced += name })
+	}
+	m.equal(fmt.Sprint(stays("a", true), stays("b", true), stays("c", true), stays("a", false), stays("b", false)), "true true true false true")
+	o.remove(requests["c"])
+	m.equal(fmt.Sprint(stays("c", false), stays("a", false)), "false true")
+	requests["d"] = &request{}
+	m.equal(stays("d", true), true)
+	m.equal(displaced, "aa")
 }
 
 func TestATimeoutNamesAnOutageAndOnlyThat(t *testing.T) {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log"
+	"sync"
 	"time"
 )
 
@@ -66,10 +68,11 @@ func (c *Client) Work(ctx context.Context, queue string, options WorkOptions, ha
 	}
 	setDefault(&options.Concurrency, 1)
 	setDefault(&options.StopTimeout, 20*time.Second)
-	setDefault(&options.RetryDelay, 10*time.Second)
+	setDefault(&options.RetryDelay, c.retryDelay)
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	ended := make(chan error)
+	var warning sync.Once
 	for i := 0; i < options.Concurrency; i++ {
 		go func() {
 			for {
@@ -79,8 +82,12 @@ func (c *Client) Work(ctx context.Context, queue string, options WorkOptions, ha
 					return
 				}
 				item, _ := itemOf(held, nil)
+				item.inWork = true
 				if err := item.process(ctx, options, handle); err != nil {
 					c.config.logf("the item %q of %q, attempt %d: %v", item.ID, queue, item.Attempt, err)
+				}
+				if refused := item.refused.Load(); refused != nil && c.config.Log == nil { // every item may be dying of it
+					warning.Do(func() { log.Printf("conclave: an item of %q was not acknowledged: %v", queue, refused.outcome) })
 				}
 			}
 		}()
@@ -119,16 +126,21 @@ func (i *Item) process(worker context.Context, options WorkOptions, handle func(
 	if i.inDoubt.Load() != nil { // handle has settled it, and knows that the outcome is open
 		return err
 	}
+	if err == nil && i.refused.Load() == nil { // an acknowledgement without the puts that were refused would lose them
+		if unsettled = i.Acknowledge(context.Background(), nil); unsettled == errReleased {
+			return nil
+		}
+	}
+	if refused := i.refused.Load(); err == nil && refused != nil && i.Err() == nil {
+		err = refused.outcome
+	}
 	switch err {
 	case nil:
-		unsettled = i.Acknowledge(context.Background(), nil)
-	case errStopped:
-		unsettled = i.Release(context.Background())
-	default:
-		unsettled = i.Reject(context.Background(), options.RetryDelay, err.Error())
-	}
-	if err == nil && unsettled != errReleased {
 		return unsettled
+	case errStopped:
+		_ = i.Release(context.Background()) // these two go on in the background
+	default:
+		_ = i.Reject(context.Background(), options.RetryDelay, err.Error())
 	}
 	return err
 }

@@ -53,3 +53,26 @@ func TestAWorkerSettlesEachItem(t *testing.T) {
 		m.is(next(done), nil)
 	}
 }
+
+func TestARefusedAcknowledgementObeysTheRetryDelayEvenIfTheHandlerIgnoresIt(t *testing.T) {
+	m, logged := newMock(t), make(lines, 100)
+	c, acknowledgements, rejections := m.connect(Config{Log: logged}), m.intercept("queue/acknowledge"), m.intercept("queue/reject")
+	for _, ignores := range []bool{false, true} {
+		ctx, stop := context.WithCancel(background)
+		done := start(func() error {
+			return c.Work(ctx, "q", WorkOptions{RetryDelay: time.Minute}, func(ctx context.Context, item *Item) error {
+				stop()
+				if err := item.Acknowledge(ctx, map[string][]byte{"k": nil}); !ignores {
+					return err
+				}
+				return nil
+			})
+		})
+		next(acknowledgements).refuse(403, codeDenied, "permission denied")
+		rejection := next(rejections)
+		m.equal(rejection.body["delay_ms"], 60000)
+		rejection.reply(200, "{}")
+		m.is(next(done), nil)
+		m.equal(next(logged), `conclave: the item "i" of "q", attempt 1: conclave: access denied: permission denied`)
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -118,6 +119,8 @@ func (m *mock) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprintf(w, `{"session":"s%d"}`, m.sessions.Add(1))
 	case "lock/acquire", "election/acquire":
 		io.WriteString(w, aHold)
+	case "cluster/member/list":
+		fmt.Fprintf(w, `{"members":[{"clientURLs":[%q,"https://127.0.0.1:1"]},{"clientURLs":[%q]}]}`, m.members[0].URL, m.members[1].URL)
 	case "queue/take":
 		io.WriteString(w, anItem)
 	default:
@@ -127,6 +130,10 @@ func (m *mock) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // connect returns a client that finds no member silent, however busy the machine is, unless config has a TTL.
 func (m *mock) connect(config Config) *Client {
+	return m.connectTo(config, m.members[0].URL+","+m.members[1].URL)
+}
+
+func (m *mock) connectTo(config Config, endpoints string) *Client {
 	patient := config.TTL == 0
 	if patient {
 		config.TTL = 200 * time.Second
@@ -135,7 +142,10 @@ func (m *mock) connect(config Config) *Client {
 	if m.members[0].TLS != nil {
 		config.TLS = m.members[0].Client().Transport.(*http.Transport).TLSClientConfig
 	}
-	c := must(config.Connect(background, m.members[0].URL+","+m.members[1].URL))
+	c := must(config.Connect(background, endpoints))
+	for c.transport.isListing.Load() { // so that the test's requests are the only ones
+		runtime.Gosched()
+	}
 	if patient {
 		c.transport.silentAfter = testTimeout
 	}

@@ -3,7 +3,6 @@ package conclave
 import (
 	"context"
 	"fmt"
-	"sort"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -70,22 +69,30 @@ func itemOf(hold *Hold, err error) (*Item, error) {
 }
 
 // Acknowledge removes the item and sets the keys of puts, which may be nil, in one step.
-// It goes on in the background as [Hold.Release] does. After ErrInvalid the item is still held.
-// If the puts are denied or find no room, the item is rejected.
+// It goes on in the background as [Hold.Release] does. After ErrInvalid, ErrDenied or ErrExhausted the item is still held.
+// After the last two the client rejects it 10 s later, unless you have settled it or Work does.
 // After ErrUnknownOutcome, call it again with the same puts to wait for the outcome.
 func (i *Item) Acknowledge(ctx context.Context, puts map[string][]byte) error {
 	if i.Hold == nil {
 		return errNotTaken
 	}
-	keys, list := []string{}, []object{}
-	for key := range puts {
-		keys = append(keys, key)
-	}
-	sort.Strings(keys) // so that a repeat is equal
-	for _, key := range keys {
+	list := []object{}
+	for _, key := range sortedKeys(puts) { // so that a repeat is equal
 		list = append(list, pair(key, puts[key]))
 	}
-	return i.settleOrRepeat(ctx, i.claim.request("acknowledge", object{"guards": []string{i.guard}, "puts": list}), true)
+	s := &settlement{request: i.claim.request("acknowledge", object{"guards": []string{i.guard}, "puts": list})}
+	err := i.settleOrRepeat(ctx, s, true)
+	if i.refused.Load() == s && !i.inWork {
+		go i.rejectIfLeft(s)
+	}
+	return err
+}
+
+// rejectIfLeft is for a program that drops the item with the error.
+func (i *Item) rejectIfLeft(refused *settlement) {
+	if sleep(i.Context(), i.claim.client.retryDelay) && i.refused.Load() == refused {
+		_ = i.Reject(context.Background(), 0, refused.outcome.Error()) // it goes on in the background
+	}
 }
 
 // Reject counts the attempt as failed. The item comes back after the delay, unless that was its last attempt.
@@ -101,5 +108,5 @@ func (i *Item) Reject(ctx context.Context, delay time.Duration, reason string) e
 		reason = reason[:reasonBytesMax]
 	}
 	fields := object{"guards": []string{i.guard}, "delay_ms": delay.Milliseconds(), "reason": strings.ToValidUTF8(reason, "?")}
-	return i.settleOrRepeat(ctx, i.claim.request("reject", fields), false)
+	return i.settleOrRepeat(ctx, &settlement{request: i.claim.request("reject", fields), delay: delay}, false)
 }

@@ -46,7 +46,7 @@ func (a *attempt) noteRevision(revision uint64) {
 		t.timeline, t.revision = newScope(), revision
 	case revision < a.seen && !t.checksRevision:
 		t.checksRevision = true
-		go t.checkRevision(a.calls.ctx)
+		go t.checkRevision(t.life.ctx)
 	}
 }
 

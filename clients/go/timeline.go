@@ -65,8 +65,8 @@ func (l lineage) succeeds(earlier lineage) bool {
 type timelines struct {
 	own      lineage
 	left     []lineage
-	replaced []lineage       // those of left after which the client has used a restored or recovered cluster
-	failed   map[int]lineage // the endpoints that have failed since the last success, with the other cluster that answered there
+	replaced []lineage          // those of left after which the client has used a restored or recovered cluster
+	failed   map[string]lineage // the addresses that have failed since the last success, with the other cluster that answered there
 }
 
 func (h *timelines) learn(own lineage) {
@@ -89,7 +89,7 @@ func (h *timelines) moveTo(next lineage) {
 			left = append(left, earlier)
 		}
 	}
-	h.own, h.left, h.failed = next, left, map[int]lineage{}
+	h.own, h.left, h.failed = next, left, map[string]lineage{}
 	// A cluster that began empty may be an accident, as when a founder has lost its disk. It replaces nothing for good.
 	if next.firstRevision != 1 {
 		h.replaced = left
@@ -120,19 +120,28 @@ func (h *timelines) isSuccessor(other lineage) bool {
 	return other.succeeds(h.own) || jumped
 }
 
-func (h *timelines) hasMostEndpoints(other lineage, endpoints int) bool {
+func (h *timelines) haveAllFailed(endpoints []*endpoint) bool {
+	for _, e := range endpoints {
+		if _, failed := h.failed[e.url]; !failed {
+			return false
+		}
+	}
+	return true
+}
+
+func (h *timelines) hasMostEndpoints(other lineage, endpoints []*endpoint) bool {
 	count := 0
-	for _, found := range h.failed {
-		if found.is(other) {
+	for _, e := range endpoints {
+		if h.failed[e.url].is(other) {
 			count++
 		}
 	}
-	return len(h.failed) == endpoints && 2*count > endpoints
+	return h.haveAllFailed(endpoints) && 2*count > len(endpoints)
 }
 
 // admit returns the scope of the timeline that has answered, or why the client does not use that timeline.
 // A replacement ends the previous scope: it has the old leases, with holds that were released since, and without the latest ones.
-func (t *transport) admit(member int, from lineage, succeeded bool) (*scope, error) {
+func (t *transport) admit(at *endpoint, from lineage, succeeded bool) (*scope, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	h := &t.timelines
@@ -141,26 +150,27 @@ func (t *transport) admit(member int, from lineage, succeeded bool) (*scope, err
 	}
 	if h.own.cluster == 0 || h.own.is(from) {
 		h.learn(from)
-		delete(h.failed, member)
+		delete(h.failed, at.url)
 		if succeeded && len(h.failed) > 0 {
-			h.failed = map[int]lineage{}
+			h.failed = map[string]lineage{}
 		}
 		return t.timeline, nil
 	}
-	h.failed[member] = from
+	h.failed[at.url] = from
 	if h.isEarlier(from) {
 		return nil, fmt.Errorf("%v was replaced, and a running client never returns to it", from)
 	}
-	if !h.isSuccessor(from) && !h.hasMostEndpoints(from, len(t.members)) {
+	if !h.isSuccessor(from) && !(t.isConfigured(t.current) && h.hasMostEndpoints(from, t.endpoints)) {
 		return nil, fmt.Errorf("expected %v, but the member belongs to %v; restart the program if that is the right cluster", h.own, from)
 	}
 	t.timeline.end(fmt.Errorf("%w: the cluster was restored or replaced (it changed from %v to %v)", ErrLost, h.own, from))
 	h.moveTo(from)
-	t.timeline, t.revision, t.current = newScope(), 0, member
-	for i, links := range t.links { // old members may still serve streams
-		t.links[i][forCalls] = t.newLink(i)
-		links[forCalls].close()
+	known := t.allEndpoints()
+	t.timeline, t.revision, t.current = newScope(), 0, at
+	for _, e := range known { // old members may still serve streams
+		e.dropLinks()
 	}
+	t.mustList.Store(true)
 	return t.timeline, nil
 }
 

@@ -59,8 +59,9 @@ func (s *site) play(steps []string) {
 		defer server.Close()
 		urls = append(urls, server.URL)
 	}
-	t := must(newTransport(Config{TTL: time.Minute, Timeout: testTimeout}, nil, strings.Join(urls, ",")))
-	t.silentAfter, t.connected = testTimeout, true
+	t := must(newTransport(Config{TTL: time.Minute, Timeout: testTimeout}, &credentials{}, strings.Join(urls, ",")))
+	t.silentAfter = testTimeout
+	t.connected.Store(true)
 	for _, line := range steps {
 		ctx, cancel := context.WithCancel(background)
 		s.mu.Lock()

@@ -1,10 +1,10 @@
 package conclave
 
 import (
+	"container/list"
 	"context"
 	"encoding/json"
 	"fmt"
-	"net/url"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -25,166 +25,130 @@ const (
 	backoffMin   = 25 * time.Millisecond
 )
 
-// So many calls, and as many new waits, are under way at once. The others queue in the client, where they cost no connection and
-// cannot be late. A wait counts only at first, because the call that ends it must not queue behind it.
-const (
-	http1Requests = 32
-	http2Requests = 100
-	newWaitTime   = 250 * time.Millisecond
-)
-
-// Without HTTP/2, or behind a proxy, each wait takes a connection, and a proxy that has none left blocks the renewals. So only so many
-// waits, and as many streams, stay open. The others take turns, which costs them no place in the cluster's order.
-const (
-	lastingMax = 48
-	turnsMax   = 32
-	turnTime   = time.Second
-)
-
-type rotation struct{ turns, lasting gate }
-
-func newRotation() rotation { return rotation{make(gate, turnsMax), make(gate, lastingMax)} }
-
 type object = map[string]any
 
 type request struct {
 	path      string
 	body      object
 	guard     string
-	patient   bool                  // Config.Timeout does not apply
-	waits     bool                  // the member answers when the caller's turn has come
-	withoutID *request              // if set, this is a write that gets an ID; see writeOnce
-	probe     *request              // if set, the request has no ID: it follows this read, and is repeated only if it was not applied
-	hedge     func()                // if set, it is called when the response is late, and the attempt goes on
-	receive   func(json.RawMessage) // if set, the response is a stream
+	patient   bool                        // Config.Timeout does not apply
+	waits     bool                        // the member answers when the caller's turn has come
+	withoutID *request                    // if set, this is a write that gets an ID; see writeOnce
+	probe     *request                    // if set, the request has no ID: it follows this read, and is repeated only if it was not applied
+	hedge     func()                      // if set, it is called when the response is late, and the attempt goes on
+	receive   func(json.RawMessage) error // if set, the response is a stream; io.EOF ends the call, and an error fails it
+	prepare   func()                      // if set, it runs before each attempt, and may change the body
+	isFinite  bool                        // the stream is only a long response
 
 	sentAt    time.Time // of the last attempt
 	uncertain bool      // an attempt that failed may have been applied
 	timeline  *scope    // of the cluster that answered
+
+	// A rotation guards these.
+	place    *list.Element
+	displace func()
+	isOver   bool
 }
 
 // A transport repeats requests until a member answers them.
 type transport struct {
 	config      Config
-	members     []string
 	credentials *credentials
-	silentAfter time.Duration // limits the first attempt at each member
-	connected   bool          // a member has answered, so the endpoints are right
-	token       chan string   // holds the login token, or ""; empty during a login
-	silences    atomic.Int64  // how often a response was late
-	http1       atomic.Bool   // the protocol of the last response
-	rotates     atomic.Bool   // the last response came over HTTP/1.1 or from a proxy
-	gates       map[gateKind]gate
-	rotations   map[bool]rotation      // by request.waits, so that a burst of waits delays no stream
+	life        *scope
+	silentAfter time.Duration          // limits the first attempt at each endpoint
+	connected   atomic.Bool            // a member has answered, so the endpoints are right
+	token       chan string            // holds the login token, or ""; empty during a login
+	silences    atomic.Int64           // how often a response was late
+	http1       atomic.Bool            // the protocol of the last response
+	openMax     atomic.Int64           // of the waits, and of the streams; it depends on the last response
+	gates       map[bool]*gates        // by http1
+	rotations   map[bool]*rotation     // by request.waits, so that a burst of waits delays no stream
 	trouble     atomic.Pointer[string] // the last failure, unless a request has succeeded since
+
+	listed              moment // when the members were last asked for
+	mustList, isListing atomic.Bool
 
 	opening gate // guards session
 	session *session
 
 	mu             sync.Mutex
-	current        int
-	links          [][2]*link // by member, then forCalls or forRenewals
+	endpoints      []*endpoint // as configured
+	members        []*endpoint // as the cluster last named them
+	current        *endpoint
+	troubleSince   time.Time
 	timelines      timelines
 	timeline       *scope // ends when the client moves to another timeline, or finds its own rolled back
 	revision       uint64 // the highest that a response has named within that scope
 	checksRevision bool
 }
 
-type gateKind struct{ http1, lasting bool }
-
 func newTransport(config Config, credentials *credentials, endpoints string) (*transport, error) {
-	t := &transport{config: config, credentials: credentials, timeline: newScope(), token: make(chan string, 1),
-		opening: make(gate, 1), session: &session{}, gates: map[gateKind]gate{
-			{true, false}: make(gate, http1Requests), {true, true}: make(gate, http1Requests),
-			{false, false}: make(gate, http2Requests), {false, true}: make(gate, http2Requests),
-		}, rotations: map[bool]rotation{true: newRotation(), false: newRotation()}}
+	urls, err := config.parseEndpoints(endpoints)
+	if err != nil {
+		return nil, err
+	}
+	t := &transport{config: config, credentials: credentials, life: newScope(), timeline: newScope(), token: make(chan string, 1),
+		opening: make(gate, 1), session: &session{}, current: &endpoint{url: urls[0]},
+		gates:     map[bool]*gates{true: newGates(http1Requests), false: newGates(http2Requests)},
+		rotations: map[bool]*rotation{true: {turns: make(gate, turnsMax)}, false: {turns: make(gate, turnsMax)}}}
 	t.token <- ""
-	t.timelines.failed = map[int]lineage{}
+	t.timelines.failed = map[string]lineage{}
 	t.silentAfter = shorter(config.TTL/6, attemptMax)
-	scheme := "http"
-	if config.usesTLS() {
-		scheme = "https"
-	}
-	for i, endpoint := range strings.Split(endpoints, ",") {
-		endpoint = strings.TrimSpace(endpoint)
-		bare := !strings.Contains(endpoint, "://")
-		if bare {
-			endpoint = scheme + "://" + endpoint
-		}
-		u, err := url.Parse(endpoint)
-		if err != nil || u.Hostname() == "" || u.User != nil || strings.ContainsAny(endpoint, "?#") ||
-			bare && u.Port() == "" || u.Scheme != scheme && u.Scheme != "https" {
-			// The text is left out, because it may have a password.
-			return nil, fmt.Errorf("%w: endpoint %d must be HOST:PORT or %s://HOST:PORT", ErrInvalid, i+1, scheme)
-		}
-		t.members = append(t.members, strings.TrimSuffix(endpoint, "/"))
-		t.links = append(t.links, [2]*link{t.newLink(i), t.newLink(i)})
-	}
+	t.endpoints = t.endpointsAt(urls)
 	return t, nil
 }
 
+func (t *transport) backoffMax() time.Duration { return shorter(t.config.TTL/10, time.Second) }
+func (t *transport) quietTime() time.Duration  { return shorter(t.config.TTL, quietMax) }
+
 // lasts reports whether the request may stay open for long.
-func (r *request) lasts() bool { return r.waits || r.receive != nil }
+func (r *request) lasts() bool { return r.waits || r.receive != nil && !r.isFinite }
+
+// releases reports whether others may be waiting for the request.
+func (r *request) releases() bool {
+	return strings.HasSuffix(r.path, "/release") || strings.HasSuffix(r.path, "/reject") || strings.HasSuffix(r.path, "/revoke")
+}
 
 // canDoWithout reports whether the caller has another way if a member does not know the call.
 func (r *request) canDoWithout() bool {
-	return r.path == sessionPath || r.withoutID != nil && !r.uncertain
+	return r.path == sessionPath || r.path == listPath || r.withoutID != nil && !r.uncertain
 }
 
 // begin waits until the request may be sent.
 func (t *transport) begin(ctx context.Context, r *request, isFirst bool) *attempt {
-	a, purpose := &attempt{request: r, isFirst: isFirst, makeRoom: func() {}}, forCalls
-	if r.path == renewalPath || r.path == loginPath { // a renewal may need the login
-		purpose = forRenewals
-	} else if isFirst || !r.lasts() {
-		a.makeRoom = t.gates[gateKind{t.http1.Load(), r.lasts()}].enter(ctx)
-		if r.lasts() { // behind the calls of earlier holders, which would otherwise pile up and time out
-			t.gates[gateKind{t.http1.Load(), false}].enter(ctx)()
-		}
-	} else if t.rotates.Load() {
+	a, purpose, gates := &attempt{request: r, isFirst: isFirst, makeRoom: func() {}}, forCalls, t.gates[t.http1.Load()]
+	switch {
+	case r.path == renewalPath || r.path == loginPath: // a renewal may need the login
+		purpose = forUrgent
+	case r.releases():
+		a.makeRoom, purpose = gates.releases.enter(ctx), forUrgent
+	case !r.lasts():
+		a.makeRoom = gates.calls.enter(ctx)
+	case isFirst:
+		a.makeRoom = gates.newWaits.enter(ctx)
+		// Behind the requests of earlier holders, which would otherwise pile up and time out.
+		gates.calls.enter(ctx)()
+		gates.releases.enter(ctx)()
+	case !t.keepOpen(r, false, func() {}):
 		a.makeRoom = t.rotations[r.waits].turns.enter(ctx)
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	a.transport, a.link, a.calls = t, t.links[t.current][purpose], t.links[t.current][forCalls]
+	a.transport, a.link = t, t.linkTo(t.current, purpose)
 	a.seen, a.seenIn = t.revision, t.timeline
 	return a
 }
 
-// leave sends further attempts to the next member. Only the first failure of an outage is logged.
-func (t *transport) leave(member int, why string) {
-	t.mu.Lock()
-	isCurrent := t.current == member
-	if isCurrent {
-		t.current = (member + 1) % len(t.members)
-	}
-	if _, known := t.timelines.failed[member]; !known {
-		t.timelines.failed[member] = lineage{}
-	}
-	t.mu.Unlock()
-	if why = t.members[member] + ": " + why; isCurrent && t.trouble.Swap(&why) == nil {
-		t.config.logf("%s; trying again", why)
-	}
-}
-
-// replace gives up a link. Its waits, streams and calls start again, on new connections.
-func (t *transport) replace(old *link) {
-	t.mu.Lock()
-	for purpose, l := range t.links[old.member] {
-		if l == old {
-			t.links[old.member][purpose] = t.newLink(old.member)
-		}
-	}
-	t.mu.Unlock()
-	old.close()
+func (t *transport) keepOpen(r *request, isNew bool, cancel func()) bool {
+	return t.rotations[r.waits].keepOpen(r, isNew, int(t.openMax.Load()), cancel)
 }
 
 func (t *transport) close() {
+	t.life.end(ErrClosed)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for _, links := range t.links {
-		links[forCalls].close()
-		links[forRenewals].close()
+	for _, e := range t.allEndpoints() {
+		e.dropLinks()
 	}
 }
 
@@ -210,6 +174,12 @@ func (t *transport) call(ctx context.Context, r *request, response any) error {
 		if text, ok := value.(string); ok && !utf8.ValidString(text) {
 			return &failure{kind: ErrInvalid, code: codeInvalid, text: field + " is not UTF-8"}
 		}
+	}
+	if t.connected.Load() {
+		t.listMembersIfDue()
+	}
+	if r.lasts() {
+		defer t.rotations[r.waits].remove(r)
 	}
 	limited := ctx
 	if !r.patient {
@@ -237,7 +207,7 @@ func (t *transport) repeat(ctx context.Context, r *request, response any) *failu
 		limit = attemptMax // a password's hash is slow on purpose
 	}
 	last := t.timedOut()
-	failures, expired, foreign, slow := make([]*failure, len(t.members)), "", "", false
+	failures, expired, foreign, slow := map[*endpoint]*failure{}, "", "", false
 	for attempts := 1; ctx.Err() == nil; attempts++ {
 		token, f := t.login(ctx, r, expired)
 		if f != nil {
@@ -248,6 +218,9 @@ func (t *transport) repeat(ctx context.Context, r *request, response any) *failu
 		if ctx.Err() != nil { // while it queued, which is no member's fault
 			a.makeRoom()
 			break
+		}
+		if r.prepare != nil {
+			r.prepare()
 		}
 		f = a.run(ctx, response)
 		a.makeRoom()
@@ -263,23 +236,26 @@ func (t *transport) repeat(ctx context.Context, r *request, response any) *failu
 		case f.kind != ErrUnavailable && !f.broken:
 			return f
 		}
-		last.text, failures[a.link.member] = f.text, f
+		last.text, failures[a.link.endpoint] = f.text, f
 		if f.foreign {
 			foreign = "; " + f.text
 		} else {
 			last.text += foreign // dead endpoints must not hide the one that answers
 		}
-		if f := hopeless(failures, !t.connected && time.Since(began) > connectGrace); f != nil {
+		t.mu.Lock()
+		endpoints := append([]*endpoint{t.current}, t.endpoints...)
+		t.mu.Unlock()
+		if f := hopeless(endpoints, failures, !t.connected.Load() && time.Since(began) > connectGrace); f != nil {
 			return f
 		}
-		if (a.streamed || r.waits) && time.Since(r.sentAt) > time.Second {
+		if a.isRightlySilent() && time.Since(r.sentAt) > time.Second {
 			// The member did serve it, so the earlier failures are history.
-			backoff, slow, failures = backoffMin, false, make([]*failure, len(t.members))
+			backoff, slow, failures = backoffMin, false, map[*endpoint]*failure{}
 		}
-		if attempts%len(t.members) == 0 {
+		if attempts%(len(endpoints)-1) == 0 {
 			// The clock is the jitter, because math/rand has the same seed in every program of Go 1.19.
 			sleep(ctx, backoff/2+time.Duration(time.Now().Nanosecond())%(backoff/2))
-			backoff = shorter(2*backoff, shorter(t.config.TTL/10, time.Second))
+			backoff = shorter(2*backoff, t.backoffMax())
 			if slow {
 				limit, slow = shorter(2*limit, 4*attemptMax), false
 			}
@@ -289,16 +265,19 @@ func (t *transport) repeat(ctx context.Context, r *request, response any) *failu
 }
 
 // hopeless returns a failure if every endpoint is misconfigured, or with orDown, misconfigured or down.
-func hopeless(failures []*failure, orDown bool) *failure {
+func hopeless(endpoints []*endpoint, failures map[*endpoint]*failure, orDown bool) *failure {
 	all := &failure{kind: ErrUnavailable}
-	for _, f := range failures {
+	for _, e := range endpoints {
+		f := failures[e]
 		if f == nil || !f.broken || f.kind != ErrInvalid && !orDown {
 			return nil
 		}
 		if f.kind == ErrInvalid {
 			all.kind = ErrInvalid
 		}
-		all.text += f.text + "; "
+		if !strings.Contains(all.text, f.text) {
+			all.text += f.text + "; "
+		}
 	}
 	if containsAny(all.text, "tls: revoked certificate", "tls: expired certificate") {
 		all.text += "get a new client certificate"
@@ -348,6 +327,8 @@ func (t *transport) connect(ctx context.Context) error {
 		t.close()
 		return err
 	}
-	t.connected = true
+	t.connected.Store(true)
+	t.mustList.Store(true)
+	t.listMembersIfDue()
 	return nil
 }

@@ -34,7 +34,7 @@ export interface ConnectOptions extends CallOptions {
   password?: string;
   /** Or its folder, as `conclavectl setup user` writes it. The other options win over it. */
   connectionFile?: string;
-  /** Gets failed members, lost leases and failed items, as `console.warn` would. By default nothing is logged. */
+  /** Gets failed members, lost leases and failed items, as `console.warn` would. Without it, only `work` warns once of a refused acknowledgement. */
   log?: (line: string) => void;
 }
 
@@ -84,8 +84,47 @@ export interface Store {
   push(queue: string, items: readonly NewItem[], options?: CallOptions): Promise<string[]>;
 }
 
+export interface KeyedEntry extends Entry {
+  key: Buffer;
+}
+
+/** The keys with a prefix, in order, as they were at one revision of the store. */
+export interface Snapshot {
+  entries: KeyedEntry[];
+  revision: bigint;
+}
+
+export interface Transaction {
+  /** The revision that each of these keys must have. `0n` stands for a missing key. */
+  conditions?: readonly { key: Bytes; revision: bigint }[];
+  puts?: readonly { key: Bytes; value: Bytes }[];
+  deletes?: readonly Bytes[];
+}
+
+/** A Store with the calls for several keys. */
+export interface Keys extends Store {
+  getPrefix(prefix: Bytes, options?: CallOptions): Promise<Snapshot>;
+  /** Makes all changes at once if all conditions hold, and returns whether it did. Like `put`, it takes effect once. */
+  commit(transaction: Transaction, options?: CallOptions): Promise<boolean>;
+}
+
+/**
+ * A copy of the keys with a prefix, which a watch keeps current. It always shows the store as it was at one revision. It lags a little
+ * behind writes, and keeps its last state during an outage. Once it has ended, its methods throw the reason. Do not change its buffers.
+ */
+export interface View {
+  get(key: Bytes): Entry | undefined;
+  snapshot(): Snapshot;
+  /**
+   * Yields all keys, and then those that have changed. A deleted key has no value. A slow reader skips to the newest state.
+   * The loop keeps the process running, and ends when the view or the client is closed.
+   */
+  changes(): AsyncGenerator<{ key: Buffer; value: Buffer | undefined; revision: bigint }[], void, void>;
+  close(): void;
+}
+
 /** A lock, slots of a semaphore, a leadership or an item. It keeps the process running until it ends. */
-export interface Hold extends Store {
+export interface Hold extends Keys {
   /** Aborts before the lease can expire, before a release is sent, and when the hold is found to be lost. */
   readonly signal: AbortSignal;
   /** Reads the clock, so it is right even when a blocked event loop has delayed `signal`. */
@@ -119,7 +158,8 @@ export interface Item extends Hold {
   readonly attempt: number;
   /**
    * Removes the item from its queue, and writes `puts` in the same transaction. After `unknown-outcome`, a repeat with the same
-   * puts succeeds if the item is acknowledged, and otherwise fails in the same way.
+   * puts succeeds if the item is acknowledged, and otherwise fails in the same way. After `denied` or `exhausted` the item is still
+   * held, and the client rejects it 10 s later, unless you have settled it or `work` does.
    */
   acknowledge(puts?: readonly { key: Bytes; value: Bytes }[]): Promise<void>;
   /** Returns the item to its queue, and counts the attempt. */
@@ -158,7 +198,7 @@ export interface Registration {
   close(): Promise<void>;
 }
 
-export interface Client extends Store {
+export interface Client extends Keys {
   /** Runs `work` under the lock, waits for its writes, and releases it. Rejects with `lost` if the lock was lost meanwhile. */
   withLock<T>(name: string, work: (held: Hold) => T | PromiseLike<T>, options?: CallOptions): Promise<T>;
   lock(name: string, options?: CallOptions): Promise<Hold>;
@@ -194,6 +234,8 @@ export interface Client extends Store {
   discover(service: string, options?: CallOptions): Promise<Required<Instance>[]>;
   /** Yields all instances, now and after each change. A slow reader skips to the newest. */
   watchService(service: string, options?: CallOptions): AsyncGenerator<Required<Instance>[], void, void>;
+  /** Reads the keys with a prefix, and follows their changes. The signal limits only this call. */
+  view(prefix: Bytes, options?: CallOptions): Promise<View>;
   /** Ends all calls, holds and registrations. What an unreachable cluster cannot free expires after the TTL. */
   close(): Promise<void>;
 }

@@ -49,7 +49,7 @@ conclave_command_test(js_service COMMAND node "${CMAKE_CURRENT_SOURCE_DIR}/js/se
 conclave_command_test(js_timelines COMMAND node "${CMAKE_CURRENT_SOURCE_DIR}/js/timelines_test.mjs")
 conclave_script_test(js_install js/install_test.py ARGS "${bin}")
 # go_unit compiles Go's standard library for the race detector, which all of these would otherwise do at once.
-foreach(name workload moments operations recovery service)
+foreach(name workload moments operations recovery service keys)
   conclave_script_test(scenarios_${name} scenarios/${name}_test.py TIMEOUT 900 PYTHON_PACKAGE SHARDS 2 AFTER go_unit ARGS "${bin}")
 endforeach()
 conclave_test_program(cpp_driver scenarios/cpp_driver.cpp LIBS conclave_recipes nlohmann_json::nlohmann_json)

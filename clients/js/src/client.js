@@ -12,6 +12,7 @@ const { Session } = require("./session.js");
 const { readSettings } = require("./settings.js");
 const { Store } = require("./store.js");
 const { states } = require("./stream.js");
+const { View } = require("./view.js");
 
 /**
  * @param {string | readonly string[] | api.ConnectOptions} [first] @param {api.ConnectOptions} [second]
@@ -130,6 +131,11 @@ class Client extends Store {
   async *watchService(name, options) {
     const call = { signals: [signalOf(options)] };
     for await (const state of states(this.#session, "/recipes/v1/service/watch", { name }, call)) yield instancesOf(state);
+  }
+
+  /** @type {api.Client["view"]} */
+  async view(prefix, options) {
+    return View.open(this.#session, prefix, signalOf(options));
   }
 
   close() {

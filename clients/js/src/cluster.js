@@ -1,13 +1,14 @@
 "use strict";
-/** @import { Message } from "./member.js" */
+/** @import { Ticket } from "./admission.js" */
+/** @import { Link } from "./link.js" */
+/** @import { Member, Message } from "./member.js" */
 /** @import { Settings } from "./settings.js" */
+const { Admission, kindOf } = require("./admission.js");
 const { toJson } = require("./arguments.js");
+const { Endpoints } = require("./endpoints.js");
 const { AttemptError, ConclaveError, hasCode, hasFault, messageOf } = require("./errors.js");
-const { Gate } = require("./gate.js");
-const { Member } = require("./member.js");
 const { RollbackDetector } = require("./rollback.js");
 const { Scope } = require("./scope.js");
-const { Timelines } = require("./timelines.js");
 const { Writes } = require("./writes.js");
 
 /**
@@ -21,7 +22,8 @@ const { Writes } = require("./writes.js");
  * @property {boolean} [optional] The caller has another way if a member does not know the call.
  * @property {string} [probe] The write must not be applied twice. A read of this key first finds a working member.
  * @property {boolean} [waits] The member may rightly stay silent.
- * @property {(result: Message) => void} [onResult] The response is a stream.
+ * @property {(result: Message) => boolean | void} [onResult] The response is a stream. True ends the call.
+ * @property {boolean} [isFinite] The stream is only a long response.
  * @property {() => void} [onSlow] A slow attempt stays open, and calls this.
  * @property {(failure: AttemptError, member: Member) => void} [onFailure] Sees each failed attempt.
  * @property {() => void} [onAttempt] Runs before each attempt, and again after its probe.
@@ -30,52 +32,33 @@ const { Writes } = require("./writes.js");
 const LOGIN = "/v3/auth/authenticate";
 const CONNECT_MS = 3000;
 const BACKOFF_MS_MIN = 25;
-const SLOW_BYTES_PER_SECOND = 256 << 10; // A large request is not late while a slow network could still be sending it.
 const FAILED_PRECONDITION = 9;
-// So many calls, and as many new waits, are under way at once. The others queue in the client, where they cost no connection and
-// cannot be late. A wait counts only at first, because the call that ends it must not queue behind it.
-const HTTP1_REQUESTS = 32;
-const HTTP2_REQUESTS = 100;
-const NEW_WAIT_MS = 250;
-// Without HTTP/2, or behind a proxy, each wait takes a connection, and a proxy that has none left blocks the renewals. So only so
-// many waits, and as many streams, stay open. The others take turns, which costs them no place in the cluster's order.
-const LASTING_MAX = 48;
-const TURNS_MAX = 32;
-const TURN_MS = 1000;
-
-const newRotation = () => ({ turns: new Gate(() => TURNS_MAX), lasting: new Gate(() => LASTING_MAX) });
-
-/**
- * A renewal may need a login, so that does not queue either.
- * @param {string} path
- */
-const isUrgent = (path) => path === LOGIN || path === "/v3/lease/keepalive";
+// For so many limits a request may be overtaken on a connection that delivers. A member may serve reads and no writes, and a proxy
+// sends the requests of one connection to several members.
+const OVERTAKEN_LIMITS = 3;
 
 /** Retries calls across the members, and logs in. */
 class Cluster {
-  #members;
-  #current = 0;
+  #endpoints;
   #scope = new Scope();
   /** @type {Promise<string> | undefined} */
   #token;
   #writes = new Writes(this);
   #rollbacks = new RollbackDetector(this);
-  #requestsMax = HTTP1_REQUESTS;
-  #calls = new Gate(() => this.#requestsMax);
-  #newWaits = new Gate(() => this.#requestsMax);
-  #rotates = true;
-  #waits = newRotation();
-  #streams = newRotation();
-  /** @type {string | undefined} The last failure, unless a request has succeeded since. */
-  trouble;
+  #admission = new Admission();
   /** How often a response was late. Such a member may still have requests that it applies much later. */
   silences = 0;
 
   /** @param {Settings} settings */
   constructor(settings) {
     this.settings = settings;
-    this.timelines = new Timelines(settings.urls.length, (url) => this.#moveTo(url));
-    this.#members = settings.urls.map((url) => new Member(url, settings.tls, this.timelines));
+    this.#endpoints = new Endpoints(this, this.#scope);
+    this.timelines = this.#endpoints.timelines;
+  }
+
+  /** The last failure, unless a request has succeeded since. */
+  get trouble() {
+    return this.#endpoints.trouble;
   }
 
   /**
@@ -87,24 +70,30 @@ class Cluster {
     const unreachable = new Set();
     /** @type {Call["onFailure"]} */
     const onFailure = (failure, member) => {
-      if (failure.fault && failure.fault !== "login") unreachable.add(member);
+      if (!hasFault(failure, undefined, "login", "overloaded")) unreachable.add(member);
       else unreachable.delete(member);
-      if (unreachable.size < this.#members.length || performance.now() < giveUpAt) return;
+      if (unreachable.size < this.#endpoints.configured.length || performance.now() < giveUpAt) return;
       throw failure.fault === "hangup" ? member.wrongEndpoint("connections are closed without a response", false) : failure;
     };
     const call = { signals: [signal], onFailure };
     await (this.#token = this.#logIn(call));
     const { header } = await this.call("/v3/lease/timetolive", { ID: "0" }, call);
-    if (!header) throw this.#members[this.#current].wrongEndpoint("the response is not a member's", false);
+    if (!header) throw this.#endpoints.current.wrongEndpoint("the response is not a member's", false);
+    void this.#endpoints.list();
   }
 
-  /** @param {string} path @param {object} body @param {Call} call @returns {Promise<Message>} */
+  /**
+   * @param {string} path @param {object | (() => object)} body A function makes it anew for each attempt.
+   * @param {Call} call @returns {Promise<Message>}
+   */
   async call(path, body, call) {
     if (call.withoutId) return this.#writes.send(path, body, call, call.withoutId);
-    const json = toJson(body);
-    const lasts = call.waits || call.onResult;
+    const fixedJson = typeof body === "function" ? "" : toJson(body);
     const { signals = [], timeoutMs = this.settings.timeoutMs } = call;
     const scope = new Scope(...signals, this.#scope);
+    const ticket = { kind: kindOf(path, call), scope };
+    const endpoints = this.#endpoints;
+    endpoints.listIfDue();
     const wrongEndpoints = new Set();
     let uncertain = false;
     let problem = "";
@@ -113,19 +102,18 @@ class Cluster {
     if (!call.background) scope.keepProcessRunning();
     try {
       for (let failures = 0, silences = this.silences, isFirst = true; ; isFirst = false) {
-        const gate = isUrgent(path) ? undefined : this.#gateFor(call, isFirst);
-        const place = gate && (await gate.enter(scope));
-        // A new wait goes behind the calls of earlier holders, which would otherwise pile up and time out.
-        if (lasts && isFirst) (await this.#calls.enter(scope)).end();
+        const place = await this.#admission.enter(ticket, isFirst);
         scope.throwIfEnded();
-        const member = this.#members[this.#current];
+        const member = endpoints.current;
         const started = performance.now();
         call.onAttempt?.();
         // When all members are slow, only a longer limit lets an attempt finish.
-        const rounds = Math.floor(Math.min(failures, this.silences - silences) / this.#members.length);
+        const rounds = Math.floor(Math.min(failures, this.silences - silences) / endpoints.configured.length);
+        const limitMs = this.settings.attemptMs * 2 ** rounds;
+        const json = typeof body === "function" ? toJson(body()) : fixedJson;
+        const attempt = { member, link: linkFor(member, ticket), path, json, ticket, place, limitMs, isFirst };
         try {
-          const limitMs = this.settings.attemptMs * 2 ** rounds;
-          return await this.#attempt({ member, path, json, scope, place, limitMs, isFirst }, call);
+          return await this.#attempt(attempt, call);
         } catch (failure) {
           place?.end();
           if (!(failure instanceof AttemptError)) throw failure;
@@ -135,7 +123,10 @@ class Cluster {
           call.onFailure?.(failure, member);
           // Calls whose timeout is shorter than an attempt's would otherwise stay at a frozen member for ever.
           const timedOut = scope.reason?.name === "TimeoutError" || hasCode(scope.reason, "unavailable");
-          if (timedOut && !call.waits) this.#suspect(member, this.settings.attemptMs);
+          if (timedOut && !call.waits) {
+            endpoints.leave(member, attempt.link, `${member.url.origin} did not respond`, "sound");
+            endpoints.listSoon();
+          }
           scope.throwIfEnded();
           const hasOtherWay = failure.fault === "unsupported" && call.optional && !(uncertain && call.writes);
           if (hasOtherWay || failure.fault === "session") throw failure;
@@ -144,9 +135,10 @@ class Cluster {
             continue;
           }
           const othersRemain =
-            hasFault(failure, "endpoint", "unsupported") && wrongEndpoints.add(member).size < this.#members.length;
+            hasFault(failure, "endpoint", "unsupported") && wrongEndpoints.add(member).size < endpoints.configured.length;
           if (failure.code !== "unavailable" && !othersRemain) throw failure;
-          if (failure.fault !== "login") this.#leave(member, problem);
+          if (failure.fault !== "login")
+            endpoints.leave(member, attempt.link, problem, failure.fault === "overloaded" ? "sound" : "failed");
           if (uncertain && call.probe !== undefined) throw failure;
         }
         const backoffMs = Math.min(BACKOFF_MS_MIN * 2 ** failures++, this.settings.backoffMsMax);
@@ -162,36 +154,15 @@ class Cluster {
 
   close() {
     this.#scope.end(new ConclaveError("closed", "the client is closed"));
-    for (const member of this.#members) member.close();
   }
 
-  /** @typedef {{ member: Member, path: string, json: string, scope: Scope, place?: Scope, limitMs: number, isFirst: boolean }} Attempt */
-
-  /** @param {Call} call @param {boolean} isFirst */
-  #gateFor({ waits, onResult }, isFirst) {
-    if (!waits && !onResult) return this.#calls;
-    if (isFirst) return this.#newWaits;
-    return this.#rotates ? (waits ? this.#waits : this.#streams).turns : undefined;
-  }
-
-  /**
-   * Closes a wait or a stream at the end of its turn, unless it may stay open.
-   * @param {Attempt} attempt @param {Scope} request @param {Gate} lasting
-   */
-  async #takeTurn({ place, isFirst }, request, lasting) {
-    if (this.#rotates) {
-      const end = request.after(TURN_MS, () => request.end("reopen"));
-      await lasting.enter(request);
-      clearTimeout(end);
-    }
-    if (isFirst) place?.after(NEW_WAIT_MS, () => place.end());
-    else place?.end();
-  }
+  /** @typedef {{ member: Member, link: Link, path: string, json: string, ticket: Ticket, place?: Scope, limitMs: number, isFirst: boolean }} Attempt */
 
   /** @param {Attempt} attempt @param {Call} call */
   async #attempt(attempt, call) {
     const login = attempt.path === LOGIN ? undefined : (this.#token ??= this.#logIn({ background: true }));
-    const token = login && (await attempt.scope.race(login).catch(throwAsNotSent));
+    const token = login && (await attempt.ticket.scope.race(login).catch(throwAsNotSent));
+    attempt.link = linkFor(attempt.member, attempt.ticket); // The login may have replaced it.
     /** @type {Record<string, string>} */
     const headers = { "content-type": "application/json", ...(token && { authorization: token }) };
     try {
@@ -218,45 +189,42 @@ class Cluster {
   }
 
   /** @param {Attempt} attempt @param {Record<string, string>} headers @param {Call} call */
-  async #send(attempt, headers, { waits, onResult, onSlow, probe }) {
-    const { member, path, json, scope: parent, place, limitMs } = attempt;
-    const link = isUrgent(path) ? member.renewals : member.calls;
-    const staysOpen = onSlow || probe !== undefined; // A write that cannot be retried can only wait.
-    const scope = new Scope(parent, staysOpen ? undefined : link.scope);
-    const unanswered = onResult ? new Scope(scope) : scope;
-    const onLate = () => {
-      this.silences++;
-      this.#suspect(member, limitMs);
-      place?.end();
-      // A renewal has no time for the check, and behind a proxy a new connection finds another member.
-      if (isUrgent(path)) member.replace(link);
-      if (!staysOpen) scope.end();
-      onSlow?.();
-    };
-    if (!waits) unanswered.whenLate(limitMs + 1000 * Math.floor(json.length / SLOW_BYTES_PER_SECOND), onLate);
-    // A connection can die unnoticed while its member answers on others.
-    const onQuiet = () => {
-      scope.end("reopen");
-      if (!link.isHttp1) void member.check(limitMs); // The repeat takes the same connection.
-    };
-    const reopen = waits || onResult ? scope.after(this.settings.reopenMs, onQuiet) : undefined;
+  async #send(attempt, headers, { onResult, onSlow, probe }) {
+    const { member, link, path, json, ticket, place, limitMs } = attempt;
+    const lasts = ticket.kind === "wait" || ticket.kind === "stream";
+    const scope = new Scope(ticket.scope, lasts ? link.scope : undefined);
+    const unanswered = lasts ? new Scope(scope) : scope;
+    const progress = { at: performance.now() };
+    // A renewal has no time to wait for others.
+    if (ticket.kind !== "wait")
+      whenSilent(unanswered, limitMs, progress, onSlow ? undefined : link, () => {
+        this.silences++;
+        this.#endpoints.leave(member, link, `${member.url.origin} did not respond`, "silent");
+        place?.end();
+        if (!onSlow && probe === undefined) scope.end(); // A write that cannot be retried can only wait.
+        onSlow?.();
+      });
+    // Its own connection, or that of a proxy, can die unnoticed.
+    const reopen = lasts ? scope.after(this.settings.reopenMs, () => scope.end("reopen")) : undefined;
     const onSent = () => {
-      this.#requestsMax = link.isHttp1 ? HTTP1_REQUESTS : HTTP2_REQUESTS;
-      this.#rotates = link.isHttp1 || (member.isBehindProxy ?? this.#rotates);
-      if (reopen) void this.#takeTurn(attempt, scope, (waits ? this.#waits : this.#streams).lasting);
+      this.#admission.noteConnection(link.isHttp1, member.isBehindProxy);
+      if (lasts) this.#admission.takeTurn(ticket, attempt.isFirst, scope, place);
+    };
+    const onMoved = () => {
+      progress.at = performance.now();
+      if (!scope.ended) reopen?.refresh();
     };
     /** @param {Message} [result] */
     const onLine = (result) => {
-      if (scope.ended) return;
-      unanswered.end();
-      reopen?.refresh();
-      this.#noteSuccess(member);
-      if (result) onResult?.(result);
+      if (scope.ended) return false;
+      if (lasts) unanswered.end();
+      this.#endpoints.noteSuccess(member);
+      return Boolean(result && onResult?.(result));
     };
     try {
       const noteRevision = this.#rollbacks.beforeRequest(path);
-      const response = await member.send(link, { path, json, headers, scope, onSent }, onResult && onLine);
-      this.#noteSuccess(member);
+      const response = await member.send(link, { path, json, headers, scope, onSent, onMoved }, onResult && onLine);
+      this.#endpoints.noteSuccess(member);
       noteRevision(response);
       return response;
     } finally {
@@ -275,36 +243,21 @@ class Cluster {
       throw error;
     }
   }
+}
 
-  /** @param {URL} url Of a member of the cluster that has replaced the known one, whose members may still serve streams. */
-  #moveTo(url) {
-    this.#current = this.settings.urls.indexOf(url);
-    for (const member of this.#members) member.replace(member.calls, "reopen");
-  }
+/** @param {Member} member @param {Ticket} ticket */
+const linkFor = (member, { kind }) => (kind === "renewal" || kind === "release" ? member.urgent : member.calls);
 
-  /** @param {Member} member */
-  #noteSuccess(member) {
-    if (this.trouble) this.settings.log(`${member.url.origin} answers`);
-    this.trouble = undefined;
-  }
-
-  /** @param {Member} member @param {number} limitMs */
-  #suspect(member, limitMs) {
-    this.#leave(member, `${member.url.origin} did not respond`);
-    void member.check(limitMs);
-  }
-
-  /**
-   * Calls that fail together advance only once. Only the first failure of an outage is logged.
-   * @param {Member} member @param {string} why
-   */
-  #leave(member, why) {
-    this.timelines.noteFailure(member.url);
-    if (this.#members[this.#current] !== member) return;
-    this.#current = (this.#current + 1) % this.#members.length;
-    if (!this.trouble) this.settings.log(`${why}; trying again`);
-    this.trouble = why;
-  }
+/**
+ * Calls `action` when neither the request nor its connection has moved for the limit.
+ * @param {Scope} scope @param {number} limitMs @param {{ at: number }} own @param {Link | undefined} link @param {() => void} action
+ */
+function whenSilent(scope, limitMs, own, link, action) {
+  const dueAt = () => Math.min(Math.max(own.at, link?.deliveredAt ?? own.at) + limitMs, own.at + OVERTAKEN_LIMITS * limitMs);
+  /** @param {number} ms @param {number} due */
+  const wait = (ms, due) =>
+    scope.whenLate(ms, () => (dueAt() > due ? wait(Math.max(0, dueAt() - performance.now()), dueAt()) : action()));
+  wait(limitMs, dueAt());
 }
 
 /**

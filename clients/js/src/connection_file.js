@@ -15,7 +15,8 @@ const NAMES = [...PATHS, "endpoints", "server-name", "user"];
  */
 function readConnectionFile(path, { user, tls }) {
   try {
-    const file = parse(resolve(path, statSync(path).isDirectory() ? "connection.toml" : ""));
+    const absolute = resolve(path, statSync(path).isDirectory() ? "connection.toml" : "");
+    const file = parse(absolute);
     const hasOwnLogin = user !== undefined || tls?.cert || tls?.certFile;
     const certificate = hasOwnLogin ? {} : { certFile: file.cert, keyFile: file.key };
     const trust = {
@@ -23,8 +24,8 @@ function readConnectionFile(path, { user, tls }) {
       servername: tls?.servername ?? file["server-name"],
     };
     return {
-      // `setup` lists the port of the native protocol, and its ports are fixed.
-      endpoints: file.endpoints.replace(/:7400\s*(?=,|$)/g, ":7402"),
+      endpoints: httpEndpoints(file),
+      readEndpoints: () => httpEndpoints(parse(absolute)),
       tls: file.cacert || file.cert ? { ...tls, ...trust, ...certificate } : undefined,
       login: file["password-file"] && !hasOwnLogin ? followPassword(file.user, file["password-file"]) : undefined,
     };
@@ -32,6 +33,12 @@ function readConnectionFile(path, { user, tls }) {
     throw new ConclaveError("invalid", `the connection file: ${messageOf(error)}`);
   }
 }
+
+/**
+ * `setup` lists the port of the native protocol, and its ports are fixed.
+ * @param {Record<string, string>} file
+ */
+const httpEndpoints = (file) => file.endpoints.replace(/:7400\s*(?=,|$)/g, ":7402");
 
 /**
  * Returns the settings by name, with absolute paths. docs/operate/setup.md has the format.

@@ -11,7 +11,7 @@ class ConclaveError extends Error {
   }
 }
 
-/** @typedef {"login" | "lease" | "session" | "unsupported" | "endpoint" | "connection" | "hangup" | "reopen" | "foreign"} Fault */
+/** @typedef {"login" | "lease" | "session" | "unsupported" | "endpoint" | "connection" | "hangup" | "reopen" | "foreign" | "overloaded"} Fault */
 
 /** The failure of one attempt at one member. Those with the code `unavailable` are retried. */
 class AttemptError extends ConclaveError {

@@ -9,6 +9,7 @@ const { Scope, waitAtMost } = require("./scope.js");
 const { Store, encodePut, once } = require("./store.js");
 
 const REASON_LENGTH_MAX = 16 << 10;
+const RETRY_DELAY_MS = 10_000;
 
 /** A request that was granted. */
 class Hold extends Store {
@@ -18,6 +19,9 @@ class Hold extends Store {
   #endedByOwner = false;
   /** @type {{ verb: string, error: unknown } | undefined} The acknowledgement or rejection whose outcome is unknown. */
   #inDoubt;
+  /** @type {unknown} Of the last acknowledgement that was denied or found no room. */
+  #refusal;
+  #isInWork = false;
   /** @type {Set<Promise<unknown>>} */
   #writes = new Set();
 
@@ -32,6 +36,19 @@ class Hold extends Store {
   /** @param {Hold} hold */
   static isSettled(hold) {
     return hold.#endedByOwner;
+  }
+
+  /** @param {Hold} hold */
+  static refusalOf(hold) {
+    return hold.#refusal;
+  }
+
+  /**
+   * The worker loop settles the item, also after a refusal.
+   * @param {Hold} hold
+   */
+  static leaveToWork(hold) {
+    hold.#isInWork = true;
   }
 
   /** @param {Request} request @param {Message} granted */
@@ -94,9 +111,9 @@ class Hold extends Store {
 
   /**
    * Ends the hold of an item. If that fails, the item goes back to its queue, since nobody works on it any more.
-   * No other holder follows an acknowledgement, so there the hold lasts until the response, and stays if the puts are invalid.
+   * No other holder follows an acknowledgement, so there the hold lasts until the response, and stays if the puts are refused.
    * @protected
-   * @param {"acknowledge" | "reject"} verb @param {object} body
+   * @param {"acknowledge" | "reject"} verb @param {Message} body
    */
   async settle(verb, body) {
     const [request, guards] = [this.#request, [this.#guard]];
@@ -109,14 +126,31 @@ class Hold extends Store {
       this.#scope.end(this.#released());
       void request.withdrawLateAttempts();
     } catch (error) {
-      this.#endedByOwner = !(this.held && hasCode(error, "invalid") && hasFault(error, undefined));
+      const isRefused = hasCode(error, "denied", "exhausted");
+      this.#endedByOwner = !(this.held && (isRefused || (hasCode(error, "invalid") && hasFault(error, undefined))));
+      if (!this.#endedByOwner && isRefused) this.#noteRefusal(error);
       if (!this.#endedByOwner) throw error;
       if (hasCode(error, "unknown-outcome")) this.#inDoubt = { verb, error };
       this.#scope.end(this.#released());
       const reason = `${verb} failed: ${error instanceof ConclaveError ? error.code : messageOf(error)}`;
-      void request.finish((call) => request.call("reject", { guards, reason }, call));
+      // The member may have had no room for the delay. The item then spends it here.
+      const delay = body.delay_ms > 0 ? request.lease.scope.sleep(body.delay_ms) : undefined;
+      const giveBack = () => request.finish((call) => request.call("reject", { guards, reason }, call));
+      void (delay ? delay.then(giveBack) : giveBack());
       throw error;
     }
+  }
+
+  /**
+   * The timer is for a program that drops the item with the error.
+   * @param {unknown} refusal
+   */
+  #noteRefusal(refusal) {
+    this.#refusal = refusal;
+    if (this.#isInWork) return;
+    this.#scope.after(RETRY_DELAY_MS, () => {
+      if (this.#refusal === refusal) this.settle("reject", { reason: messageOf(refusal) }).catch(() => {}); // It goes on in the background.
+    });
   }
 
   /**
@@ -216,4 +250,4 @@ class Item extends Hold {
   }
 }
 
-module.exports = { Hold, Leadership, Item };
+module.exports = { Hold, Leadership, Item, RETRY_DELAY_MS };

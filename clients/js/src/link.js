@@ -1,7 +1,7 @@
 "use strict";
 /** @import { IncomingHttpHeaders } from "node:http" */
 /** @import { ClientHttp2Session } from "node:http2" */
-/** @import { Readable } from "node:stream" */
+/** @import { Readable, Writable } from "node:stream" */
 /** @import { TLSSocket } from "node:tls" */
 /** @import { Settings } from "./settings.js" */
 const { http, http2, https, net, tls } = require("./node.js");
@@ -10,10 +10,11 @@ const { Scope } = require("./scope.js");
 /**
  * @typedef {object} Exchange
  * @property {string} path
- * @property {string} [json] Without it the request is a GET.
+ * @property {string} json
  * @property {Record<string, string>} [headers]
  * @property {Scope} scope Its end cancels the request.
  * @property {(sent: boolean) => void} [onSent] Learns whether the member may have got the request.
+ * @property {() => void} [onMoved] Some bytes of the request or of the response have moved.
  */
 /** @typedef {{ status: number, headers: IncomingHttpHeaders, body: Readable }} Response */
 
@@ -21,6 +22,7 @@ const IDLE_MS = 30_000; // Less than members and common proxies allow.
 const WINDOW_BYTES = 4 << 20;
 // Beyond this size, a member gets the chance to refuse a request before it is sent. Its refusal could get lost afterwards.
 const LARGE_BODY_BYTES = 1 << 20;
+const FRAME_BYTES = 16 << 10;
 
 /** One HTTP/2 connection to a member, or else a pool of HTTP/1.1 connections. fetch has neither HTTP/2 nor certificates. */
 class Link {
@@ -34,9 +36,12 @@ class Link {
   /** @type {Promise<void> | undefined} */
   #dialing;
   #exchanges = 0;
-  /** Ends when the link is replaced. Its connections close after their last request. */
+  /** Ends when the link is replaced. Its waits and streams then start again, and its connections close after their last call. */
   scope = new Scope();
-  isChecked = false;
+  /** @type {number | undefined} */
+  firstUsedAt;
+  /** When the last bytes of any response came over HTTP/2. */
+  deliveredAt = -Infinity;
 
   /** @param {URL} url @param {Settings["tls"]} tlsOptions */
   constructor(url, tlsOptions) {
@@ -51,6 +56,7 @@ class Link {
   /** @param {Exchange} exchange @returns {Promise<Response>} */
   async send(exchange) {
     this.#exchanges++;
+    this.firstUsedAt ??= performance.now();
     exchange.scope.onEnd(() => {
       this.#exchanges--;
       this.#closeIfUnused();
@@ -100,10 +106,10 @@ class Link {
   }
 
   /** @param {ClientHttp2Session} session @param {Exchange} exchange */
-  async #sendHttp2(session, { path, json, headers, scope, onSent }) {
-    const stream = session.request({ ":method": json ? "POST" : "GET", ":path": path, ...headers });
+  async #sendHttp2(session, { path, json, headers, scope, onSent, onMoved }) {
+    const stream = session.request({ ":method": "POST", ":path": path, ...headers });
     onSent?.(true);
-    if (json) stream.end(json);
+    writeBody(stream, json, onMoved);
     scope.onEnd(() => stream.closed || (stream.readableEnded && stream.writableFinished) || stream.destroy(new Error("cancelled")));
     try {
       const response = await eventOf(stream, "response");
@@ -115,10 +121,11 @@ class Link {
   }
 
   /** @param {Exchange} exchange */
-  async #sendHttp1({ path, json = "", headers, scope, onSent }) {
+  async #sendHttp1({ path, json, headers, scope, onSent, onMoved }) {
     const isPlain = this.#url.protocol === "http:";
-    const asks = json.length > LARGE_BODY_BYTES && { expect: "100-continue", "content-length": Buffer.byteLength(json) };
-    const options = { method: json ? "POST" : "GET", agent: this.#agent, headers: { ...headers, ...asks } };
+    const asks = json.length > LARGE_BODY_BYTES && { expect: "100-continue" };
+    const length = { "content-length": Buffer.byteLength(json) };
+    const options = { method: "POST", agent: this.#agent, headers: { ...headers, ...length, ...asks } };
     const request = (isPlain ? http : https).request(this.#url.origin + path, options);
     scope.onEnd(() => request.destroy()); // Does nothing once the connection is back in the pool.
     request.on("socket", (socket) => {
@@ -126,7 +133,11 @@ class Link {
       if (!socket.connecting) onSent?.(true);
       else socket.once(isPlain ? "connect" : "secureConnect", () => onSent?.(true));
     });
-    const end = () => request.writableEnded || request.end(json);
+    let hasBegun = false;
+    const end = () => {
+      if (!hasBegun) writeBody(request, json, onMoved);
+      hasBegun = true;
+    };
     request.on("continue", end);
     if (asks)
       scope.after(200, end); // A proxy may not answer the question.
@@ -134,6 +145,24 @@ class Link {
     const response = await eventOf(request, "response");
     return { status: response.statusCode, headers: response.headers, body: response };
   }
+}
+
+/**
+ * Writes a large body in pieces, because only they show that a slow upload goes on.
+ * @param {Writable} to @param {string} json @param {() => void} [onMoved]
+ */
+function writeBody(to, json, onMoved) {
+  if (json.length <= FRAME_BYTES) return void to.end(json);
+  const bytes = Buffer.from(json);
+  const writeFrom = (/** @type {number} */ at) => {
+    if (at >= bytes.length) return void to.end();
+    to.write(bytes.subarray(at, at + FRAME_BYTES), (error) => {
+      if (error || to.destroyed || to.writableEnded) return;
+      onMoved?.();
+      writeFrom(at + FRAME_BYTES);
+    });
+  };
+  writeFrom(0);
 }
 
 /**

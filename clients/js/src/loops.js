@@ -5,7 +5,7 @@
 /** @import { Session } from "./session.js" */
 const { check, fields, wholeDelay } = require("./arguments.js");
 const { hasCode, messageOf } = require("./errors.js");
-const { Hold, Item, Leadership } = require("./holds.js");
+const { Hold, Item, Leadership, RETRY_DELAY_MS } = require("./holds.js");
 const { acquire } = require("./request.js");
 const { Scope } = require("./scope.js");
 
@@ -58,23 +58,31 @@ async function lead(session, wanted, work, signal) {
 /** @param {Session} session @param {string} name @param {(item: Item) => unknown} handle @param {api.WorkOptions} options */
 async function work(session, name, handle, options) {
   fields(options, "signal", "concurrency", "itemTimeoutMs", "stopTimeoutMs", "retryDelayMs");
-  const { concurrency = 1, itemTimeoutMs = Infinity, stopTimeoutMs = 20_000, retryDelayMs = 10_000 } = options;
+  const { concurrency = 1, itemTimeoutMs = Infinity, stopTimeoutMs = 20_000, retryDelayMs = RETRY_DELAY_MS } = options;
   check(typeof handle === "function", "the second argument of work must be a function");
   check(Number.isInteger(concurrency) && concurrency >= 1, "concurrency must be a whole number of at least 1");
   check(itemTimeoutMs > 0 && stopTimeoutMs >= 0, "itemTimeoutMs must be above 0, and stopTimeoutMs at least 0");
   const delayMs = wholeDelay(retryDelayMs, "retryDelayMs");
   const stop = new Scope(options.signal).keepProcessRunning();
+  let mustWarn = !session.cluster.settings.hasLog;
 
   /** @param {Item} item */
-  async function process(item) {
+  async function settle(item) {
+    Hold.leaveToWork(item);
     const limit = new Scope().keepProcessRunning();
     if (itemTimeoutMs !== Infinity) limit.after(itemTimeoutMs, () => limit.end(new Error(`not done within ${itemTimeoutMs} ms`)));
     limit.onEnd(stop.onEnd(() => limit.after(stopTimeoutMs, () => limit.end(STOPPED))));
     try {
       await limit.race(Promise.resolve(handle(item)).then(() => Hold.finishWrites(item)));
-      if (!Hold.isSettled(item)) await item.acknowledge();
+      if (Hold.isSettled(item)) return;
+      if (Hold.refusalOf(item)) throw Hold.refusalOf(item); // An acknowledgement without the puts that were refused would lose them.
+      await item.acknowledge();
     } catch (error) {
       session.cluster.settings.log(`the item "${item.id}" of "${name}", attempt ${item.attempt}: ${messageOf(error)}`);
+      if (mustWarn && Hold.refusalOf(item)) {
+        mustWarn = false; // Every item may be dying of it.
+        process.emitWarning(`conclave: an item of "${name}" was not acknowledged: ${messageOf(Hold.refusalOf(item))}`);
+      }
       // If this fails, the item is settled or lost already, or the client gives it back in the background.
       await (error === STOPPED ? item.release() : item.reject({ delayMs, reason: messageOf(error) })).catch(() => {});
     } finally {
@@ -83,7 +91,7 @@ async function work(session, name, handle, options) {
   }
 
   async function run() {
-    for await (const item of holds(session, { kind: "queue", name }, Item, stop)) await process(item);
+    for await (const item of holds(session, { kind: "queue", name }, Item, stop)) await settle(item);
   }
 
   const workers = Array.from({ length: concurrency }, () => run().finally(() => stop.end()));

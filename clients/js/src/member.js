@@ -5,7 +5,6 @@
 /** @import { Response } from "./link.js" */
 const { AttemptError, hasFault, messageOf } = require("./errors.js");
 const { Link, eventOf } = require("./link.js");
-const { Scope } = require("./scope.js");
 
 /** @typedef {Record<string, any>} Message A response, as recipes.proto or etcd's API defines it. */
 
@@ -21,7 +20,7 @@ const REFUSALS = {
   session_expired: ["unavailable", "session"],
   unauthenticated: ["denied", "login"],
   unsupported: ["invalid", "unsupported"],
-  overloaded: ["unavailable"],
+  overloaded: ["unavailable", "overloaded"],
   not_leader: ["unavailable"],
   3: ["invalid"],
   7: ["denied"],
@@ -41,30 +40,34 @@ const OLD_TEXTS = Object.entries({
   not_leader: /^etcdserver: (not leader|no leader|leader changed|server stopped)$/,
 });
 
-/** Sends single attempts to one member. It has two links, so that no renewal queues behind calls. */
+/** Sends single attempts to one member or balancer. It has two links, so that no renewal or release queues behind calls. */
 class Member {
   #tls;
   #timelines;
   /** @type {boolean | undefined} Unknown until the first response. */
   isBehindProxy;
+  /** The last response named the client's timeline. */
+  isOwnCluster = false;
+  isProbed = false;
 
   /** @param {URL} url @param {Settings["tls"]} tls @param {Timelines} timelines */
   constructor(url, tls, timelines) {
     this.url = url;
     this.#tls = tls;
     this.#timelines = timelines;
-    this.calls = new Link(url, tls);
-    this.renewals = new Link(url, tls);
+    this.calls = this.newLink();
+    this.urgent = this.newLink();
   }
 
   /**
-   * Rejects only with an AttemptError. With `onLine`, the response is a stream, whose end is a failure too.
+   * Rejects only with an AttemptError. With `onLine`, the response is a stream, which fails at its end unless `onLine` has
+   * returned true.
    * @param {Link} link
    * @param {import("./link.js").Exchange} exchange
-   * @param {(result?: Message) => void} [onLine]
+   * @param {(result?: Message) => boolean} [onLine]
    * @returns {Promise<Message>}
    */
-  async send(link, { path, json, headers, scope, onSent }, onLine) {
+  async send(link, { path, json, headers, scope, onSent, onMoved }, onLine) {
     let connected = false;
     try {
       const { expected } = this.#timelines;
@@ -75,8 +78,14 @@ class Member {
         headers: { ...headers, "conclave-timeline": expected },
         scope,
         onSent: noteSent,
+        onMoved,
       });
-      return await this.#read(response, expected, onLine);
+      const onReceived = () => {
+        if (!link.isHttp1) link.deliveredAt = performance.now();
+        onMoved?.();
+      };
+      onReceived();
+      return await this.#read(response, expected, onReceived, onLine);
     } catch (error) {
       if (scope.ended && !hasFault(error, "reopen")) {
         const fault = scope.reason === "reopen" ? "reopen" : undefined;
@@ -86,39 +95,20 @@ class Member {
     }
   }
 
-  /**
-   * Its waits, streams and calls start again, on new connections.
-   * @param {Link} link @param {"reopen"} [reason] The member has not failed.
-   */
-  replace(link, reason) {
-    if (link.scope.ended) return;
-    this[link === this.calls ? "calls" : "renewals"] = new Link(this.url, this.#tls);
-    link.scope.end(reason);
+  /** @param {"reopen"} [reason] The member has not failed. */
+  replaceLinks(reason) {
+    const old = [this.calls, this.urgent];
+    [this.calls, this.urgent] = [this.newLink(), this.newLink()];
+    for (const link of old) link.scope.end(reason);
   }
 
-  /**
-   * Replaces the link for calls unless the member answers a request that needs neither its disk nor a leader.
-   * So a slow member keeps the waits, and a frozen member or a dead connection does not.
-   * @param {number} limitMs
-   */
-  async check(limitMs) {
-    const link = this.calls;
-    if (link.isChecked) return;
-    link.isChecked = true;
-    const scope = new Scope(link.scope);
-    scope.whenLate(limitMs, () => this.replace(link));
-    try {
-      await eventOf((await link.send({ path: "/version", scope })).body.resume(), "end");
-    } catch {
-      // The waits on a broken connection notice that themselves.
-    }
-    scope.end();
-    link.isChecked = false;
+  newLink() {
+    return new Link(this.url, this.#tls);
   }
 
   close() {
     this.calls.scope.end();
-    this.renewals.scope.end();
+    this.urgent.scope.end();
   }
 
   /** @param {string} problem @param {boolean} uncertain @param {AttemptError["fault"]} fault */
@@ -126,8 +116,8 @@ class Member {
     return new AttemptError("invalid", `${this.url.origin}: ${problem}; ${hint}`, uncertain, fault);
   }
 
-  /** @param {Response} response @param {string} expected @param {(result?: Message) => void} [onLine] */
-  async #read(response, expected, onLine) {
+  /** @param {Response} response @param {string} expected @param {() => void} onReceived @param {(result?: Message) => boolean} [onLine] */
+  async #read(response, expected, onReceived, onLine) {
     const { status } = response;
     let text = "";
     this.isBehindProxy = Boolean(response.headers.server ?? response.headers.via); // No member sends these.
@@ -136,16 +126,20 @@ class Member {
     if (onLine && status === 200) {
       this.#checkTimeline(lineage, status);
       for await (const chunk of response.body) {
+        onReceived();
         text += chunk;
         if (!chunk.includes("\n")) continue;
         const lines = text.split("\n");
         text = lines.pop() ?? "";
-        for (const line of lines) onLine(line.trim() ? this.#parse(status, line).result : undefined);
+        for (const line of lines) if (onLine(line.trim() ? this.#parse(status, line).result : undefined)) return {};
       }
       throw new Error("the stream ended");
     }
     if (response.body.destroyed) throw new Error("the response is incomplete");
-    response.body.on("data", (chunk) => (text += chunk));
+    response.body.on("data", (chunk) => {
+      onReceived();
+      text += chunk;
+    });
     await eventOf(response.body, "end");
     this.#checkTimeline(lineage, status);
     if (status === OTHER_TIMELINE && expected !== this.#timelines.expected)
@@ -163,6 +157,7 @@ class Member {
    */
   #checkTimeline(lineage, status, revision = 0) {
     const problem = this.#timelines.admit(this.url, String(lineage ?? ""), status === 200, revision);
+    this.isOwnCluster = Boolean(lineage) && !problem;
     if (problem) throw new AttemptError("unavailable", `${this.url.origin}: ${problem}`, status !== OTHER_TIMELINE, "foreign");
   }
 
@@ -184,13 +179,14 @@ class Member {
 
   /** @param {number} status @param {string} text @param {Message} error */
   #refusal(status, text, error) {
-    const cause = error.cause ?? OLD_TEXTS.find(([, pattern]) => pattern.test(text))?.[0];
+    const lacksField = text.startsWith("unknown field transaction"); // Up to version 0.5.
+    const cause = lacksField ? "unsupported" : (error.cause ?? OLD_TEXTS.find(([, pattern]) => pattern.test(text))?.[0]);
     const isTemporary = status === 408 || (status >= 499 && status !== 501);
     const uncertain = error.uncertain ?? ((isTemporary && !cause) || text.includes("may have been pushed"));
     const message = `${this.url.origin}: ${status === 413 ? "too large: " : ""}${text}`;
     const ofProxy = { 401: 16, 403: 7, 413: 3, 429: "overloaded" }[status] ?? "";
     const [code, fault] = REFUSALS[cause] ?? REFUSALS[error.code ?? ofProxy] ?? [];
-    if (isTemporary) return new AttemptError("unavailable", message, uncertain);
+    if (isTemporary) return new AttemptError("unavailable", message, uncertain, fault === "overloaded" ? fault : undefined);
     if (code) return new AttemptError(code, fault === "login" ? `${message}; ${LOGIN_HINT}` : message, uncertain, fault);
     return this.wrongEndpoint(
       `unexpected response (${text})`,

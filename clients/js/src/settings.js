@@ -17,6 +17,7 @@ function readSettings(endpoints, options) {
   const path = options.connectionFile ?? (endpoints === undefined ? process.env.CONCLAVE_CONNECTION || undefined : undefined);
   const file = path === undefined ? undefined : readConnectionFile(path, options);
   const tls = file?.tls ?? options.tls;
+  const fileOfEndpoints = endpoints === undefined || endpoints === null ? file : undefined;
   endpoints ??= file?.endpoints;
   check(log === undefined || typeof log === "function", "log must be a function");
   check(Number.isFinite(ttlMs) && ttlMs >= 2000, "ttlMs must be at least 2000");
@@ -26,8 +27,18 @@ function readSettings(endpoints, options) {
   check(!hasLogin || (typeof user === "string" && typeof password === "string"), "user and password must both be strings");
   const list = typeof endpoints === "string" ? endpoints.split(",") : endpoints;
   check(Array.isArray(list) && list.length > 0, "name at least one member or a connectionFile, or set CONCLAVE_CONNECTION");
+  const urlsOf = (/** @type {unknown[]} */ texts) => texts.map((text) => readEndpoint(String(text).trim(), tls !== undefined));
   return {
-    urls: list.map((endpoint) => readEndpoint(String(endpoint).trim(), tls !== undefined)),
+    urls: urlsOf(list),
+    /** Nothing if the endpoints are not the file's, or if the file is unusable now. */
+    urlsInFile() {
+      try {
+        return fileOfEndpoints && urlsOf(fileOfEndpoints.readEndpoints().split(","));
+      } catch {
+        return undefined;
+      }
+    },
+    hasLog: log !== undefined,
     tls: tls === undefined ? undefined : readTls(tls),
     login: hasLogin ? () => ({ name: user, password }) : file?.login,
     // Later, so that a hook that throws or calls the client cannot interrupt it.

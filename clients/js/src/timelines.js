@@ -52,14 +52,17 @@ class Timelines {
   #left = [];
   /** @type {Lineage[]} Those of #left after which the client has used a restored or recovered cluster. */
   #replaced = [];
-  /** @type {Map<URL, Lineage>} The endpoints that have failed since the last success, with the other cluster that answered there. */
+  /** @type {Map<string, Lineage>} The origins that have failed since the last success, with the other cluster that answered there. */
   #failed = new Map();
   /** Ends with the timeline. Its replacement has the old leases, with holds that were released since, and without the latest ones. */
   scope = new Scope();
   /** The highest that a response has named within that scope. */
   revision = 0n;
 
-  /** @param {number} endpoints @param {(endpoint: URL) => void} onMove Gets the endpoint at which a replacement has answered. */
+  /**
+   * @param {() => URL[]} endpoints Those of which a majority can move the client to an unrelated cluster.
+   * @param {(endpoint: URL) => void} onMove Gets the endpoint at which a replacement has answered.
+   */
   constructor(endpoints, onMove) {
     this.#endpoints = endpoints;
     this.#onMove = onMove;
@@ -72,7 +75,12 @@ class Timelines {
 
   /** @param {URL} endpoint */
   noteFailure(endpoint) {
-    if (!this.#failed.has(endpoint)) this.#failed.set(endpoint, new Lineage());
+    if (!this.hasFailed(endpoint)) this.#failed.set(endpoint.origin, new Lineage());
+  }
+
+  /** @param {URL} endpoint */
+  hasFailed(endpoint) {
+    return this.#failed.has(endpoint.origin);
   }
 
   /**
@@ -88,11 +96,11 @@ class Timelines {
     if (!own.cluster || own.is(from)) {
       this.#learn(from, revision);
       this.#lastHeader = header;
-      this.#failed.delete(endpoint);
+      this.#failed.delete(endpoint.origin);
       if (succeeded) this.#failed.clear();
       return undefined;
     }
-    this.#failed.set(endpoint, from);
+    this.#failed.set(endpoint.origin, from);
     if (this.#replaced.some((known) => known.is(from)) || [own, ...this.#left].some((known) => known.succeeds(from)))
       return `${from} was replaced, and a running client never returns to it`;
     // `recover --keep` may continue a timeline that the client has left.
@@ -128,8 +136,8 @@ class Timelines {
 
   /** @param {Lineage} other */
   #hasMostEndpoints(other) {
-    const count = [...this.#failed.values()].filter((found) => found.is(other)).length;
-    return this.#failed.size === this.#endpoints && 2 * count > this.#endpoints;
+    const found = this.#endpoints().map(({ origin }) => this.#failed.get(origin));
+    return found.every(Boolean) && 2 * found.filter((one) => one?.is(other)).length > found.length;
   }
 }
 

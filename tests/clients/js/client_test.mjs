@@ -56,8 +56,6 @@ scenario("a wait moves when a renewal finds its member silent", async ({ mock, c
   await mock.seen("acquire");
   await clock.fire(...RENEWAL_MS);
   await clock.fire(ATTEMPT_MS);
-  await mock.seen("version");
-  await clock.fire(ATTEMPT_MS);
   await (await locking).release();
   await mock.seen("keepalive", (call) => call.member === 1);
   // The frozen member could still apply the first attempt after the receipt has expired.
@@ -360,13 +358,23 @@ scenario("a timeout tells whether a write may have happened", async ({ mock, clo
   assert.equal(distinctBodies(mock.calls("push")), 1);
 });
 
-scenario("an item whose acknowledgement is refused goes back, and the attempt counts", async ({ mock, client }) => {
+scenario("an item whose acknowledgement is refused stays held, and goes back if it is dropped", async ({ mock, clock, client }) => {
   mock.on("acknowledge", refuse(...DENIED));
   const item = await client.take("q");
   await failsWith("denied", item.acknowledge([{ key: "k", value: "v" }]));
-  await item.release();
-  assert.deepEqual((await mock.seen("reject")).body, { name: "q", guards: [GUARD], reason: "acknowledge failed: denied" });
+  assert.deepEqual([item.held, mock.calls("reject")], [true, []]);
+  await clock.fire(10_000);
+  assert.match((await mock.seen("reject")).body.reason, /permission denied/);
   await failsWith("lost", item.acknowledge());
+});
+
+scenario("an item spends a delay that finds no room in the client", async ({ mock, clock, client }) => {
+  mock.first("reject", refuse(429, 8, "conclave: no space"));
+  await failsWith("exhausted", (await client.take("q")).reject({ delayMs: 7000 }));
+  await client.get("k");
+  assert.equal(mock.calls("reject").length, 1);
+  await clock.fire(7000);
+  await waitFor(() => mock.calls("reject").length === 2);
 });
 
 scenario("a repeated acknowledgement asks for the outcome of the first, and never denies it", async ({ mock, client }) => {

@@ -10,6 +10,7 @@ const controllers = new Map();
 const print = (line) => console.log(JSON.stringify(line));
 const storeOf = ({ hold }) => (hold == null ? client : holds.get(hold));
 const summarize = (instances) => instances.map(({ id, port, state }) => ({ id, port, state }));
+const textsOf = (entries) => Object.fromEntries(entries.map(({ key, value }) => [key, String(value)]));
 
 async function keep({ id }, acquiring) {
   const hold = await acquiring;
@@ -57,6 +58,25 @@ const operations = {
   delete: async (command, options) => void (await storeOf(command).delete(command.key, options)),
   async swap(command, options) {
     return { swapped: await storeOf(command).compareAndSwap(command.key, BigInt(command.revision), command.value, options) };
+  },
+  async commit({ conditions = {}, puts = {}, deletes, ...command }, options) {
+    const transaction = {
+      conditions: Object.entries(conditions).map(([key, revision]) => ({ key, revision: BigInt(revision) })),
+      puts: Object.entries(puts).map(([key, value]) => ({ key, value })),
+      deletes,
+    };
+    return { swapped: await storeOf(command).commit(transaction, options) };
+  },
+  async prefix({ key }, options) {
+    const { entries, revision } = await client.getPrefix(key, options);
+    return { entries: textsOf(entries), revision: String(revision) };
+  },
+  async view({ id, key }, options) {
+    const [view, entries] = [await client.view(key, options), {}];
+    for await (const changes of view.changes()) {
+      for (const { key, value } of changes) entries[key] = value?.toString();
+      print({ id, update: entries });
+    }
   },
   register: ({ id, name, instance, address, port }, options) =>
     keep({ id }, client.register(name, { id: instance, address, port }, options)),

@@ -29,6 +29,8 @@ export function scenario(name, body) {
     try {
       await mock.start(3);
       const client = await connect(mock.endpoints, { signal, log: (line) => logged.push(line) });
+      await mock.seen("list");
+      await waitFor(() => clock.timers.size === 0);
       await body({ mock, clock, client, signal, logged, abort: () => controller.abort() });
       await client.close();
       await waitFor(() => clock.timers.size === 0);

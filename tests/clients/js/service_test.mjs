@@ -1,9 +1,11 @@
 // What a busy service needs of the JavaScript client: write ids, bounded requests, loops, and harmless mistakes.
 import assert from "node:assert/strict";
 import { getEventListeners } from "node:events";
+import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import { ConclaveError } from "../../../clients/js/src/index.js";
-import { FENCED, GUARD, waitFor } from "./mock.mjs";
+import { compileFunction } from "node:vm";
+import { ConclaveError, connect } from "../../../clients/js/src/index.js";
+import { DENIED, FENCED, GUARD, waitFor } from "./mock.mjs";
 import { ATTEMPT_MS, RENEWAL_MS, drop, failsWith, hang, refuse, scenario } from "./scenario.mjs";
 
 const notFound = refuse(404, 5, "Not Found");
@@ -32,8 +34,9 @@ scenario("a write gets another id, or none, only if it was not applied", async (
 });
 
 scenario(
-  "calls queue, but renewals and waits do not, and all share one listener",
+  "calls queue, but renewals, releases and waits do not, and all share one listener",
   async ({ mock, clock, client, signal, abort }) => {
+    const held = await client.lock("l");
     mock.on("range");
     mock.on("take");
     const calls = Array.from({ length: 64 }, (_, index) => client.take(`q${index}`, { signal }));
@@ -41,6 +44,7 @@ scenario(
     calls.push(...Array.from({ length: 64 }, () => client.get("k", { signal })));
     await clock.fire(...RENEWAL_MS);
     await waitFor(() => mock.calls("keepalive").length > 0 && mock.calls("range").length >= 32);
+    await held.release();
     assert.deepEqual([mock.calls("range").length, getEventListeners(signal, "abort").length], [32, 1]);
     mock.on("take", (call) => call.reply({}));
     abort();
@@ -48,14 +52,59 @@ scenario(
   },
 );
 
-scenario("a late answer restarts no wait", async ({ mock, clock, client }) => {
+scenario("a response that is still arriving is not late, and restarts no wait", async ({ mock, clock, client }) => {
   mock.on("acquire");
-  mock.first("range", hang);
-  const locking = client.lock("l");
-  const wait = await mock.seen("acquire");
-  await Promise.all([client.get("k"), clock.fire(ATTEMPT_MS), mock.seen("version")]);
+  mock.on("range");
+  const [locking, reading] = [client.lock("l"), client.get("k")];
+  const [wait, read] = [await mock.seen("acquire"), await mock.seen("range")];
+  const dripping = setImmediate(function drip() {
+    if (!read.response.writableEnded) read.response.write(" ", () => setImmediate(drip));
+  });
+  await clock.fire(ATTEMPT_MS);
+  await clock.fire(1001, ATTEMPT_MS); // The limit began anew.
+  clearImmediate(dripping);
+  read.reply({});
+  await reading;
   wait.reply({ guard: GUARD, warning: "another size" });
   assert.equal((await locking).warning, "another size");
+  assert.deepEqual([mock.calls("range").length, mock.calls("acquire").length], [1, 1]);
+});
+
+scenario("behind one address, only a member that cannot serve costs the connections", async ({ mock, clock }) => {
+  const client = await connect(mock.endpoints[0]);
+  mock.on("acquire");
+  const locking = failsWith("closed", client.lock("l"));
+  const wait = await mock.seen("acquire");
+  const [noLeader, overloaded] = [refuse(503, 14, "no", "no_leader"), refuse(429, 8, "no", "overloaded")];
+  clock.monotonicOffsetMs -= 100_000; // The connection is too young.
+  mock.first("range", noLeader);
+  await client.get("k");
+  clock.monotonicOffsetMs += 102_000;
+  mock.first("range", overloaded);
+  await client.get("k");
+  assert.deepEqual([wait.closed, mock.calls("acquire").length], [undefined, 1]);
+  mock.first("range", noLeader);
+  await client.get("k");
+  await waitFor(() => wait.closed && mock.calls("acquire").length === 2);
+  await Promise.all([client.close(), locking]);
+});
+
+scenario("behind a proxy the newest waits stay open, and without one all do", async ({ mock, client, signal, abort }) => {
+  mock.on("take");
+  mock.on("acquire");
+  const waits = Array.from({ length: 100 }, (_, index) => client.take(`q${index}`, { signal }));
+  await waitFor(() => mock.calls("take").length === 100);
+  assert.equal(mock.calls("take").filter((call) => call.closed).length, 0);
+  mock.on("range", (call) => call.response.setHeader("Server", "nginx") && call.reply({}));
+  await client.get("k");
+  waits.push(client.lock("l", { signal }));
+  const lock = await mock.seen("acquire");
+  await waitFor(() => mock.calls("take").length > 200);
+  assert.equal(lock.closed, undefined);
+  assert.ok(mock.calls("take").filter((call) => !call.closed).length <= 2 * 32 + 48); // The mock sees the end of a turn late.
+  mock.on("take", (call) => call.reply({}));
+  abort();
+  await Promise.all(waits.map((call) => assert.rejects(call, { name: "AbortError" })));
 });
 
 scenario("a wait that times out names the outage, which is logged once", async ({ mock, client, logged }) => {
@@ -104,6 +153,89 @@ for (const [options, handle, verb, body] of [
     );
   });
 }
+
+for (const ignores of [false, true]) {
+  scenario(
+    `a refused acknowledgement obeys the retry delay (ignored: ${ignores})`,
+    async ({ mock, client, signal, abort, logged }) => {
+      mock.on("acknowledge", refuse(...DENIED));
+      const handle = (item) =>
+        abort() ?? item.acknowledge([{ key: "k", value: "v" }]).catch((error) => ignores || assert.fail(error));
+      await client.work("q", handle, { signal, retryDelayMs: 600_000 });
+      assert.deepEqual([mock.calls("acknowledge").length, ...mock.calls("reject").map(({ body }) => body.delay_ms)], [1, 600_000]);
+      assert.match(logged[0], /permission denied/);
+    },
+  );
+}
+
+scenario("a view shows only whole revisions, and resumes after the last", async ({ mock, client }) => {
+  const kv = (key, revision) => ({ key: btoa(key), mod_revision: String(revision) });
+  const lines =
+    (...results) =>
+    (call) =>
+      call.response.end(results.map((result) => `${JSON.stringify({ result })}\n`).join(""));
+  const part = (...kvs) => ({ range_response: { kvs } });
+  const at = (revision) => ({ header: { revision: String(revision) } });
+  mock.first(
+    "rangestream",
+    lines(part(kv("b", 2))),
+    refuse(400, 11, "compacted"),
+    lines(part(kv("a", 3)), { range_response: at(5) }),
+  );
+  const watches = [];
+  mock.on("watch", (call) => watches.push(call));
+  const view = await client.view("");
+  const changes = view.changes();
+  const next = async () =>
+    (await changes.next()).value
+      .map(({ key, revision }) => `${key}@${revision}`)
+      .sort()
+      .join();
+  const resumed = async (from, ...results) => {
+    const watch = await waitFor(() => watches.shift());
+    assert.equal(watch.body.create_request.start_revision, String(from));
+    lines(...results)(watch);
+  };
+  assert.equal(await next(), "a@3");
+  const fragment = { fragment: true, events: [{ type: "DELETE", kv: kv("a", 7) }] };
+  await resumed(6, { created: true, ...at(9) }, fragment);
+  await resumed(6, fragment, { events: [{ kv: kv("b", 7) }] }, at(9));
+  assert.equal(await next(), "a@0,b@7");
+  mock.first("rangestream", lines(part(kv("a", 3)), { range_response: at(4) }), refuse(...DENIED));
+  await resumed(10, { created: true, ...at(4) });
+  assert.equal(await next(), "a@3,b@0");
+  await resumed(5, { canceled: true });
+  await failsWith("denied", changes.next());
+  assert.throws(() => view.get("a"), { code: "denied" });
+});
+
+scenario("a transaction is sent once to a member that cannot repeat it", async ({ mock, client }) => {
+  mock.on("swap", refuse(400, 3, "unknown field transaction; the fields are write_id", "other"));
+  mock.on("txn", drop);
+  await failsWith("unknown-outcome", client.commit({ deletes: ["a"] }));
+  assert.deepEqual(
+    mock.calls("txn").map(({ body }) => body),
+    [{ compare: [], success: [{ request_delete_range: { key: "YQ==" } }] }],
+  );
+  await failsWith("invalid", client.commit({}), /neither/);
+  await failsWith("invalid", client.commit({ deletes: "a" }), /array/);
+  await failsWith("invalid", client.commit({ puts: [{ key: "a", value: "" }], deletes: ["a"] }), /twice/);
+});
+
+scenario("require works where nothing may be imported, as under Jest", async ({ mock }) => {
+  const modules = new Map();
+  function load(name) {
+    if (!modules.has(name)) {
+      const module = { exports: {} };
+      const source = readFileSync(new URL(`../../../clients/js/src/${name}`, import.meta.url), "utf8");
+      const require = (other) => (other.startsWith(".") ? load(other) : createRequire(import.meta.url)(other));
+      compileFunction(source, ["module", "exports", "require"])(module, module.exports, require);
+      modules.set(name, module.exports);
+    }
+    return modules.get(name);
+  }
+  await (await load("index.js").connect(mock.endpoints)).close();
+});
 
 scenario("require gives the same client and the same class of errors", async ({ mock }) => {
   const required = createRequire(new URL("../../../clients/js/", import.meta.url))("conclave-client");

@@ -28,6 +28,7 @@ function arrange(mock, step) {
     const header = { cluster_id: numbers[0], revision: numbers[1].split("@")[1] };
     return call.reply({ header, kvs: [{ value: btoa(name), mod_revision: "1" }] });
   };
+  mock.on("list", (call) => call.refuse(403, 7, "so that it tells nothing about the cluster"));
   mock.on("timetolive", serve);
   mock.on("range", serve);
   return controller.signal;

@@ -23,6 +23,9 @@ either the results or `error` (the client's kind of error, `cancelled` or `other
     put             key value [hold]                                                    revision, except from Go and JavaScript
     delete          key [hold]
     swap            key revision value [hold]                                           swapped
+    commit          [conditions puts deletes hold]: objects by key, and a list                 swapped; only Go and JavaScript have these three
+    prefix          key                                                                 entries revision
+    view            key                                                                 a line with `update` for each change: all entries
     register        name instance address port
     drain           hold
     discover        name                                                                instances, each with id, port and state

@@ -3,7 +3,7 @@
 from drivers import UNKNOWN
 from harness import TIMEOUT, main, wait_for
 from invariants import await_no_holds
-from stage import THIN, Scenario, SlowCluster
+from stage import HIDDEN, THIN, Scenario, SlowCluster
 
 SHORT_TTL = 5  # seconds; for a lease whose end a test waits for
 # For each op that waits: its further fields, its path, and the prefix of the keys of its holds.
@@ -38,7 +38,7 @@ class Moments(Scenario):
 
     @classmethod
     def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(SlowCluster(cls.programs))
+        cls.cluster = cls.enterClassContext(SlowCluster(cls.programs, HIDDEN))
 
     def hold_everything(self, holders, successor):
         """Returns a hold of each kind for each holder, each with the call of the successor that waits for it."""
@@ -188,6 +188,7 @@ class Moments(Scenario):
             self.assertEqual(list(self.cluster.read(f"/conclave/queue/{name}//item/").values()), ["second"])
             hold = without_response("lock/acquire", driver, "lock", name=name).wait()
             self.assertTrue(without_response("key/swap", hold, "swap", key=name, revision="0", value="v")["swapped"])
+            self.assertTrue(without_response("key/swap", hold, "commit", conditions={f"{name}+": 0}, puts={f"{name}+": "v"})["swapped"])
             without_response("key/put", hold, "put", key=name, value="w").wait()
             self.assertEqual(self.cluster.json("get", name)["kvs"][0]["version"], 2)
             without_response("lock/release", hold, "release").wait()

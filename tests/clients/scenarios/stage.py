@@ -18,6 +18,7 @@ THIN = ("go", "js")
 ETCD = ("etcd",) if (DEBIAN / "src/go.etcd.io/etcd/clientv3").is_dir() else ()
 SCALE = int(os.environ.get("CONCLAVE_SCENARIO_SCALE", "1"))
 FLUSH_SECONDS = 0.005  # widens the time in which a request is under way, so that faults and cancellations fall into it
+HIDDEN = ("--advertise-http", "127.0.0.1:1")  # so that a client that is cut off from its endpoints finds no other way to the members
 LONG_TTL = 20  # seconds; for a lease that must outlast the faults on a busy machine
 
 

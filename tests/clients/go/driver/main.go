@@ -22,6 +22,10 @@ type request struct {
 	Endpoints, Owner, CA, Cert, User, Password, Connection string
 	Try                                                    bool
 
+	Conditions map[string]int64
+	Puts       map[string]string
+	Deletes    []string
+
 	Revision    int64    `json:",string"`
 	TTL         float64  `json:"ttl_ms"`
 	Timeout     float64  `json:"timeout_ms"`
@@ -102,6 +106,23 @@ func (r request) burst(ctx context.Context, client *conclave.Client) (err error)
 	return err
 }
 
+func (r request) view(ctx context.Context, client *conclave.Client) error {
+	view, err := client.View(ctx, r.Key)
+	for entries := (result{}); err == nil; {
+		var changes map[string]conclave.Entry
+		if changes, err = view.Next(ctx); err != nil {
+			break
+		}
+		for key, entry := range changes {
+			if entries[key] = string(entry.Value); entry.Revision == 0 {
+				delete(entries, key)
+			}
+		}
+		err = r.respond(result{"update": entries})
+	}
+	return err
+}
+
 func (r request) onClient(ctx context.Context, client *conclave.Client) (result, error) {
 	switch r.Op {
 	case "connect":
@@ -138,6 +159,15 @@ func (r request) onClient(ctx context.Context, client *conclave.Client) (result,
 			return result{"value": nil, "revision": "0"}, err
 		}
 		return result{"value": string(entry.Value), "revision": fmt.Sprint(entry.Revision)}, err
+	case "prefix":
+		found, err := client.GetPrefix(ctx, r.Key)
+		entries := result{}
+		for key, entry := range found.Entries {
+			entries[key] = string(entry.Value)
+		}
+		return result{"entries": entries, "revision": fmt.Sprint(found.Revision)}, err
+	case "view":
+		return nil, r.view(ctx, client)
 	case "register":
 		instance := conclave.Instance{ID: r.Instance, Address: r.Address, Port: r.Port}
 		registered, err := client.Register(ctx, r.Name, instance)
@@ -199,6 +229,15 @@ func (r request) write(ctx context.Context, to conclave.Store) (result, error) {
 		return nil, to.Delete(ctx, r.Key)
 	case "swap":
 		swapped, err := to.CompareAndSwap(ctx, r.Key, r.Revision, []byte(r.Value))
+		return result{"swapped": swapped}, err
+	case "commit":
+		transaction := conclave.Transaction{Conditions: r.Conditions, Puts: map[string][]byte{}, Deletes: r.Deletes}
+		for key, value := range r.Puts {
+			transaction.Puts[key] = []byte(value)
+		}
+		swapped, err := to.(interface {
+			Commit(context.Context, conclave.Transaction) (bool, error)
+		}).Commit(ctx, transaction)
 		return result{"swapped": swapped}, err
 	case "push":
 		_, err := to.Push(ctx, r.Name, conclave.NewItem{Body: []byte(r.Body)})

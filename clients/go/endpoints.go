@@ -1,0 +1,197 @@
+package conclave
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"strings"
+	"time"
+)
+
+const listPath = "/v3/cluster/member/list"
+
+// An endpoint is the address of a member or of a balancer. The transport's mutex guards its other fields.
+type endpoint struct {
+	url       string
+	links     [2]*link // made when they are first used
+	isProbing bool
+}
+
+// An endpoint has two links, so that no renewal or release queues behind calls.
+const (
+	forCalls = iota
+	forUrgent
+)
+
+func (config *Config) parseEndpoints(endpoints string) (urls []string, err error) {
+	scheme := "http"
+	if config.usesTLS() {
+		scheme = "https"
+	}
+	for i, endpoint := range strings.Split(endpoints, ",") {
+		endpoint = strings.TrimSpace(endpoint)
+		bare := !strings.Contains(endpoint, "://")
+		if bare {
+			endpoint = scheme + "://" + endpoint
+		}
+		u, err := url.Parse(endpoint)
+		if err != nil || u.Hostname() == "" || u.User != nil || strings.ContainsAny(endpoint, "?#") ||
+			bare && u.Port() == "" || u.Scheme != scheme && u.Scheme != "https" {
+			// The text is left out, because it may have a password.
+			return nil, fmt.Errorf("%w: endpoint %d must be HOST:PORT or %s://HOST:PORT", ErrInvalid, i+1, scheme)
+		}
+		urls = append(urls, strings.TrimSuffix(endpoint, "/"))
+	}
+	return urls, nil
+}
+
+func indexOf(endpoints []*endpoint, address string) int {
+	for i, e := range endpoints {
+		if e.url == address {
+			return i
+		}
+	}
+	return -1
+}
+
+// allEndpoints, endpointsAt, linkTo and dropLinks need the mutex.
+func (t *transport) allEndpoints() []*endpoint {
+	return append(append([]*endpoint{t.current}, t.endpoints...), t.members...)
+}
+
+// endpointsAt keeps what is known of each address.
+func (t *transport) endpointsAt(urls []string) (found []*endpoint) {
+	known := t.allEndpoints()
+	for _, address := range urls {
+		if i := indexOf(known, address); i < 0 && indexOf(found, address) < 0 {
+			found = append(found, &endpoint{url: address})
+		} else if indexOf(found, address) < 0 {
+			found = append(found, known[i])
+		}
+	}
+	return found
+}
+
+func (t *transport) linkTo(e *endpoint, purpose int) *link {
+	if e.links[purpose] == nil {
+		e.links[purpose] = t.newLink(e)
+	}
+	return e.links[purpose]
+}
+
+func (e *endpoint) dropLinks() {
+	for _, l := range e.links {
+		if l != nil {
+			l.close()
+		}
+	}
+	e.links = [2]*link{}
+}
+
+// leave sends further attempts to the next endpoint. With replace they also get new connections, because those of a balancer may
+// lead to another member. A link lasts at least one backoff, so that an outage causes no flood of handshakes.
+func (t *transport) leave(l *link, why string, replace bool) {
+	e := l.endpoint
+	t.mu.Lock()
+	if _, known := t.timelines.failed[e.url]; !known {
+		t.timelines.failed[e.url] = lineage{}
+	}
+	isInUse := l.ctx.Err() == nil
+	if replace && isInUse && time.Since(l.created) >= t.backoffMax() {
+		e.dropLinks()
+	}
+	isCurrent := isInUse && t.current == e
+	if isCurrent {
+		t.advance()
+	}
+	t.mu.Unlock()
+	if why = e.url + ": " + why; isCurrent && t.trouble.Swap(&why) == nil { // only the first failure of an outage is logged
+		t.config.logf("%s; trying again", why)
+	}
+}
+
+// advance and the two below need the mutex.
+func (t *transport) advance() {
+	t.rereadEndpoints()
+	t.current = t.endpoints[(indexOf(t.endpoints, t.current.url)+1)%len(t.endpoints)]
+	if t.trouble.Load() == nil {
+		t.troubleSince = time.Now()
+	}
+	if t.timelines.haveAllFailed(t.endpoints) && time.Since(t.troubleSince) >= t.silentAfter {
+		t.probeEach(t.members)
+	}
+}
+
+func (t *transport) rereadEndpoints() {
+	if urls := t.credentials.endpointsInFile(); urls != nil {
+		t.endpoints = t.endpointsAt(urls)
+	}
+}
+
+// probeEach moves the client from the configured endpoints to a member that serves, or back. Calls do not try the members
+// themselves: a firewall may hide them, and the calls would then be late for the endpoints' return.
+func (t *transport) probeEach(candidates []*endpoint) {
+	for _, e := range candidates {
+		if !e.isProbing && t.isConfigured(e) != t.isConfigured(t.current) {
+			e.isProbing = true
+			go t.probe(e, t.newLink(e))
+		}
+	}
+}
+
+func (t *transport) isConfigured(e *endpoint) bool { return indexOf(t.endpoints, e.url) >= 0 }
+
+// probe has no login, so a stranger at that address learns no secret.
+func (t *transport) probe(e *endpoint, l *link) {
+	a := &attempt{request: &request{path: checkPath, body: object{"ID": "0"}}, transport: t, link: l, limit: 2 * attemptMax, makeRoom: func() {}}
+	l.end(ErrClosed) // it is the link of no call, and closes after this request
+	f := a.run(t.life.ctx, nil)
+	t.mu.Lock()
+	if (f == nil || f.kind == ErrDenied) && a.isOwnCluster && t.isConfigured(e) != t.isConfigured(t.current) {
+		t.current.dropLinks()
+		t.current = e
+	}
+	t.mu.Unlock()
+	sleep(t.life.ctx, t.backoffMax())
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	e.isProbing = false
+}
+
+// listMembersIfDue also shows whether the connection of the waits is alive, since they are rightly silent.
+func (t *transport) listMembersIfDue() {
+	if t.listed.age() < t.quietTime() && !t.mustList.Load() || t.isListing.Swap(true) {
+		return
+	}
+	t.mustList.Store(false)
+	go func() {
+		defer t.isListing.Store(false)
+		defer t.listed.set()
+		t.listMembers(t.life.ctx)
+	}()
+}
+
+func (t *transport) listMembers(ctx context.Context) {
+	var response struct {
+		Members []struct{ ClientURLs []string }
+	}
+	if t.call(ctx, &request{path: listPath, body: object{"linearizable": true}}, &response) != nil {
+		return // the last list stays
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	scheme, _, _ := strings.Cut(t.endpoints[0].url, "://")
+	var urls []string
+	for _, member := range response.Members {
+		for _, address := range member.ClientURLs {
+			if one, err := t.config.parseEndpoints(address); err == nil && strings.HasPrefix(address, scheme+"://") {
+				urls = append(urls, one[0])
+			}
+		}
+	}
+	t.members = t.endpointsAt(urls)
+	if !t.isConfigured(t.current) {
+		t.rereadEndpoints()
+		t.probeEach(t.endpoints)
+	}
+}
