@@ -90,11 +90,12 @@ class Install(TestCase):
             subprocess.run(["git", "-c", "user.name=test", "-c", "user.email=test@example.invalid", *command], cwd=origin, check=True)
         self.build(FRAME % ", ".join(f"func() error {{\n{fragment}}}" for fragment in FRAGMENTS), FROM_CLONE)
         failed = self.run_with_failing_acquires()
-        self.assertEqual(failed.stderr.count("conclave: no space"), len(FRAGMENTS) - 1, failed.stderr)
-        self.assertEqual((failed.stdout, self.written()), ("", {"visits": "|"}))  # that example holds nothing
+        self.assertEqual(failed.stderr.count("conclave: no space"), len(FRAGMENTS) - 2, failed.stderr)
+        limits = {"limits/low": "1", "limits/high": "9"}
+        self.assertEqual((failed.stdout, self.written()), ("true 2 9\n", {"visits": "|", **limits}))  # those examples hold nothing
         result = self.run_program()
-        self.assertEqual((result.returncode, result.stderr, result.stdout), (0, "", "hello\nweb-1 UP\n"))
-        self.assertEqual(self.written(), {"rendered": "yes", "visits": "||", "plan": "ready", "sent": "hello"})
+        self.assertEqual((result.returncode, result.stderr, result.stdout), (0, "", "false 2 9\nhello\nweb-1 UP\n"))
+        self.assertEqual(self.written(), {"rendered": "yes", "visits": "||", "plan": "ready", "sent": "hello", **limits})
 
 
 if __name__ == "__main__":
