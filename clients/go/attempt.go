@@ -19,6 +19,7 @@ type attempt struct {
 	*request
 	transport *transport
 	link      *link
+	restart   *scope // its end starts the endpoint's waits and streams again, on the same links
 	token     string
 	isFirst   bool
 	limit     time.Duration // of silence, for a response that needs no wait
@@ -62,6 +63,7 @@ func (a *attempt) run(ctx context.Context, response any) *failure {
 	}
 	if a.lasts() {
 		defer a.link.onEnd(func(error) { cancel() })()
+		defer a.restart.onEnd(func(error) { cancel() })()
 	}
 	a.moved.set()
 	watched := make(chan struct{})
@@ -125,7 +127,10 @@ func (a *attempt) watch(ctx context.Context, cancel func()) {
 			return
 		}
 		a.transport.silences.Add(1)
-		a.transport.leave(a.link, "no response in time", true)
+		keepsPool := a.keepsPool()
+		if a.transport.leave(a.link, "no response in time", !keepsPool); keepsPool && a.restart != nil {
+			a.restart.end(ErrUnavailable) // they may be at the silent member
+		}
 		a.makeRoom()
 		if a.hedge != nil { // a slow renewal still counts
 			a.hedge()
@@ -134,6 +139,15 @@ func (a *attempt) watch(ctx context.Context, cancel func()) {
 		}
 		return
 	}
+}
+
+// keepsPool spares the idle connections of HTTP/1.1 once, if the repeat goes to the same endpoint. A balancer has spread them over
+// several members, and might send new ones to the silent member again.
+func (a *attempt) keepsPool() bool {
+	t := a.transport
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.http1.Load() && a.hedge == nil && len(t.currentGroup()) == 1 && !a.link.wasSilent.Swap(true)
 }
 
 // takeTurn cancels a wait or a stream at the end of its turn, unless it may stay open.
@@ -165,6 +179,7 @@ func (a *attempt) noteResponse(reply *http.Response) {
 		}
 	}
 	moved()
+	a.link.wasSilent.Store(false)
 	reply.Body = meteredBody{reply.Body, moved}
 }
 
@@ -242,6 +257,9 @@ func (a *attempt) encode(ctx context.Context) (*http.Request, error) {
 	}
 	post.Header.Set("Content-Type", "application/json")
 	post.Header.Set(timelineHeader, a.transport.expectedTimeline())
+	if a.path == watchPath { // or it stays open at a member that is cut off
+		post.Header.Set("Grpc-Metadata-Hasleader", "true")
+	}
 	if len(body) > largeBodyBytes && a.transport.http1.Load() {
 		post.Header.Set("Expect", "100-continue")
 	}
@@ -269,6 +287,7 @@ func (a *attempt) readStream(lines *json.Decoder) *failure {
 		if line.Error != nil {
 			return line.Error.failure()
 		}
+		a.transport.listMembersIfDue()
 		a.streamed.Store(true)
 		a.isReceiving.Store(true)
 		if line.Result != nil {

@@ -14,6 +14,7 @@ const listPath = "/v3/cluster/member/list"
 type endpoint struct {
 	url       string
 	links     [2]*link // made when they are first used
+	waits     *scope   // ends when they are to start again
 	isProbing bool
 }
 
@@ -73,6 +74,9 @@ func (t *transport) endpointsAt(urls []string) (found []*endpoint) {
 }
 
 func (t *transport) linkTo(e *endpoint, purpose int) *link {
+	if e.waits == nil || e.waits.err() != nil {
+		e.waits = newScope()
+	}
 	if e.links[purpose] == nil {
 		e.links[purpose] = t.newLink(e)
 	}
@@ -93,12 +97,15 @@ func (e *endpoint) dropLinks() {
 func (t *transport) leave(l *link, why string, replace bool) {
 	e := l.endpoint
 	t.mu.Lock()
-	if _, known := t.timelines.failed[e.url]; !known {
-		t.timelines.failed[e.url] = lineage{}
-	}
+	t.timelines.noteFailure(e)
 	isInUse := l.ctx.Err() == nil
 	if replace && isInUse && time.Since(l.created) >= t.backoffMax() {
-		e.dropLinks()
+		if l == e.links[forUrgent] {
+			e.dropLinks() // the waits cannot notice it themselves
+		} else {
+			e.links[forCalls] = nil // the renewals keep theirs: the endpoint may have no room for a new connection
+			l.close()
+		}
 	}
 	isCurrent := isInUse && t.current == e
 	if isCurrent {
@@ -110,16 +117,33 @@ func (t *transport) leave(l *link, why string, replace bool) {
 	}
 }
 
-// advance and the two below need the mutex.
+// advance stays among the configured endpoints, or among the other members until all of those have failed.
+// It and the functions up to probe need the mutex.
 func (t *transport) advance() {
 	t.rereadEndpoints()
-	t.current = t.endpoints[(indexOf(t.endpoints, t.current.url)+1)%len(t.endpoints)]
+	group := t.currentGroup()
+	if t.timelines.haveAllFailed(group) {
+		group = t.endpoints
+	}
+	t.current = group[(indexOf(group, t.current.url)+1)%len(group)]
 	if t.trouble.Load() == nil {
 		t.troubleSince = time.Now()
 	}
-	if t.timelines.haveAllFailed(t.endpoints) && time.Since(t.troubleSince) >= t.silentAfter {
-		t.probeEach(t.members)
+	if time.Since(t.troubleSince) >= t.silentAfter {
+		t.probeEach(t.allEndpoints())
 	}
+}
+
+func (t *transport) currentGroup() (group []*endpoint) {
+	for _, member := range t.members {
+		if !t.isConfigured(t.current) && !t.isConfigured(member) {
+			group = append(group, member)
+		}
+	}
+	if group == nil {
+		return t.endpoints
+	}
+	return group
 }
 
 func (t *transport) rereadEndpoints() {
@@ -147,7 +171,9 @@ func (t *transport) probe(e *endpoint, l *link) {
 	l.end(ErrClosed) // it is the link of no call, and closes after this request
 	f := a.run(t.life.ctx, nil)
 	t.mu.Lock()
-	if (f == nil || f.kind == ErrDenied) && a.isOwnCluster && t.isConfigured(e) != t.isConfigured(t.current) {
+	if f != nil && f.kind != ErrDenied || !a.isOwnCluster {
+		t.timelines.noteFailure(e)
+	} else if t.isConfigured(e) != t.isConfigured(t.current) {
 		t.current.dropLinks()
 		t.current = e
 	}
@@ -160,7 +186,7 @@ func (t *transport) probe(e *endpoint, l *link) {
 
 // listMembersIfDue also shows whether the connection of the waits is alive, since they are rightly silent.
 func (t *transport) listMembersIfDue() {
-	if t.listed.age() < t.quietTime() && !t.mustList.Load() || t.isListing.Swap(true) {
+	if !t.connected.Load() || t.listed.age() < t.quietTime() && !t.mustList.Load() || t.isListing.Swap(true) {
 		return
 	}
 	t.mustList.Store(false)

@@ -18,13 +18,13 @@ var (
 // The cluster refuses its writes once it is lost, even if the program has not noticed the loss.
 type Hold struct {
 	access
-	claim    *claim
-	got      claimed
-	token    int64
-	settling atomic.Bool // a release, acknowledgement or rejection is under way, or done
-	inDoubt  atomic.Pointer[settlement]
-	refused  atomic.Pointer[settlement] // the last acknowledgement that was denied or found no room
-	inWork   bool                       // Work settles the item
+	claim      *claim
+	got        claimed
+	token      int64
+	settling   atomic.Bool // a release, acknowledgement or rejection is under way, or done
+	inDoubt    atomic.Pointer[settlement]
+	refused    atomic.Pointer[settlement] // the last acknowledgement that was denied or found no room
+	retryDelay time.Duration              // of the Work that has the item
 }
 
 // A settlement is a release, acknowledgement or rejection. A hold keeps the one whose caller got ErrUnknownOutcome.

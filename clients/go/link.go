@@ -19,7 +19,8 @@ type link struct {
 	http      *http.Transport
 	dialing   gate
 	created   time.Time
-	delivered moment // the last bytes of any response over HTTP/2
+	delivered moment      // the last bytes of any response over HTTP/2
+	wasSilent atomic.Bool // a request was late, and no response has come since
 }
 
 func (t *transport) newLink(e *endpoint) *link {

@@ -91,6 +91,11 @@ func TestBehindOneAddressOnlyAMemberThatCannotServeCostsTheConnection(t *testing
 	c, reads, waits := m.connectTo(Config{}, m.members[0].URL), m.intercept("kv/range"), m.intercept("lock/acquire")
 	start(func() error { return errorOf(c.Lock(background, "l")) })
 	first := next(waits)
+	renewals := m.intercept("lease/keepalive")
+	renewed := renewNow(must(c.sharedLease(background)))
+	next(renewals).reply(200, aRenewal)
+	next(renewed)
+	urgent := c.transport.current.links[forUrgent]
 	refuse := func(status int, cause string) (repeatedFrom string) {
 		read := start(func() error { return errorOf(c.Get(background, "k")) })
 		next(reads).refuseFor(status, 14, cause)
@@ -106,6 +111,23 @@ func TestBehindOneAddressOnlyAMemberThatCannotServeCostsTheConnection(t *testing
 	second := refuse(503, "no_leader")
 	m.equal(second == first.RemoteAddr, false)
 	m.equal(next(waits).RemoteAddr, second)
+	m.is(urgent.err(), nil)
+}
+
+func TestBehindOneAddressOneSilentConnectionOfHTTP1SparesTheOthers(t *testing.T) {
+	m := newMock(t)
+	c, reads := m.connectTo(Config{TTL: time.Minute}, m.members[0].URL), m.intercept("kv/range")
+	pool := c.transport.current.links[forCalls]
+	waits := m.intercept("lock/acquire")
+	start(func() error { return errorOf(c.Lock(background, "l")) })
+	next(waits)
+	start(func() error { return errorOf(c.Get(background, "k")) })
+	next(reads)
+	next(reads)
+	next(waits)
+	m.is(pool.err(), nil)
+	next(reads)
+	m.is(pool.err(), ErrUnavailable)
 }
 
 func TestAQuietWaitLeavesADeadHTTP2Connection(t *testing.T) {
@@ -115,7 +137,6 @@ func TestAQuietWaitLeavesADeadHTTP2Connection(t *testing.T) {
 	start(func() error { return errorOf(c.Lock(background, "l")) })
 	first := next(waits)
 	for repeats := 0; next(waits).RemoteAddr == first.RemoteAddr; repeats++ {
-		c.transport.listMembersIfDue() // as each renewal does; the mock's lease needs none
 		m.equal(repeats < 20, true)
 	}
 }

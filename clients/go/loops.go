@@ -82,7 +82,7 @@ func (c *Client) Work(ctx context.Context, queue string, options WorkOptions, ha
 					return
 				}
 				item, _ := itemOf(held, nil)
-				item.inWork = true
+				item.retryDelay = options.RetryDelay
 				if err := item.process(ctx, options, handle); err != nil {
 					c.config.logf("the item %q of %q, attempt %d: %v", item.ID, queue, item.Attempt, err)
 				}

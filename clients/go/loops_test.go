@@ -76,3 +76,20 @@ func TestARefusedAcknowledgementObeysTheRetryDelayEvenIfTheHandlerIgnoresIt(t *t
 		m.equal(next(logged), `conclave: the item "i" of "q", attempt 1: conclave: access denied: permission denied`)
 	}
 }
+
+func TestAnItemWhoseAcknowledgementIsRefusedAfterItsTimeoutGoesBack(t *testing.T) {
+	m := newMock(t)
+	c, acknowledgements, rejections := m.connect(Config{Log: make(lines, 100)}), m.intercept("queue/acknowledge"), m.intercept("queue/reject")
+	c.retryDelay = time.Second
+	ctx, stop := context.WithCancel(background)
+	done := start(func() error {
+		return c.Work(ctx, "q", WorkOptions{StopTimeout: time.Millisecond, RetryDelay: time.Minute}, func(ctx context.Context, item *Item) error {
+			return item.Acknowledge(ctx, nil)
+		})
+	})
+	late := next(acknowledgements)
+	stop()
+	m.is(next(done), nil)
+	late.refuse(403, codeDenied, "permission denied")
+	m.equal(next(rejections).body["delay_ms"], 59000)
+}

@@ -70,7 +70,7 @@ func itemOf(hold *Hold, err error) (*Item, error) {
 
 // Acknowledge removes the item and sets the keys of puts, which may be nil, in one step.
 // It goes on in the background as [Hold.Release] does. After ErrInvalid, ErrDenied or ErrExhausted the item is still held.
-// After the last two the client rejects it 10 s later, unless you have settled it or Work does.
+// After the last two the client rejects it 10 s later, unless it is settled by then.
 // After ErrUnknownOutcome, call it again with the same puts to wait for the outcome.
 func (i *Item) Acknowledge(ctx context.Context, puts map[string][]byte) error {
 	if i.Hold == nil {
@@ -82,16 +82,17 @@ func (i *Item) Acknowledge(ctx context.Context, puts map[string][]byte) error {
 	}
 	s := &settlement{request: i.claim.request("acknowledge", object{"guards": []string{i.guard}, "puts": list})}
 	err := i.settleOrRepeat(ctx, s, true)
-	if i.refused.Load() == s && !i.inWork {
+	if i.refused.Load() == s {
 		go i.rejectIfLeft(s)
 	}
 	return err
 }
 
-// rejectIfLeft is for a program that drops the item with the error.
+// rejectIfLeft is for a program that drops the item with the error, and for a refusal that comes after Work has moved on.
 func (i *Item) rejectIfLeft(refused *settlement) {
-	if sleep(i.Context(), i.claim.client.retryDelay) && i.refused.Load() == refused {
-		_ = i.Reject(context.Background(), 0, refused.outcome.Error()) // it goes on in the background
+	grace := i.claim.client.retryDelay
+	if sleep(i.Context(), grace) && i.refused.Load() == refused {
+		_ = i.Reject(context.Background(), i.retryDelay-shorter(grace, i.retryDelay), refused.outcome.Error()) // it goes on in the background
 	}
 }
 

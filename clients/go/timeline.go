@@ -120,6 +120,12 @@ func (h *timelines) isSuccessor(other lineage) bool {
 	return other.succeeds(h.own) || jumped
 }
 
+func (h *timelines) noteFailure(e *endpoint) {
+	if _, known := h.failed[e.url]; !known {
+		h.failed[e.url] = lineage{}
+	}
+}
+
 func (h *timelines) haveAllFailed(endpoints []*endpoint) bool {
 	for _, e := range endpoints {
 		if _, failed := h.failed[e.url]; !failed {
@@ -160,7 +166,7 @@ func (t *transport) admit(at *endpoint, from lineage, succeeded bool) (*scope, e
 	if h.isEarlier(from) {
 		return nil, fmt.Errorf("%v was replaced, and a running client never returns to it", from)
 	}
-	if !h.isSuccessor(from) && !(t.isConfigured(t.current) && h.hasMostEndpoints(from, t.endpoints)) {
+	if !h.isSuccessor(from) && !(h.haveAllFailed(t.members) && h.hasMostEndpoints(from, t.endpoints)) {
 		return nil, fmt.Errorf("expected %v, but the member belongs to %v; restart the program if that is the right cluster", h.own, from)
 	}
 	t.timeline.end(fmt.Errorf("%w: the cluster was restored or replaced (it changed from %v to %v)", ErrLost, h.own, from))

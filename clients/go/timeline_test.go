@@ -62,6 +62,7 @@ func (s *site) play(steps []string) {
 	t := must(newTransport(Config{TTL: time.Minute, Timeout: testTimeout}, &credentials{}, strings.Join(urls, ",")))
 	t.silentAfter = testTimeout
 	t.connected.Store(true)
+	t.isListing.Store(true) // the table has only the steps' own requests
 	for _, line := range steps {
 		ctx, cancel := context.WithCancel(background)
 		s.mu.Lock()

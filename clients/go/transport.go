@@ -17,6 +17,7 @@ const (
 	loginPath    = "/v3/auth/authenticate"
 	renewalPath  = "/v3/lease/keepalive"
 	checkPath    = "/v3/lease/timetolive"
+	watchPath    = "/v3/watch"
 	sessionPath  = recipes + "session/open"
 	anonymous    = "-"              // stands for the token until access control is turned on
 	attemptMax   = 2 * time.Second  // until a response counts as late
@@ -135,6 +136,7 @@ func (t *transport) begin(ctx context.Context, r *request, isFirst bool) *attemp
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	a.transport, a.link = t, t.linkTo(t.current, purpose)
+	a.restart = t.current.waits
 	a.seen, a.seenIn = t.revision, t.timeline
 	return a
 }
@@ -175,9 +177,6 @@ func (t *transport) call(ctx context.Context, r *request, response any) error {
 			return &failure{kind: ErrInvalid, code: codeInvalid, text: field + " is not UTF-8"}
 		}
 	}
-	if t.connected.Load() {
-		t.listMembersIfDue()
-	}
 	if r.lasts() {
 		defer t.rotations[r.waits].remove(r)
 	}
@@ -213,6 +212,7 @@ func (t *transport) repeat(ctx context.Context, r *request, response any) *failu
 		if f != nil {
 			return f
 		}
+		t.listMembersIfDue()
 		a := t.begin(ctx, r, attempts == 1)
 		a.token, a.limit = token, limit
 		if ctx.Err() != nil { // while it queued, which is no member's fault
@@ -243,16 +243,16 @@ func (t *transport) repeat(ctx context.Context, r *request, response any) *failu
 			last.text += foreign // dead endpoints must not hide the one that answers
 		}
 		t.mu.Lock()
-		endpoints := append([]*endpoint{t.current}, t.endpoints...)
+		endpoints, hasNoOtherWay := t.currentGroup(), a.isOwnCluster || t.timelines.haveAllFailed(t.members)
 		t.mu.Unlock()
-		if f := hopeless(endpoints, failures, !t.connected.Load() && time.Since(began) > connectGrace); f != nil {
+		if f := hopeless(endpoints, failures, !t.connected.Load() && time.Since(began) > connectGrace); f != nil && hasNoOtherWay {
 			return f
 		}
 		if a.isRightlySilent() && time.Since(r.sentAt) > time.Second {
 			// The member did serve it, so the earlier failures are history.
 			backoff, slow, failures = backoffMin, false, map[*endpoint]*failure{}
 		}
-		if attempts%(len(endpoints)-1) == 0 {
+		if attempts%len(endpoints) == 0 {
 			// The clock is the jitter, because math/rand has the same seed in every program of Go 1.19.
 			sleep(ctx, backoff/2+time.Duration(time.Now().Nanosecond())%(backoff/2))
 			backoff = shorter(2*backoff, t.backoffMax())
@@ -275,9 +275,7 @@ func hopeless(endpoints []*endpoint, failures map[*endpoint]*failure, orDown boo
 		if f.kind == ErrInvalid {
 			all.kind = ErrInvalid
 		}
-		if !strings.Contains(all.text, f.text) {
-			all.text += f.text + "; "
-		}
+		all.text += f.text + "; "
 	}
 	if containsAny(all.text, "tls: revoked certificate", "tls: expired certificate") {
 		all.text += "get a new client certificate"

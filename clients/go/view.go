@@ -176,7 +176,7 @@ type watchMessage struct {
 // watch returns nil if the member cannot supply the changes since the view's revision.
 func (v *View) watch(ctx context.Context) error {
 	var changes []keyedEntry
-	r := &request{path: "/v3/watch", patient: true}
+	r := &request{path: watchPath, patient: true}
 	r.prepare = func() {
 		create := rangeOf(v.prefix)
 		create["start_revision"], create["progress_notify"], create["fragment"] = v.state.Revision+1, true, true

@@ -27,6 +27,7 @@ func TestAViewShowsOnlyWholeRevisionsAndResumesAfterTheLast(t *testing.T) {
 
 	resumed := func(from int, response string) {
 		watch := next(watches)
+		m.equal(watch.Header.Get("Grpc-Metadata-Hasleader"), true)
 		m.equal(watch.body["create_request"].(object)["start_revision"], from)
 		watch.reply(200, response)
 	}

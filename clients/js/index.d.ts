@@ -159,7 +159,7 @@ export interface Item extends Hold {
   /**
    * Removes the item from its queue, and writes `puts` in the same transaction. After `unknown-outcome`, a repeat with the same
    * puts succeeds if the item is acknowledged, and otherwise fails in the same way. After `denied` or `exhausted` the item is still
-   * held, and the client rejects it 10 s later, unless you have settled it or `work` does.
+   * held, and the client rejects it 10 s later, unless it is settled by then.
    */
   acknowledge(puts?: readonly { key: Bytes; value: Bytes }[]): Promise<void>;
   /** Returns the item to its queue, and counts the attempt. */

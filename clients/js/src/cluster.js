@@ -93,7 +93,6 @@ class Cluster {
     const scope = new Scope(...signals, this.#scope);
     const ticket = { kind: kindOf(path, call), scope };
     const endpoints = this.#endpoints;
-    endpoints.listIfDue();
     const wrongEndpoints = new Set();
     let uncertain = false;
     let problem = "";
@@ -102,6 +101,7 @@ class Cluster {
     if (!call.background) scope.keepProcessRunning();
     try {
       for (let failures = 0, silences = this.silences, isFirst = true; ; isFirst = false) {
+        endpoints.listIfDue();
         const place = await this.#admission.enter(ticket, isFirst);
         scope.throwIfEnded();
         const member = endpoints.current;
@@ -111,6 +111,7 @@ class Cluster {
         const rounds = Math.floor(Math.min(failures, this.silences - silences) / endpoints.configured.length);
         const limitMs = this.settings.attemptMs * 2 ** rounds;
         const json = typeof body === "function" ? toJson(body()) : fixedJson;
+        /** @type {Attempt} */
         const attempt = { member, link: linkFor(member, ticket), path, json, ticket, place, limitMs, isFirst };
         try {
           return await this.#attempt(attempt, call);
@@ -134,10 +135,12 @@ class Cluster {
             [failures, silences] = [0, this.silences];
             continue;
           }
+          const mayServeElsewhere = !member.isOwnCluster && !endpoints.haveMembersFailed;
           const othersRemain =
-            hasFault(failure, "endpoint", "unsupported") && wrongEndpoints.add(member).size < endpoints.configured.length;
+            hasFault(failure, "endpoint", "unsupported") &&
+            (wrongEndpoints.add(member).size < endpoints.group.length || mayServeElsewhere);
           if (failure.code !== "unavailable" && !othersRemain) throw failure;
-          if (failure.fault !== "login")
+          if (failure.fault !== "login" && !attempt.isJudged)
             endpoints.leave(member, attempt.link, problem, failure.fault === "overloaded" ? "sound" : "failed");
           if (uncertain && call.probe !== undefined) throw failure;
         }
@@ -156,7 +159,7 @@ class Cluster {
     this.#scope.end(new ConclaveError("closed", "the client is closed"));
   }
 
-  /** @typedef {{ member: Member, link: Link, path: string, json: string, ticket: Ticket, place?: Scope, limitMs: number, isFirst: boolean }} Attempt */
+  /** @typedef {{ member: Member, link: Link, path: string, json: string, ticket: Ticket, place?: Scope, limitMs: number, isFirst: boolean, isJudged?: boolean }} Attempt */
 
   /** @param {Attempt} attempt @param {Call} call */
   async #attempt(attempt, call) {
@@ -170,6 +173,7 @@ class Cluster {
         await this.#probe(attempt, headers, call.probe);
         call.onAttempt?.();
       }
+      if (attempt.path === "/v3/watch") headers["grpc-metadata-hasleader"] = "true"; // Or it stays open at a member that is cut off.
       if (call.guard !== undefined) headers["conclave-guard-bin"] = Buffer.from(call.guard).toString("base64");
       return await this.#send(attempt, headers, call);
     } catch (failure) {
@@ -192,14 +196,19 @@ class Cluster {
   async #send(attempt, headers, { onResult, onSlow, probe }) {
     const { member, link, path, json, ticket, place, limitMs } = attempt;
     const lasts = ticket.kind === "wait" || ticket.kind === "stream";
-    const scope = new Scope(ticket.scope, lasts ? link.scope : undefined);
+    const scope = lasts ? new Scope(ticket.scope, link.scope, member.waits) : new Scope(ticket.scope);
     const unanswered = lasts ? new Scope(scope) : scope;
     const progress = { at: performance.now() };
     // A renewal has no time to wait for others.
     if (ticket.kind !== "wait")
       whenSilent(unanswered, limitMs, progress, onSlow ? undefined : link, () => {
         this.silences++;
-        this.#endpoints.leave(member, link, `${member.url.origin} did not respond`, "silent");
+        // A balancer has spread a pool over several members, and might send new connections to the silent one again.
+        const keepsPool = link.isHttp1 && !onSlow && this.#endpoints.group.length === 1 && !link.wasSilent;
+        link.wasSilent = true;
+        this.#endpoints.leave(member, link, `${member.url.origin} did not respond`, keepsPool ? "sound" : "silent");
+        if (keepsPool) member.restartWaits(); // They may be at the silent member.
+        attempt.isJudged = true;
         place?.end();
         if (!onSlow && probe === undefined) scope.end(); // A write that cannot be retried can only wait.
         onSlow?.();
@@ -219,6 +228,7 @@ class Cluster {
       if (scope.ended) return false;
       if (lasts) unanswered.end();
       this.#endpoints.noteSuccess(member);
+      this.#endpoints.listIfDue();
       return Boolean(result && onResult?.(result));
     };
     try {

@@ -27,6 +27,8 @@ class Endpoints {
   /** @type {Member} */
   current;
   #listAt = Infinity;
+  /** @type {Timelines} */
+  timelines;
   /** @type {string | undefined} The last failure, unless a request has succeeded since. */
   trouble;
   #troubleSince = 0;
@@ -37,12 +39,27 @@ class Endpoints {
     this.#settings = cluster.settings;
     this.#scope = scope;
     this.timelines = new Timelines(
-      () => (this.#isConfigured(this.current) ? this.configured.map(({ url }) => url) : []),
+      () => (this.haveMembersFailed ? this.configured.map(({ url }) => url) : []),
       (url) => this.#moveTo(url),
     );
     this.current = new Member(this.#settings.urls[0], this.#settings.tls, this.timelines);
     this.configured = this.#at(this.#settings.urls);
     scope.onEnd(() => this.#all().forEach((member) => member.close()));
+  }
+
+  /** Among which calls move on: the configured endpoints, or the other members until all of those have failed. */
+  get group() {
+    const others = this.#isConfigured(this.current) ? [] : this.#members.filter((member) => !this.#isConfigured(member));
+    return others.length > 0 ? others : this.configured;
+  }
+
+  get haveMembersFailed() {
+    return this.#haveAllFailed(this.#members);
+  }
+
+  /** @param {Member[]} members */
+  #haveAllFailed(members) {
+    return members.every(({ url }) => this.timelines.hasFailed(url));
   }
 
   /** @param {Member} member */
@@ -64,17 +81,17 @@ class Endpoints {
     const isCurrent = this.current === member;
     if (isCurrent) {
       this.#reread();
-      this.current = this.configured[(this.configured.indexOf(member) + 1) % this.configured.length];
+      const group = this.#haveAllFailed(this.group) ? this.configured : this.group;
+      this.current = group[(group.indexOf(member) + 1) % group.length];
     }
-    if (verdict === "silent" || (verdict === "failed" && isOld)) member.replaceLinks();
+    if (verdict === "silent" || (verdict === "failed" && isOld)) member.replace(link);
     if (!isCurrent) return;
     if (!this.trouble) {
       this.#settings.log(`${why}; trying again`);
       this.#troubleSince = now;
     }
     this.trouble = why;
-    const haveAllFailed = this.configured.every(({ url }) => this.timelines.hasFailed(url));
-    if (haveAllFailed && now - this.#troubleSince >= this.#settings.attemptMs) this.#probeEach(this.#members);
+    if (now - this.#troubleSince >= this.#settings.attemptMs) this.#probeEach([...this.configured, ...this.#members]);
   }
 
   /** Asks for the members. That also shows whether the connection of the waits is alive, since they are rightly silent. */
@@ -139,6 +156,7 @@ class Endpoints {
     for (const member of candidates.filter((each) => !each.isProbed && isOtherKind(each))) {
       member.isProbed = true;
       void this.#serves(member).then(async (serves) => {
+        if (!serves) this.timelines.noteFailure(member.url);
         if (serves && isOtherKind(member) && !this.#scope.ended) {
           const left = this.current;
           this.current = member;

@@ -21,7 +21,7 @@ class Hold extends Store {
   #inDoubt;
   /** @type {unknown} Of the last acknowledgement that was denied or found no room. */
   #refusal;
-  #isInWork = false;
+  #retryDelayMs = 0;
   /** @type {Set<Promise<unknown>>} */
   #writes = new Set();
 
@@ -44,11 +44,10 @@ class Hold extends Store {
   }
 
   /**
-   * The worker loop settles the item, also after a refusal.
-   * @param {Hold} hold
+   * @param {Hold} hold @param {number} ms Of the worker loop that has the item.
    */
-  static leaveToWork(hold) {
-    hold.#isInWork = true;
+  static setRetryDelay(hold, ms) {
+    hold.#retryDelayMs = ms;
   }
 
   /** @param {Request} request @param {Message} granted */
@@ -142,14 +141,14 @@ class Hold extends Store {
   }
 
   /**
-   * The timer is for a program that drops the item with the error.
+   * The timer is for a program that drops the item with the error, and for a refusal that comes after the worker loop has moved on.
    * @param {unknown} refusal
    */
   #noteRefusal(refusal) {
     this.#refusal = refusal;
-    if (this.#isInWork) return;
+    const body = { reason: messageOf(refusal), delay_ms: Math.max(0, this.#retryDelayMs - RETRY_DELAY_MS) };
     this.#scope.after(RETRY_DELAY_MS, () => {
-      if (this.#refusal === refusal) this.settle("reject", { reason: messageOf(refusal) }).catch(() => {}); // It goes on in the background.
+      if (this.#refusal === refusal) this.settle("reject", body).catch(() => {}); // It goes on in the background.
     });
   }
 

@@ -42,6 +42,8 @@ class Link {
   firstUsedAt;
   /** When the last bytes of any response came over HTTP/2. */
   deliveredAt = -Infinity;
+  /** A request was late, and no response has come since. */
+  wasSilent = false;
 
   /** @param {URL} url @param {Settings["tls"]} tlsOptions */
   constructor(url, tlsOptions) {

@@ -68,7 +68,7 @@ async function work(session, name, handle, options) {
 
   /** @param {Item} item */
   async function settle(item) {
-    Hold.leaveToWork(item);
+    Hold.setRetryDelay(item, delayMs);
     const limit = new Scope().keepProcessRunning();
     if (itemTimeoutMs !== Infinity) limit.after(itemTimeoutMs, () => limit.end(new Error(`not done within ${itemTimeoutMs} ms`)));
     limit.onEnd(stop.onEnd(() => limit.after(stopTimeoutMs, () => limit.end(STOPPED))));

@@ -5,6 +5,7 @@
 /** @import { Response } from "./link.js" */
 const { AttemptError, hasFault, messageOf } = require("./errors.js");
 const { Link, eventOf } = require("./link.js");
+const { Scope } = require("./scope.js");
 
 /** @typedef {Record<string, any>} Message A response, as recipes.proto or etcd's API defines it. */
 
@@ -49,6 +50,8 @@ class Member {
   /** The last response named the client's timeline. */
   isOwnCluster = false;
   isProbed = false;
+  /** Ends when the waits and streams are to start again, on the same links. */
+  waits = new Scope();
 
   /** @param {URL} url @param {Settings["tls"]} tls @param {Timelines} timelines */
   constructor(url, tls, timelines) {
@@ -85,14 +88,28 @@ class Member {
         onMoved?.();
       };
       onReceived();
+      link.wasSilent = false;
       return await this.#read(response, expected, onReceived, onLine);
     } catch (error) {
       if (scope.ended && !hasFault(error, "reopen")) {
         const fault = scope.reason === "reopen" ? "reopen" : undefined;
         throw new AttemptError("unavailable", `${this.url.origin} did not respond`, connected, fault);
       }
-      throw error instanceof AttemptError ? error : this.#connectionError(error, connected);
+      if (error instanceof AttemptError) throw error;
+      this.isOwnCluster = false;
+      throw this.#connectionError(error, connected);
     }
+  }
+
+  /**
+   * The waits cannot notice a failure themselves, so they go with the renewals. But the renewals keep their link after the failure of
+   * a call: the endpoint may have no room for a new connection.
+   * @param {Link} failed
+   */
+  replace(failed) {
+    if (failed === this.urgent) return this.replaceLinks();
+    this.calls = this.newLink();
+    failed.scope.end();
   }
 
   /** @param {"reopen"} [reason] The member has not failed. */
@@ -100,6 +117,12 @@ class Member {
     const old = [this.calls, this.urgent];
     [this.calls, this.urgent] = [this.newLink(), this.newLink()];
     for (const link of old) link.scope.end(reason);
+  }
+
+  restartWaits() {
+    const old = this.waits;
+    this.waits = new Scope();
+    old.end("reopen");
   }
 
   newLink() {

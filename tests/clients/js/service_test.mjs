@@ -89,6 +89,33 @@ scenario("behind one address, only a member that cannot serve costs the connecti
   await Promise.all([client.close(), locking]);
 });
 
+scenario("behind one address, one silent connection of HTTP/1.1 spares the others", async ({ mock, clock }) => {
+  const client = await connect(mock.endpoints[0]);
+  await waitFor(() => clock.timers.size === 0);
+  mock.on("acquire");
+  const reads = [];
+  mock.on("range", (call) => reads.push(call));
+  const opening = Promise.all(Array.from({ length: 8 }, () => client.get("k")));
+  await waitFor(() => reads.length === 8);
+  const idle = reads[0].response.socket; // The pool uses the last one first.
+  for (const read of reads) await new Promise((resolve) => read.response.end("{}", () => setTimeout(resolve, 5)));
+  await opening;
+  mock.on("range", (call) => call.reply({}));
+  mock.first("range", hang, hang);
+  const locking = failsWith("closed", client.lock("l"));
+  const wait = await mock.seen("acquire");
+  clock.monotonicOffsetMs += 1500;
+  const reading = client.get("k");
+  await waitFor(() => mock.calls("range").length === 9);
+  await clock.fire(ATTEMPT_MS);
+  await waitFor(() => mock.calls("range").length === 10);
+  await waitFor(() => wait.closed);
+  assert.equal(idle.destroyed, false);
+  await clock.fire(2 * ATTEMPT_MS);
+  await Promise.all([reading, waitFor(() => idle.destroyed)]);
+  await Promise.all([client.close(), locking]);
+});
+
 scenario("behind a proxy the newest waits stay open, and without one all do", async ({ mock, client, signal, abort }) => {
   mock.on("take");
   mock.on("acquire");
@@ -168,6 +195,14 @@ for (const ignores of [false, true]) {
   );
 }
 
+scenario("an item whose acknowledgement is refused after its timeout goes back", async ({ mock, clock, client, signal, abort }) => {
+  mock.on("acknowledge", abort);
+  await client.work("q", (item) => item.acknowledge(), { signal, stopTimeoutMs: 0, retryDelayMs: 60_000 });
+  mock.calls("acknowledge")[0].refuse(...DENIED);
+  await clock.fire(10_000);
+  assert.equal((await mock.seen("reject")).body.delay_ms, 50_000);
+});
+
 scenario("a view shows only whole revisions, and resumes after the last", async ({ mock, client }) => {
   const kv = (key, revision) => ({ key: btoa(key), mod_revision: String(revision) });
   const lines =
@@ -194,6 +229,7 @@ scenario("a view shows only whole revisions, and resumes after the last", async 
   const resumed = async (from, ...results) => {
     const watch = await waitFor(() => watches.shift());
     assert.equal(watch.body.create_request.start_revision, String(from));
+    assert.equal(watch.headers["grpc-metadata-hasleader"], "true");
     lines(...results)(watch);
   };
   assert.equal(await next(), "a@3");

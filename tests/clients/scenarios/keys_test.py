@@ -120,6 +120,21 @@ class Endpoints(Scenario):
             self.cluster.start(0)
             wait_for("the return to the endpoint", lambda driver=driver: driver.send("put", key="k", value="v").wait() and has_relayed(b"changed"))
 
+    def test_a_stranger_at_the_only_endpoint_does_not_replace_the_members_that_serve(self):
+        self.start_cluster(FAST)
+        networks = {language: self.enterContext(Network(record=True)) for language in THIN}
+        drivers = [self.drivers(language, ttl=6, endpoints=network.relay("relay", self.cluster[0].http))[0] for language, network in networks.items()]
+        for network in networks.values():
+            wait_for("the list of members", lambda network=network: any(b"clientURLs" in one.responses for one in network.connections))
+        drivers[0].send("put", key="k", value="own").wait()
+        self.cluster.move_leader(1)
+        self.cluster.kill(0)
+        stranger = self.own(Cluster(self.programs, 1, FAST))
+        stranger[0].http = self.cluster[0].http
+        stranger.start()
+        for driver in 2 * drivers:
+            self.assertEqual(driver.send("get", key="k")["value"], "own")
+
     def test_a_stranger_at_the_address_of_a_member_gets_no_request(self):
         self.start_cluster(FAST)
         drivers = self.drivers(*THIN, ttl=3, timeout=3, members=self.cluster.members[:1])
