@@ -147,6 +147,7 @@ uploader::Member::Now BackupFeed::current_state() const {
   now.restored_from = engine_.timeline().restored_from;
   now.branch = engine_.timeline().branch;
   now.parent = engine_.timeline().parent;
+  now.backup_place = engine_.core().membership().timeline.backup_place;
   for (const raft::Member& member : engine_.core().membership().members) now.incarnations.push_back(member.incarnation);
   now.first_use = status.term == first_use_term_;
   now.stopping = drain_until_.has_value();

@@ -30,6 +30,10 @@ Result<void> rehearse_rejoin(const Options& options, const OwnView& view) {
   if (members && !members->cluster_token.empty()) return {};
   const bool lacks_rights =
       members || members.error().code == Errc::permission_denied || members.error().code == Errc::unauthenticated;
+  if (!members && members.error().code == Errc::unauthenticated && !options.root_password_file.empty() &&
+      options.join_password_file == options.root_password_file)
+    return fail(Errc::permission_denied, "it would ask the others as root, with the password in " + options.root_password_file +
+                                             ", and gets: " + members.error().message());
   return fail(Errc::permission_denied,
               "it would ask the others as a client, with its --cert-file and --trusted-ca-file, and " +
                   (members ? "lacks the role root" : "gets: " + members.error().message()) +

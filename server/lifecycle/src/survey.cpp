@@ -44,6 +44,11 @@ void list_stored_copies(const Options& options, const OwnView& view, Survey& sur
                          : survey.stored.empty() ? Result<std::string>(plan.to + " holds no backup; check that it is mounted")
                                                  : later_writes_beside(survey.stored.back(), *timelines, plan);
     survey.backup_problem = problem ? *problem : problem.error().context;
+    if (problem && !problem->empty() && !survey.stored.empty()) {
+      const auto archive = archive::open_archive(survey.stored.back().place, plan.endpoint);
+      const auto next = archive ? restore::next_location_of(**archive) : fail(archive.error());
+      if (next && *next) survey.backup_moved_to = **next;
+    }
     if (!copies)
       survey.backup_problem = view.self.name + " cannot read the backup" +
                               (plan.key_file.empty() ? "" : " with its key file " + plan.key_file) + ": " + survey.backup_problem;

@@ -93,14 +93,21 @@ Result<void> refuse_if_ambiguous(ArchiveReader& reader, const TimeCheck& check) 
 
 }  // namespace
 
-Result<std::string> discontinuation_of(archive::Archive& archive) {
+Result<std::optional<std::string>> next_location_of(archive::Archive& archive) {
   constexpr std::size_t location_bytes_max = 1024;
   const auto mark = archive.get(std::string(backup::discontinued_name));
-  if (!mark) return mark.error().code == Errc::key_not_found ? Result<std::string>() : fail(mark.error());
+  if (!mark) return mark.error().code == Errc::key_not_found ? Result<std::optional<std::string>>() : fail(mark.error());
   std::string next = mark->substr(0, location_bytes_max);
   std::erase_if(next, [](unsigned char byte) { return byte < 0x20 || byte == 0x7f; });  // this file is not authenticated
-  return archive.location() +
-         " lacks the cluster's later writes: " + (next.empty() ? "its backup was turned off" : "its backup was moved to " + next);
+  return next;
+}
+
+Result<std::string> discontinuation_of(archive::Archive& archive) {
+  return next_location_of(archive).map([&](const std::optional<std::string>& next) {
+    if (!next) return std::string();
+    return archive.location() + " lacks the cluster's later writes: " +
+           (next->empty() ? "its backup was turned off" : "its backup was moved to " + *next);
+  });
 }
 
 Result<RestoredState> state_of_archive(archive::Archive& archive, const Until& until, const Reading& reading) {

@@ -51,6 +51,24 @@ void LeaderTask::mark_if_discontinued(const Member::Now& now) {
     warn("cannot mark the old backup location as discontinued, so do not restore from it by mistake: " + marked.error().context);
 }
 
+/// The members' options have moved the backup, so no leader saw both locations. One try must do, because the old one may be gone.
+/// Should it be the same directory under another path, begin() removes the mark again.
+void LeaderTask::mark_previous_location() {
+  const std::string& previous = first_.backup_place;
+  const auto without_slashes = [](const std::string& path) { return path.substr(0, path.find_last_not_of('/') + 1); };
+  if (first_.first_use || previous.empty() || without_slashes(previous) == without_slashes(first_.plan.to)) return;
+  const std::string& endpoint = first_.plan.endpoint;
+  const bool knows_server = !previous.starts_with("s3://") || first_.plan.to.starts_with("s3://") || !endpoint.empty();
+  const auto place = knows_server ? archive::place_of(self_.timeline, previous, endpoint, &context_.over)
+                                  : fail(Errc::invalid_argument, "no option names its server any more");
+  const auto marked =
+      place.and_then([&](const std::string& found) { return archive::open_archive(found, endpoint, &context_.over); })
+          .and_then([&](const auto& old) { return old->put(std::string(backup::discontinued_name), first_.plan.to + "\n"); });
+  if (!marked)
+    warn("cannot mark the old backup location " + previous +
+         " as discontinued, so do not restore from it by mistake: " + marked.error().context);
+}
+
 Result<void> LeaderTask::remove_discontinued_mark() {
   const auto marks = target_.archive->list_files(backup::discontinued_name);
   if (!marks) return fail(marks.error());
@@ -185,6 +203,7 @@ Result<Duration> LeaderTask::step(const Member::Now& now) {
   const SteadyTime asked = SteadyClock::now();  // what came later is not in `now`
   if (!log_upload_) {
     if (now.applied.term != now.term) return start_poll;
+    if (!std::exchange(has_tried_mark_, true)) mark_previous_location();
     if (auto begun = begin(now); !begun) return fail(begun.error());
     return Duration{};  // the inspection took time, and segments need current clock values
   }

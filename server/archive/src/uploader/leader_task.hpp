@@ -53,6 +53,7 @@ class LeaderTask {
   [[nodiscard]] Result<void> begin(const Member::Now& now);
   [[nodiscard]] Result<void> warn_if_unexpected(const Inspection& inspection);
   [[nodiscard]] Unexpected refuse(const Conflict& conflict);
+  void mark_previous_location();
   [[nodiscard]] Result<void> remove_discontinued_mark();
   void review(const Member::Now& now);
   void repair_hole(Index after);
@@ -75,6 +76,7 @@ class LeaderTask {
   Auditor::Findings findings_;
   std::optional<Goal> goal_;  // kept until this member has flushed it
 
+  bool has_tried_mark_ = false;
   bool awaits_snapshot_ = false;
   std::uint64_t valid_round_ = 1;  // earlier findings do not know the newest snapshot that was needed
   std::string fault_;              // until a check finds the backup whole again

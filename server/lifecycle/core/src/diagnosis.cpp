@@ -398,6 +398,11 @@ void Examination::advise_recovery(const VoterCensus& voters) {
   const DrillSuspicion drill = suspect_drill(survey_, result_);
   if (drill.forbids_recovery) return conclude(Step::wait, drill.reason);
   const StateCopy& newest = *result_.newest;
+  if (newest.kind == StateCopy::Kind::backup && !survey_.backup_moved_to.empty())
+    return conclude(Step::wait,
+                    "the cluster has no quorum, and its backup was moved from " + newest.place + " to " + survey_.backup_moved_to +
+                        "; set backup-to to that location on each member, with its key if it has a new one, and restart them. "
+                        "If it is lost, delete the file `discontinued` in the old one");
   Names losses = writes_given_up(newest);
   Names& unseen = result_.unseen = silent_members();
   for (const std::string& name : voters.silent)

@@ -65,6 +65,7 @@ class Member {
     bool recovered = false;  ///< this and the rest as in raft::Timeline
     Revision restored_from{};
     BranchPoint branch{};
+    std::string backup_place{};
   };
   [[nodiscard]] virtual Result<Now> now() = 0;
   /// Blocks until a backup location may be configured.

@@ -39,5 +39,7 @@ struct Reading {
 
 /// Returns a warning if the cluster has stopped or moved this backup, and else an empty string.
 [[nodiscard]] Result<std::string> discontinuation_of(archive::Archive& archive);
+/// Nothing: the backup is not discontinued. Empty: it was turned off.
+[[nodiscard]] Result<std::optional<std::string>> next_location_of(archive::Archive& archive);
 
 }  // namespace conclave::restore

@@ -25,6 +25,7 @@ struct Survey {
   Lineage keep{};                        ///< the history that an operator has chosen; all zero: none
   std::size_t voters = 0;                ///< how many of `members` vote, or will once they have caught up
   std::size_t former_voters = 0;         ///< as in the caller's raft::Timeline
+  std::string backup_moved_to{};         ///< where the last of `stored` says that the backup goes on; empty: it does not
 };
 
 /// Stands among the names of members in Diagnosis::unseen.

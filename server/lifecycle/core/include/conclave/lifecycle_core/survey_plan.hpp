@@ -40,7 +40,7 @@ class SurveyPlan {
   };
   using Step = std::variant<Probe, Read, Findings>;
 
-  /// `listing` has `stored`, `backup_problem`, `backup_is_forked` and `keep`.
+  /// `listing` has `stored`, `backup_problem`, `backup_is_forked`, `backup_moved_to` and `keep`.
   SurveyPlan(const Config& config, OwnView view, Survey listing);
 
   [[nodiscard]] Step next();
