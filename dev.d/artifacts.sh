@@ -11,6 +11,10 @@ require_debian() { has_apt || die "the packages and the image are made from Debi
 build_static() {
   require_debian
   install_packages "${BUILD_PACKAGES[@]}" "${STATIC_PACKAGES[@]}"
+  local outdated
+  outdated=$(LC_ALL=C apt-get install --simulate --only-upgrade "${BUILD_PACKAGES[@]}" "${STATIC_LIBRARIES[@]}" libc6-dev 2>/dev/null |
+    awk '$1 == "Inst" && $2 ~ /-dev$/ { print $2 }' | xargs) || true
+  [ -z "$outdated" ] || say "warning: the programs will contain libraries for which apt has updates; to mend that, first run: apt-get install $outdated" >&2
   build_quietly static_programs
 }
 

@@ -55,6 +55,18 @@ export DEBIAN_FRONTEND=noninteractive SYSTEMD_OFFLINE=1 NEEDRESTART_SUSPEND=1
 install=(apt-get install -y -qq --no-install-recommends --no-remove -o "DPkg::Path=$scratch/bin:/usr/sbin:/usr/bin:/sbin:/bin")
 
 timeout --foreground "$INSTALL_SECONDS" apt-get update -qq
+# The user may have built such a library by hand, so the build or the test decides whether it is missing.
+candidates=$(apt-cache policy "$@" 2>/dev/null | awk '/^[^ ]/ { name = $1 } $1 == "Candidate:" && $2 != "(none)" { print name }') || true
+offered=()
+for package in "$@"; do
+  if [ -f "$package" ] || grep -qxF -e "$package:" -e "${package%:*}:" <<<"$candidates"; then
+    offered+=("$package")
+  else
+    echo "apt has no package $package; going on without it"
+  fi
+done
+[ ${#offered[@]} -gt 0 ] || exit 0
+set -- "${offered[@]}"
 count=$("${install[@]}" --simulate "$@" | awk '/^Inst / { count++ } END { print count + 0 }')
 echo "packages to install, with all dependencies: $count"
 timeout --foreground "$INSTALL_SECONDS" "${install[@]}" "$@" >/dev/null

@@ -91,6 +91,9 @@ stage() {
   while read -r file; do
     [ -e "$archive/$file" ] || refuse "$archive lacks $file; unpack the archive again"
   done < <(archive_files)
+  # A list that was cut short has only right checksums. The archive's folders then have files that it lacks.
+  file=$(cd "$archive" && find bin etc lib libexec share -type f 2>/dev/null | grep -vxF -f <(archive_files) | sed -n 1p) || true
+  [ -z "$file" ] || refuse "$archive/SHA256SUMS lacks $file; unpack the archive again, into an empty folder"
   problems=$(cd "$archive" && archive_files | xargs -d '\n' cp --parents -t "$staging" 2>&1) ||
     refuse "cannot copy the archive to $target: ${problems%%$'\n'*}"
   problems=$(sha256sum --check --strict --quiet "$archive/SHA256SUMS" 2>&1) ||

@@ -68,6 +68,12 @@ class Install(TestCase):
         self.assertEqual((ran.returncode, self.links()), (0, ["K01new", "S01old", "old.service"]))
         self.assertIn("neither started nor enabled: new\n", ran.stdout)
 
+    def test_a_package_that_apt_lacks_does_not_stop_the_others(self):
+        ran = subprocess.run([self.programs / "dev.d/install.sh", "conclave-no-such-package", self.package("new")], env=self.environment,
+                             stdout=subprocess.PIPE, text=True, check=True)
+        self.assertIn("apt has no package conclave-no-such-package", ran.stdout)
+        self.assertIn("K01new", self.links())
+
     def test_a_failed_installation_leaves_nothing_enabled(self):
         self.assertNotEqual(self.install("new", "broken").returncode, 0)
         self.assertEqual(self.links(), ["K01broken", "K01new", "S01old", "old.service"])

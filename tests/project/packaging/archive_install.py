@@ -247,6 +247,11 @@ class SmallArchive(Installation):
         self.assert_refused(INSTALL, "bin/locksmithd: FAILED")
         damaged.unlink()
         self.assert_refused(INSTALL, "lacks bin/locksmithd")
+        self.write("archive/bin/locksmithd", "first")
+        checksums = self.read("archive/SHA256SUMS")
+        self.write("archive/SHA256SUMS", "".join(checksums.splitlines(keepends=True)[:-1]))
+        self.assert_refused(INSTALL, "SHA256SUMS lacks share/")
+        self.write("archive/SHA256SUMS", checksums)
         for name in ("archive/SHA256SUMS", "archive/libexec/conclave/installer"):
             whole = self.read(name)
             self.write(name, "")
