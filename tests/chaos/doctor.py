@@ -139,8 +139,8 @@ class Doctor:
 
     def _take_written_advice(self, problems: str) -> bool:
         """For these problems the doctor has no field with a step, so the operator reads its sentences."""
-        if command := re.search(r"run `(conclavectl setup (renew|user) [^`]+)`", problems):
-            self.cluster.run("sh", "-c", command[1])
+        if commands := re.findall(r"run `(conclavectl setup (?:renew|user|add) [^`]+)`", problems):
+            self.cluster.run("sh", "-ec", "; ".join(commands))
             self.cluster.distribute()
         elif "bundle" in problems:
             self.cluster.distribute()

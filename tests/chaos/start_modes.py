@@ -42,8 +42,6 @@ class FromSetup(Deployment):
         self._install(machine, " ".join(["conclavectl setup install", f"cluster/machines/{machine.name}", *flags]))
 
     def set_up(self, machine: Machine, step: dict[str, str]) -> None:
-        if self.site.knows == "balancer":  # the doctor cannot know of the balancer
-            self._enter(machine)
         self._install(machine, step["command"])
 
     def add(self, machine: Machine) -> None:
@@ -52,7 +50,7 @@ class FromSetup(Deployment):
 
     def retire(self, machine: Machine) -> None:
         if (self.directory / "cluster/machines" / machine.name).exists():
-            self._setup("revoke", machine.name)
+            self._setup("revoke", machine.name, code=None)  # it fails without the cluster, and the doctor then says what is left to do
 
     def prepare_restore(self, gone: list[Machine]) -> None:
         for machine in self.members:
@@ -91,12 +89,12 @@ class FromSetup(Deployment):
         shutil.copytree(self.directory / "safe-copy", self.directory / "cluster")
         self.renew()
 
-    def _setup(self, verb: str, *words: object) -> None:
+    def _setup(self, verb: str, *words: object, code: int | None = 0) -> None:
         """A command waits for a whole timeout if the cluster is down."""
-        self.ctl("setup", verb, "cluster", *words, at=self.members, timeout="10s" if any(map(Machine.runs, self.members)) else "200ms")
+        self.ctl("setup", verb, "cluster", *words, at=self.members, code=code, timeout="10s" if any(map(Machine.runs, self.members)) else "200ms")
 
     def _enter(self, machine: Machine) -> None:
-        self._setup("add", f"{machine.name}={machine.address}", "--run", "member", "--alias", BALANCER_ADDRESS)
+        self._setup("add", f"{machine.name}={machine.address}", "--run", "member")
 
     def _install(self, machine: Machine, command: str) -> None:
         """The machine's files are below its own directory, so the paths in its settings are changed, and nothing else."""

@@ -26,6 +26,9 @@ class Setup(TestCase):
     def setup(self, *words, code=0):
         return self.call(self.programs / "conclavectl", "--timeout=50ms", "setup", *words, code=code)  # no cluster runs
 
+    def revoke(self, name):
+        return self.setup("revoke", "c", name, code=1)  # the files are written, but the cluster lacks the revocation
+
     def install(self, *flags):
         return self.setup("install", "c/machines/n1", "--root", "m", *flags)
 
@@ -61,9 +64,27 @@ class Setup(TestCase):
         for cause, alias in ("none of the machines", "n3=a"), ("invalid", "a:7400"), ("invalid", "a b"):
             self.refuses(cause, "add", "c", "n1", "--run", "member", "--alias", alias)
 
+    def test_a_new_or_returning_member_has_the_names_of_the_cluster_and_its_own(self):
+        self.setup("add", "c", "n1", "n2", "n3", "--alias", "all.example.test,n2=own.example.test")
+        self.revoke("n2")
+        self.refuses("has no address", "add", "c", "n2")
+        self.refuses("pass --run", "add", "c", "n4=127.0.0.4")
+        self.setup("add", "c", "n2=127.0.0.2", "n4=127.0.0.4", "--run", "member")
+        for machine, name, code in ("n2", "all", 0), ("n2", "own", 0), ("n4", "all", 0), ("n4", "own", 2):
+            self.verify(f"c/machines/{machine}", "-verify_hostname", f"{name}.example.test", code=code)
+
+    def test_a_data_volume_of_its_own_is_used(self):
+        for root, own in ("m", "/var/lib/conclave/data"), ("ssd", "/srv/ssd/data"):
+            (self.folder / f"{root}{own}/lost+found").mkdir(parents=True)
+            (self.folder / root / "etc/conclave").mkdir(parents=True)
+            (self.folder / root / "etc/conclave/conclaved.toml").write_text(f'name = "default"\ndata-dir = \'{own}\'\n')
+            for flags in (), ("--replace",):
+                self.setup("install", "c/machines/n1", "--root", root, *flags)
+                self.assertEqual(self.settings(root), {**self.settings("c/machines/n1"), "data-dir": own})
+
     def test_no_bundle_shortens_the_revocation_list(self):
         shutil.copytree(self.folder / "c", self.folder / "copy")
-        self.assertIn("the cluster was not reached", self.setup("revoke", "c", "n3"))
+        self.assertIn("the cluster was not reached", self.revoke("n3"))
         self.install()
         installed = self.folder / "m" / TLS / "crl.pem"
         self.assertRegex(self.call("openssl", "crl", "-in", installed, "-text"), r"(?s)Version 2.*Serial Number")
@@ -76,7 +97,7 @@ class Setup(TestCase):
     def test_a_bundle_alone_refuses_a_revoked_key_with_any_certificate(self):
         """As after a restore from a snapshot file that is older than the revocation."""
         shutil.copytree(self.folder / "c", self.folder / "copy")
-        self.setup("revoke", "c", "n3")
+        self.revoke("n3")
         self.setup("renew", "copy")
         own = self.folder / "c/machines/n1" / TLS
         group = self.own(MemberGroup(self.programs))
@@ -132,9 +153,10 @@ class Setup(TestCase):
     def test_a_repeated_command_changes_nothing(self):
         for words in (("add", "c", "n4=127.0.0.4", "--run", "member"), ("revoke", "c", "n4"), ("new-ca", "c", "trust"), CREATE,
                       ("install", "c/machines/n1", "--root", "m")):
-            self.setup(*words)
+            code = int(words[0] == "revoke")
+            self.setup(*words, code=code)
             before = self.files()
-            self.setup(*words)
+            self.setup(*words, code=code)
             self.assertEqual(self.files(), before, words)
 
     def test_parallel_commands_lose_no_change(self):
@@ -175,7 +197,7 @@ class Setup(TestCase):
     def test_a_revocation_covers_earlier_certificates_and_the_key_is_not_used_again(self):
         shutil.copytree(self.folder / "c/machines/n2", self.folder / "old")
         self.setup("renew", "c")
-        self.setup("revoke", "c", "n2")
+        self.revoke("n2")
         self.setup("add", "c", "n2=localhost", "--run", "member")
         for bundle in ("old", "c/revoked/n2.1"):
             self.assertIn("certificate revoked", self.verify(bundle, code=2))
@@ -186,7 +208,7 @@ class Setup(TestCase):
         self.install()
         file = self.folder / "m/etc/conclave/conclaved.toml"
         file.write_text('zone = "a"\nmembers = [\n  "n1=[::1]:1",\n]\nbackup-to = "/mnt/restored"')
-        self.setup("revoke", "c", "n3")
+        self.revoke("n3")
         self.assertIn("keeps its own backup-to", self.install())
         self.assertEqual(self.settings("m"), {**self.settings("c/machines/n1"), "zone": "a", "backup-to": "/mnt/restored"})
 
@@ -216,7 +238,7 @@ class Setup(TestCase):
         for copy in ("old", "cut", "outer", "outer/n1"):
             shutil.copytree(self.folder / "c/machines/n1", self.folder / copy)
         (self.folder / "cut" / TLS / "member.pem").write_text("")
-        self.setup("revoke", "c", "n3")
+        self.revoke("n3")
         self.setup("create", "other", *CREATE[2:])
         self.install()
         for cause, bundle in (("newer bundle", "old"), ("is n1, not n2", "c/machines/n2"), ("another setup directory", "other/machines/n1"),

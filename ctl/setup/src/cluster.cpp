@@ -1,6 +1,7 @@
 #include "cluster.hpp"
 
 #include <algorithm>
+#include <future>
 #include <nlohmann/json.hpp>
 #include <sstream>
 
@@ -116,10 +117,28 @@ Cluster::Revocations Cluster::revoked_anywhere() {
       found.unread.push_back(member.name);
       continue;
     }
+    std::set<std::string>& listed = found.listed[member.name];
     for (const auto& serial : json.at(setup_records::listed_query))
-      if (serial.is_string()) found.ids.insert(serial.get<std::string>());
+      if (serial.is_string()) listed.insert(serial.get<std::string>());
+    found.ids.insert(listed.begin(), listed.end());
   }
   return found;
+}
+
+std::string Cluster::backup_location() {
+  auto status = client_.status();
+  if (status && status->role != "leader") {
+    const auto list = client_.members();
+    if (!list) return {};
+    const auto leader = std::ranges::find(list->members, status->leader, &Member::id);
+    if (leader == list->members.end()) return {};
+    status =
+        program::open_one_endpoint(login_, leader->client_address, true).and_then([](Client client) { return client.status(); });
+  }
+  if (!status || !status->backup) return {};
+  const std::string& place = status->backup->place;
+  const std::string successor = "/timeline-" + to_string(status->timeline);
+  return place.ends_with(successor) ? place.substr(0, place.size() - successor.size()) : place;
 }
 
 AccessChanges Cluster::missing_revocations(const Inventory& inventory) const {
@@ -162,6 +181,24 @@ Result<Report> Cluster::unconfirmed_members(const std::string& except) {
       unconfirmed.push_back(member.name + " runs an older version, and accepts them until it has its new bundle");
   }
   return unconfirmed;
+}
+
+std::string tls_refusal(const ClientOptions& login) {
+  const ClientOptions anonymous{.tls = login.tls,
+                                .request_timeout = std::min(login.request_timeout, std::chrono::milliseconds(2000))};
+  std::vector<std::future<Result<Response<Status>>>> probes;
+  probes.reserve(login.endpoints.size());
+  for (const std::string& endpoint : login.endpoints)
+    probes.push_back(std::async(std::launch::async, [&anonymous, &endpoint] {
+      return program::open_one_endpoint(anonymous, endpoint, true).and_then([](Client client) { return client.status(); });
+    }));
+  std::string refusal;
+  for (auto& probe : probes) {
+    const auto status = probe.get();
+    if (status || status.error().code == Errc::no_leader) return {};
+    if (status.error().code == Errc::unauthenticated) refusal = status.error().context;
+  }
+  return refusal;
 }
 
 Result<void> try_members(const Inventory& inventory, const TlsOptions& tls, std::chrono::milliseconds timeout) {

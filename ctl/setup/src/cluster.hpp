@@ -22,11 +22,15 @@ class Cluster {
   [[nodiscard]] std::set<std::string> revoked() const;
   struct Revocations {
     std::set<std::string> ids;
-    std::vector<std::string> unread{};  ///< members that do not respond, or run version 0.4
+    std::vector<std::string> unread{};  ///< members that do not respond, cannot read their list, or run version 0.4
+    std::map<std::string, std::set<std::string>> listed{};  ///< by member
   };
   /// Also those in the revocation files of the members, which may be all that is left of a revocation by version 0.4.
   [[nodiscard]] Revocations revoked_anywhere();
   [[nodiscard]] AccessChanges missing_revocations(const Inventory& inventory) const;
+
+  /// Where the leader keeps the backup; empty: nowhere, or it could not be asked.
+  [[nodiscard]] std::string backup_location();
 
   /// Also reads the rules again.
   [[nodiscard]] Result<void> apply(const AccessChanges& changes);
@@ -52,6 +56,8 @@ class Cluster {
   std::string parts_;
 };
 
+/// Why an endpoint's certificate is refused, if no other endpoint's is accepted; else empty.
+[[nodiscard]] std::string tls_refusal(const ClientOptions& login);
 /// Succeeds if every member responds over a connection with these files.
 [[nodiscard]] Result<void> try_members(const Inventory& inventory, const TlsOptions& tls, std::chrono::milliseconds timeout);
 

@@ -8,7 +8,6 @@
 
 #include "conclave/base/crc32c.hpp"
 #include "conclave/credentials.hpp"
-#include "conclave/net/known_certificates.hpp"
 #include "conclave/posix/read_file.hpp"
 #include "settings.hpp"
 
@@ -65,6 +64,11 @@ Result<Directory> Directory::open_or_create(const Path& path, const Inventory& i
     if (const auto made = directory.create_secrets(); !made) return fail(made.error());
   directory.base_ = read_file(path / base_file).value_or(to_text(directory.inventory_));
   if (!is_present(path / base_file)) directory.complete_records();
+  add_missing_contents(directory.inventory_);
+  directory.unchanged_ = to_text(directory.inventory_);
+  auto base = parse_inventory(directory.base_, (path / base_file).string());
+  if (!base) return with_remedy(base.error(), "delete it");
+  directory.stored_ = std::move(*base);
   return directory;
 }
 
@@ -94,10 +98,12 @@ void Directory::complete_records() {
 
 Result<void> Directory::take_over(const std::string& stored, const std::set<std::string>& revoked) {
   if (!stored.empty()) {
-    const auto theirs = parse_inventory(stored, "the cluster's inventory");
-    const auto base = theirs ? parse_inventory(base_, (path_ / base_file).string()) : theirs;
-    if (!base) return fail(base.error());
-    merge_into(inventory_, *base, *theirs);
+    auto theirs = parse_inventory(stored, "the cluster's inventory");
+    if (!theirs) return fail(theirs.error());
+    add_missing_contents(*theirs);
+    inventory_ = with_offline_changes(*theirs, inventory_, stored_);
+    stored_ = std::move(*theirs);
+    unchanged_ = to_text(stored_);
   }
   revoked_ = revoked;
   spread_revocations(inventory_, revoked);
@@ -139,15 +145,12 @@ Result<void> Directory::plan_shared() {
     if (!certificate) return fail(certificate.error());
     planned_["ca.pem"] += *certificate;
   }
-  std::map<std::string, std::int64_t> revoked;
+  const std::map<std::string, std::int64_t> revoked = revoked_serials(inventory_);
   const std::set<std::string> listed = serials_in(inventory_.revocation_list);
-  bool needs_list = renews_ || inventory_.revocation_list.empty();
-  for (const auto& [serial, issued] : inventory_.certificates) {
-    if (issued.revoked_at == 0) continue;
-    needs_list = needs_list || !listed.contains(serial);
-    revoked[serial] = issued.revoked_at;
-    if (!issued.key.empty()) revoked[net::serial_for_key(issued.key)] = issued.revoked_at;
-  }
+  const bool needs_list =
+      renews_ || inventory_.revocation_list.empty() || std::ranges::any_of(inventory_.certificates, [&](const auto& entry) {
+        return entry.second.revoked_at != 0 && !listed.contains(entry.first);
+      });
   const auto is_same = [](const std::string& serial, const auto& entry) { return serial == entry.first; };
   const auto authority = signing_authority();
   // A list of version 0.4 lacks the keys, which must not stop the replacement of a CA whose own key is lost.
@@ -159,10 +162,9 @@ Result<void> Directory::plan_shared() {
 }
 
 /// A renewal keeps the key. So only one file changes, and no reader can see a certificate beside the wrong key.
-/// A change of the files `beside` it gives a new certificate with the same end. Its serial number then tells the doctor which
-/// bundle a machine has.
-Result<void> Directory::plan_certificate(const std::string& stem, const Subject& subject, const std::vector<std::string>& beside) {
-  if (planned_.contains(stem + ".key")) return {};  // two programs have this unit
+/// New contents give a new certificate too, which lasts as long as the newest that any copy has made.
+Result<void> Directory::plan_certificate(const std::string& stem, const Login& login) {
+  const Subject& subject = login.subject;
   auto key = read_if_present(path_ / (stem + ".key"));
   auto certificate = key ? read_if_present(path_ / (stem + ".pem")) : key;
   if (!certificate) return fail(certificate.error());
@@ -173,18 +175,19 @@ Result<void> Directory::plan_certificate(const std::string& stem, const Subject&
   const bool needs_key = key->empty() || old.revoked_at != 0 || revoked_.contains(key_id) ||
                          (old.authority != 0 && old.common_name != subject.common_name);
   if (needs_key) key = new_key();
+  const Issued newest = newest_.contains(stem) ? inventory_.certificates.at(newest_.at(stem)) : Issued();
+  const std::int64_t now = std::time(nullptr), lifetime = inventory_.days * day_seconds;
+  const std::int64_t soon = now + std::min(lifetime / 3, 30 * day_seconds);
   const bool is_due = renews_ || needs_key || old.authority != inventory_.signing_ca() || old.holder != subject.holder ||
-                      old.host != subject.host || current_[stem] != serial;
-  const auto differs = [&](const std::string& file) { return read_file(path_ / file).value_or("") != planned_.at(file); };
-  const std::int64_t now = std::time(nullptr);
-  if (is_due || (std::ranges::any_of(beside, differs) && old.expires_at > now && signing_authority())) {
+                      old.host != subject.host || newest.expires_at < soon;
+  const bool is_current = old.contents == login.contents && newest.contents == login.contents && old.expires_at >= soon;
+  if (is_due || (!is_current && signing_authority())) {
     const auto authority = signing_authority();
-    certificate = authority ? issue(*authority, *key, subject, is_due ? now + inventory_.days * day_seconds : old.expires_at)
-                            : fail(authority.error());
+    certificate =
+        authority ? issue(*authority, *key, subject, is_due ? now + lifetime : newest.expires_at) : fail(authority.error());
     if (!certificate)
       return fail(certificate.error().code, "cannot issue " + (path_ / stem).string() + ".pem: " + certificate.error().context);
     const CertificateFacts facts = facts_of(*certificate);
-    const std::int64_t previous = current_[stem].empty() ? 0 : inventory_.certificates.at(current_[stem]).order;
     inventory_.certificates[facts.serial] = {subject.holder,
                                              subject.common_name,
                                              subject.host,
@@ -193,18 +196,13 @@ Result<void> Directory::plan_certificate(const std::string& stem, const Subject&
                                              facts.key,
                                              stem,
                                              facts.expires_at,
-                                             std::max(facts.valid_from, previous + 1),
-                                             epochs_[subject.holder]};
+                                             std::max(facts.valid_from, newest.order + 1),
+                                             epochs_[subject.holder],
+                                             login.contents};
   }
   planned_[stem + ".key"] = *key;
   planned_[stem + ".pem"] = *certificate;
   return {};
-}
-
-Result<void> Directory::plan_login(const std::string& folder, const Subject& subject, const std::string& prefix) {
-  planned_[folder + "/ca.pem"] = planned_.at("ca.pem");
-  planned_[folder + "/connection.toml"] = connection_settings(inventory_, subject.common_name, prefix);
-  return plan_certificate(folder + "/client", subject, {folder + "/ca.pem", folder + "/connection.toml"});
 }
 
 Result<void> Directory::plan_member(const std::string& name) {
@@ -221,28 +219,26 @@ Result<void> Directory::plan_member(const std::string& name) {
   planned_[etc + "tls/conclaved/root.password"] = *password + "\n";
   planned_[etc + "tls/conclaved/ca.pem"] = planned_.at("ca.pem");
   planned_[etc + "tls/conclaved/crl.pem"] = inventory_.revocation_list;
-  std::string hosts = inventory_.machines.at(name).host;
-  for (const std::string& alias : inventory_.machines.at(name).aliases) hosts += "," + alias;
-  const std::string tls = etc + "tls/conclaved/";
-  return plan_certificate(tls + "member", {member_common_name, name, hosts},
-                          {etc + "conclaved.toml", tls + "ca.pem", tls + "crl.pem"});
+  return {};
 }
 
-Result<void> Directory::plan_machine(const std::string& name) {
-  const Machine& machine = inventory_.machines.at(name);
-  const std::string etc = "machines/" + name + "/etc/";
+Result<void> Directory::plan_folder(const std::string& holder, const Logins& logins) {
+  for (const auto& [stem, login] : logins) {
+    if (auto done = plan_certificate(stem, login); !done) return done;
+    if (login.subject.common_name == member_common_name) continue;
+    const Path folder = Path(stem).parent_path();
+    planned_[folder / "ca.pem"] = planned_.at("ca.pem");
+    planned_[folder / "connection.toml"] = connection_settings(inventory_, login.subject.common_name, login.prefix);
+  }
+  if (!inventory_.machines.contains(holder)) return {};
+  const Machine& machine = inventory_.machines.at(holder);
   for (const std::string& each : machine.programs) {
     const Program* const program = find_program(each);
     if (program == nullptr) continue;
-    std::string& settings = planned_[etc + "default/" + program->settings_file];
+    std::string& settings = planned_["machines/" + holder + "/etc/default/" + program->settings_file];
     settings = merge_settings(settings, program_settings(*program, machine), false).text;
-    // locksmithd reads its directory itself. The other units get each FILE from systemd, as tls_FILE.
-    for (const auto& [unit, user] : program->users) {
-      const Subject subject{user == agent_user && !inventory_.has_agent_login ? "scheduler" : user, name};
-      if (auto done = plan_login(etc + "conclave/tls/" + unit, subject, unit == "locksmithd" ? "" : "tls_"); !done) return done;
-    }
   }
-  return machine.is_member() ? plan_member(name) : Result<void>();
+  return machine.is_member() ? plan_member(holder) : Result<void>();
 }
 
 void Directory::plan_manifest(const std::string& name) {
@@ -269,39 +265,50 @@ Result<void> Directory::set_aside_revoked() const {
   return {};
 }
 
-/// Crash argument: the inventory is written first, so every certificate on disk is recorded and can be revoked. The next save()
-/// writes what is missing, and until then install() refuses a bundle that does not match its manifest.
-Result<std::set<std::string>> Directory::save(bool renew) {
-  renews_ = renew;
+/// Crash argument: the inventory is written first, so every certificate on disk is recorded and can be revoked. The cluster gets it
+/// last, so the next save() still sees the change and writes what is missing. Until then install() refuses a bundle that does not
+/// match its manifest.
+Result<Saved> Directory::save(const Scope& scope) {
+  renews_ = scope.renews;
   planned_.clear();
-  current_ = inventory_.current_serials();
+  newest_ = inventory_.current_serials();
   epochs_ = inventory_.valid_epochs();
   // The inventory must not grow with every renewal for good. The current certificate keeps the key on record.
   std::erase_if(inventory_.certificates, [&, long_ago = std::time(nullptr) - 30 * day_seconds](const auto& entry) {
-    const auto current = current_.find(entry.second.file);
-    return entry.second.expires_at < long_ago && current != current_.end() && current->second != entry.first &&
+    const auto current = newest_.find(entry.second.file);
+    return entry.second.expires_at < long_ago && current != newest_.end() && current->second != entry.first &&
            inventory_.certificates.at(current->second).key == entry.second.key;
   });
   for (const auto& [id, holder] : revoked_ids(inventory_)) revoked_.insert(id);
   if (const auto valid = validate(inventory_); !valid) return fail(valid.error());
   if (const auto done = plan_shared(); !done) return fail(done.error());
-  for (const auto& [name, machine] : inventory_.machines)
-    if (const auto done = plan_machine(name); !done) return fail(done.error());
-  for (const std::string& user : inventory_.users)
-    if (const auto done = plan_login("users/" + user, {user, user}, ""); !done) return fail(done.error());
-  if (read_file(path_ / inventory_file).value_or("") != to_text(inventory_)) ++inventory_.generation;
-  for (const auto& [name, machine] : inventory_.machines) plan_manifest(name);
+  Saved saved;
+  std::vector<std::string> machines;
+  std::map<std::string, Logins> before = logins_of(stored_);
+  for (const auto& [holder, logins] : logins_of(inventory_)) {
+    const bool is_asked_for = scope.is_everybody || scope.named.contains(holder);
+    if (!is_asked_for && before[holder] == logins) continue;
+    // A key that nobody has asked for would only lie around. A machine needs one, or the change could not reach it.
+    if (!is_asked_for && inventory_.users.contains(holder) && !is_present(path_ / "users" / holder)) {
+      saved.elsewhere.insert(holder);
+      continue;
+    }
+    if (const auto done = plan_folder(holder, logins); !done) return fail(done.error());
+    if (inventory_.machines.contains(holder)) machines.push_back(holder);
+  }
+  if (to_text(inventory_) != unchanged_) ++inventory_.generation;
+  for (const std::string& name : machines) plan_manifest(name);
 
   if (const auto written = write_file(path_ / inventory_file, to_text(inventory_)); !written) return fail(written.error());
   if (const auto written = create_once(path_ / base_file, base_); !written) return fail(written.error());
-  std::set<std::string> changed;
   for (const auto& [file, content] : planned_) {
     if (read_file(path_ / file).value_or("") == content) continue;
     if (const auto written = write_file(path_ / file, content); !written) return fail(written.error());
-    if (const std::size_t slash = file.find('/'); slash != file.npos) changed.insert(file.substr(0, file.find('/', slash + 1)));
+    if (const std::size_t slash = file.find('/'); slash != file.npos)
+      saved.folders.insert(file.substr(0, file.find('/', slash + 1)));
   }
   if (const auto moved = set_aside_revoked(); !moved) return fail(moved.error());
-  return changed;
+  return saved;
 }
 
 }  // namespace conclave::setup

@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 
 #include "conclave/posix/read_file.hpp"
@@ -17,8 +18,10 @@ bool is_present(const Path& path) {
 }
 
 bool has_entries(const Path& directory) {
-  std::error_code ignored;
-  return is_present(directory) && !std::filesystem::is_empty(directory, ignored);
+  std::error_code failed;
+  const std::filesystem::directory_iterator entries(directory, failed);
+  if (failed) return is_present(directory);
+  return std::any_of(begin(entries), end(entries), [](const auto& entry) { return entry.path().filename() != "lost+found"; });
 }
 
 Result<std::string> read_file(const Path& path) {

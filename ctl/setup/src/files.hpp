@@ -14,6 +14,7 @@ using Files = std::map<std::string, std::string>;
 
 /// False only if the file is known to be missing, so that an unreadable secret is never taken for a missing one.
 [[nodiscard]] bool is_present(const Path& path);
+/// The lost+found of a volume does not count.
 [[nodiscard]] bool has_entries(const Path& directory);
 [[nodiscard]] Result<std::string> read_file(const Path& path);
 /// Empty for a missing file.

@@ -142,7 +142,7 @@ class Installer {
       return "; copy " + file + " into the setup directory, run `setup renew`, and install the new bundle";
     };
     const std::string key = own_setting("backup-key-file");
-    if (Path(own_setting("backup-to")) / "" == Path(value_in(files_.at(member_file), "backup-to")) / "") {
+    if (is_same_location(own_setting("backup-to"), value_in(files_.at(member_file), "backup-to"))) {
       if (key.empty())
         return "the backup at this location is not encrypted; run `setup renew` with an empty location as --backup-to";
       if (differs(key.c_str(), backup_key_file)) return "the bundle's backup.key could not read this member's backup" + remedy(key);
@@ -198,6 +198,7 @@ class Installer {
       if (file == member_file && !adopts_ && installed_.files[file] == 0 &&
           !existing->starts_with(content.substr(0, content.find('.')))) {
         if (!existing->empty()) report_.push_back("The previous conclaved.toml is kept in " + replaced().string() + ".");
+        if (const std::string own = own_setting("data-dir"); !own.empty()) content = with_setting(content, "data-dir", own);
         continue;
       }
       const bool replaces = arguments_.replace && file == member_file;

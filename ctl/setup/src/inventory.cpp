@@ -16,15 +16,16 @@
 namespace conclave::setup {
 
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Machine, host, programs, aliases)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Issued, holder, common_name, host, authority, revoked_at, key, file, expires_at, order, epoch)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Sharing, space, is_global, services)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Issued, holder, common_name, host, authority, revoked_at, key, file, expires_at, order, epoch,
+                                   contents)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Sharing, space, is_global, services, reboot_groups)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Inventory, id, generation, backup_to, backup_endpoint, days, machines, users, certificates,
-                                   revocation_list, ca_steps, sharing, has_agent_login)
+                                   revocation_list, ca_steps, sharing, has_agent_login, revoked_machines, former_backups)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Manifest, cluster, generation, machine, host, files, aliases)
 
 namespace {
 
-/// For the fields that version 0.4 lacks. Any other missing field is damage.
+/// For the fields that earlier versions lack. Any other missing field is damage.
 template <class Record>
 void add_defaults(nlohmann::json& json, std::initializer_list<const char*> fields) {
   static const nlohmann::json defaults = Record();
@@ -36,9 +37,11 @@ Result<Record> parse_record(const std::string& text, const std::string& name) {
   try {
     auto json = nlohmann::json::parse(text);
     if constexpr (std::is_same_v<Record, Inventory>) {
-      add_defaults<Inventory>(json, {"sharing", "has_agent_login"});
+      add_defaults<Inventory>(json, {"sharing", "has_agent_login", "revoked_machines", "former_backups"});
+      for (auto& sharing : json.at("sharing")) add_defaults<Sharing>(sharing, {"reboot_groups"});
       for (auto& machine : json.at("machines")) add_defaults<Machine>(machine, {"aliases"});
-      for (auto& issued : json.at("certificates")) add_defaults<Issued>(issued, {"key", "file", "expires_at", "order", "epoch"});
+      for (auto& issued : json.at("certificates"))
+        add_defaults<Issued>(issued, {"key", "file", "expires_at", "order", "epoch", "contents"});
     } else {
       add_defaults<Manifest>(json, {"aliases"});
     }
@@ -122,6 +125,9 @@ Result<void> validate(const Inventory& inventory) {
     if (auto valid = validate_name(sharing.space); !valid) return valid;
     for (const std::string& service : sharing.services)
       if (auto valid = validate_name(service); !valid) return valid;
+    for (const std::string& group : sharing.reboot_groups)
+      for (const auto part : absl::StrSplit(group, '/'))
+        if (auto valid = validate_name(std::string(part)); !valid) return valid;
   }
   if (inventory.days < 1 || inventory.days > 3000) return invalid("a certificate must last 1 to 3000 days");
   if (!is_name(inventory.id) || inventory.id.size() > 32 || inventory.ca_steps < 0) return invalid("invalid id or ca_steps");
@@ -130,6 +136,10 @@ Result<void> validate(const Inventory& inventory) {
 
 bool is_loopback(const std::string& host) {
   return host == "localhost" || host == "::1" || (host.starts_with("127.") && is_ip_address(host));
+}
+
+bool is_same_location(const std::string& one, const std::string& other) {
+  return (Path(one) / "").lexically_normal() == (Path(other) / "").lexically_normal();
 }
 
 std::string normal_host(std::string host) {
@@ -143,7 +153,12 @@ std::string normal_host(std::string host) {
 Result<Inventory> parse_inventory(const std::string& text, const std::string& name) { return parse_record<Inventory>(text, name); }
 Result<Inventory> read_inventory(const Path& file) { return read_record<Inventory>(file); }
 Result<Manifest> read_manifest(const Path& file) { return read_record<Manifest>(file); }
-std::string to_text(const Inventory& inventory) { return nlohmann::json(inventory).dump(2) + "\n"; }
+std::string to_text(const Inventory& inventory) {
+  nlohmann::json json = inventory;
+  for (const char* const field : {"revoked_machines", "former_backups"})
+    if (json.at(field).empty()) json.erase(field);  // so that version 0.5 can read it during an upgrade
+  return json.dump(2) + "\n";
+}
 std::string to_text(const Manifest& manifest) {
   nlohmann::json json = manifest;
   if (manifest.aliases.empty()) json.erase("aliases");  // so that version 0.4 can install the bundle

@@ -15,6 +15,7 @@ struct Machine {
   std::set<std::string> programs;
   std::set<std::string> aliases{};  ///< further names and addresses in a member's certificate
   [[nodiscard]] bool is_member() const { return programs.contains("member"); }
+  bool operator==(const Machine&) const = default;
 };
 
 struct Issued {
@@ -31,6 +32,9 @@ struct Issued {
   /// Rises when a revoked holder is added again. A revocation covers its whole epoch, and so also the keys that another copy of
   /// the directory has made without knowing of it.
   int epoch = 0;
+  /// Login::contents when it was issued, so that a certificate in use tells what its machine has installed.
+  /// Empty: outdated, and from version 0.5 or earlier.
+  std::string contents{};
 };
 
 /// What a user shares with others. By default it has the namespace of its own name.
@@ -38,6 +42,7 @@ struct Sharing {
   std::string space;       ///< its keys are below SPACE/
   bool is_global = false;  ///< it has no namespace, so its recipes are those of the fleet
   std::set<std::string> services{};
+  std::set<std::string> reboot_groups{};
   bool operator==(const Sharing&) const = default;
 };
 
@@ -54,6 +59,9 @@ struct Inventory {
   int ca_steps = 0;                            ///< how many steps of `new-ca` were taken; each new CA takes three
   std::map<std::string, Sharing> sharing;      ///< by user; it outlasts a revocation, as the user in the cluster does
   bool has_agent_login = false;                ///< false: the scheduler's agents share its user, as in version 0.4
+
+  std::map<std::string, Machine> revoked_machines{};  ///< what each was, for when it is added again
+  std::set<std::string> former_backups{};             ///< the locations that `backup_to` has replaced
 
   [[nodiscard]] int newest_ca() const { return 1 + (ca_steps + 2) / 3; }
   [[nodiscard]] int signing_ca() const { return 1 + (ca_steps + 1) / 3; }
@@ -82,9 +90,10 @@ inline constexpr const char* manifest_file = "etc/conclave/bundle.json";
 /// Lower case, and for an IP address its shortest form without brackets.
 [[nodiscard]] std::string normal_host(std::string host);
 
-/// Adds what other copies of the directory have told the cluster. `base` is `own` as of its last contact, so that the side which
-/// has changed a value decides it.
-void merge_into(Inventory& own, const Inventory& base, const Inventory& stored);
+[[nodiscard]] bool is_same_location(const std::string& one, const std::string& other);
+
+/// The cluster's inventory, with what a copy has done without it. `base` is that copy's `own` inventory as of its last contact.
+[[nodiscard]] Inventory with_offline_changes(Inventory stored, const Inventory& own, const Inventory& base);
 /// Revokes the certificates that have one of these ids, or share a key or an epoch with a revoked one. Then drops the holders
 /// that have no other.
 void spread_revocations(Inventory& inventory, std::set<std::string> ids);

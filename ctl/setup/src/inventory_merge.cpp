@@ -22,37 +22,43 @@ std::map<std::string, int> Inventory::valid_epochs() const {
   return epochs;
 }
 
-void merge_into(Inventory& own, const Inventory& base, const Inventory& stored) {
+Inventory with_offline_changes(Inventory stored, const Inventory& own, const Inventory& base) {
   // A cluster that was restored from a snapshot file may be behind the directory.
-  const auto follow = [is_behind = stored.generation < base.generation](auto& value, const auto& before, const auto& theirs) {
-    if (value == before && !is_behind) value = theirs;
+  const auto keep = [is_behind = stored.generation < base.generation](auto& value, const auto& mine, const auto& before) {
+    if (is_behind || mine != before) value = mine;
   };
-  follow(own.backup_to, base.backup_to, stored.backup_to);
-  follow(own.backup_endpoint, base.backup_endpoint, stored.backup_endpoint);
-  follow(own.days, base.days, stored.days);
-  follow(own.revocation_list, base.revocation_list, stored.revocation_list);
-  for (const auto& [name, theirs] : stored.machines) {
-    Machine& machine = own.machines.emplace(name, theirs).first->second;
-    const auto before = base.machines.find(name);
-    if (before == base.machines.end()) continue;
-    follow(machine.host, before->second.host, theirs.host);
-    follow(machine.programs, before->second.programs, theirs.programs);
-    follow(machine.aliases, before->second.aliases, theirs.aliases);
+  const std::string stored_backup = stored.backup_to;
+  keep(stored.backup_to, own.backup_to, base.backup_to);
+  keep(stored.backup_endpoint, own.backup_endpoint, base.backup_endpoint);
+  keep(stored.days, own.days, base.days);
+  for (const auto& [name, mine] : own.machines) {
+    Machine& machine = stored.machines.emplace(name, mine).first->second;
+    const Machine before = base.machines.contains(name) ? base.machines.at(name) : mine;
+    keep(machine.host, mine.host, before.host);
+    keep(machine.programs, mine.programs, before.programs);
+    keep(machine.aliases, mine.aliases, before.aliases);
   }
-  for (const auto& [user, theirs] : stored.sharing)
-    follow(own.sharing.emplace(user, theirs).first->second, base.sharing_of(user), theirs);
-  own.users.insert(stored.users.begin(), stored.users.end());
-  for (const auto& [serial, theirs] : stored.certificates) {
-    Issued& issued = own.certificates.emplace(serial, theirs).first->second;
-    const std::int64_t revoked_at = std::max(issued.revoked_at, theirs.revoked_at);
-    const int epoch = std::min(issued.epoch, theirs.epoch);
-    if (issued.key.empty() || theirs.order > issued.order) issued = theirs;
+  for (const auto& [user, mine] : own.sharing) keep(stored.sharing.emplace(user, mine).first->second, mine, base.sharing_of(user));
+
+  // The rest only grows. spread_revocations() then drops the holders that are revoked.
+  stored.users.insert(own.users.begin(), own.users.end());
+  stored.revoked_machines.insert(own.revoked_machines.begin(), own.revoked_machines.end());
+  stored.former_backups.insert(own.former_backups.begin(), own.former_backups.end());
+  stored.former_backups.insert(stored_backup);
+  stored.former_backups.erase(stored.backup_to);
+  for (const auto& [serial, mine] : own.certificates) {
+    Issued& issued = stored.certificates.emplace(serial, mine).first->second;
+    const std::int64_t revoked_at = issued.revoked_at != 0 ? issued.revoked_at : mine.revoked_at;
+    const int epoch = std::min(issued.epoch, mine.epoch);
+    if (issued.key.empty()) issued = mine;
     issued.revoked_at = revoked_at;
     issued.epoch = epoch;
   }
-  own.has_agent_login = own.has_agent_login || stored.has_agent_login;
-  own.generation = std::max(own.generation, stored.generation);
-  own.ca_steps = std::max(own.ca_steps, stored.ca_steps);
+  if (own.ca_steps > stored.ca_steps) stored.revocation_list = own.revocation_list;
+  stored.ca_steps = std::max(own.ca_steps, stored.ca_steps);
+  stored.has_agent_login = own.has_agent_login || stored.has_agent_login;
+  stored.generation = std::max(own.generation, stored.generation);
+  return stored;
 }
 
 void spread_revocations(Inventory& inventory, std::set<std::string> ids) {
@@ -69,8 +75,11 @@ void spread_revocations(Inventory& inventory, std::set<std::string> ids) {
     has_valid[issued.holder] = has_valid[issued.holder] || issued.revoked_at == 0;
   }
   for (const auto& [holder, stays] : has_valid) {
-    if (stays) continue;
-    inventory.machines.erase(holder);
+    if (stays) {
+      inventory.revoked_machines.erase(holder);
+      continue;
+    }
+    inventory.revoked_machines.insert(inventory.machines.extract(holder));
     inventory.users.erase(holder);
   }
 }

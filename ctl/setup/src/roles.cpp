@@ -45,6 +45,10 @@ Grants grants_of(const Sharing& sharing) {
     add_recipe(grants, "/conclave/" + kind + "/");
   grants.push_back(reading("/conclave/service"));
   for (const std::string& service : sharing.services) add_recipe(grants, "/conclave/service/" + service + "//");
+  for (const std::string& group : sharing.reboot_groups) {
+    grants.push_back({Keys::one("/conclave/reboot/" + group), Permission::read_write});
+    add_recipe(grants, "/conclave/reboot/" + group + "//");
+  }
   return grants;
 }
 
@@ -79,10 +83,11 @@ Result<void> check_user(const AccessList& rules, const Inventory& inventory, con
   return {};
 }
 
-AccessChanges changes_for_user(const AccessList& rules, const Inventory& inventory, const std::string& name, bool reshapes) {
+AccessChanges changes_for_user(const AccessList& rules, const Inventory& inventory, const std::string& name) {
   const auto user = std::ranges::find(rules.users, name, &AccessUser::name);
   const bool has_user = user != rules.users.end();
   // The role is granted last, so a user who has one is complete.
+  const bool reshapes = inventory.sharing.contains(name);
   if (has_user && !user->roles.empty() && !reshapes) return {};
   const Sharing sharing = inventory.sharing_of(name);
   const Grants wanted = is_fleet_user(name) ? grants_of_fleet_user(name) : grants_of(sharing);

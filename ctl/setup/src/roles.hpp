@@ -19,9 +19,8 @@ using AccessChanges = std::vector<AccessChange>;
 [[nodiscard]] Result<void> check_user(const AccessList& rules, const Inventory& inventory, const std::string& name,
                                       bool takes_over);
 /// Gives the cluster this user, without a password and with a role of its name. Of a complete user it changes nothing, because
-/// later changes are the operator's, unless `reshapes` is set: then its namespace and its grants follow the inventory.
-[[nodiscard]] AccessChanges changes_for_user(const AccessList& rules, const Inventory& inventory, const std::string& name,
-                                             bool reshapes = false);
+/// later changes are the operator's, unless the inventory says what the user shares. Empty: the user is as it should be.
+[[nodiscard]] AccessChanges changes_for_user(const AccessList& rules, const Inventory& inventory, const std::string& name);
 
 /// Whether the operator has given the user `scheduler` other rights than version 0.4 did. Its agents may then depend on them.
 [[nodiscard]] bool has_custom_scheduler(const AccessList& rules);

@@ -60,6 +60,10 @@ std::string value_in(const std::string& settings, const std::string& name) {
   return value;
 }
 
+std::string with_setting(const std::string& settings, const std::string& name, const std::string& value) {
+  return absl::StrReplaceAll(settings, {{toml_line(name, value_in(settings, name)), toml_line(name, value)}});
+}
+
 std::string with_listen_host(const std::string& settings, const std::string& host, const std::string& listen) {
   std::vector<std::pair<std::string, std::string>> changes;
   for (const std::string before :

@@ -16,6 +16,7 @@ inline constexpr const char* member_common_name = "conclave member";
 [[nodiscard]] std::string bracketed(const std::string& host);
 /// The string that a line of TOML gives this setting, up to its first quote; empty: none does.
 [[nodiscard]] std::string value_in(const std::string& settings, const std::string& name);
+[[nodiscard]] std::string with_setting(const std::string& settings, const std::string& name, const std::string& value);
 /// The settings of the machine at `host`, changed to listen on `listen`.
 [[nodiscard]] std::string with_listen_host(const std::string& settings, const std::string& host, const std::string& listen);
 [[nodiscard]] std::string client_address(const Machine& machine);

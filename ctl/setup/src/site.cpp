@@ -3,42 +3,77 @@
 #include <absl/strings/str_join.h>
 
 #include <algorithm>
+#include <ctime>
 
 #include "conclave/connection_file.hpp"
 #include "programs.hpp"
+#include "settings.hpp"
 
 namespace conclave::setup {
 namespace {
 
 /// With the directory's own CA and password, so that no flag or variable can lead to another cluster.
-Result<Cluster> connect_as_root(const Directory& directory, const Arguments& arguments) {
+Result<ClientOptions> root_login(const Directory& directory, const Arguments& arguments) {
   auto login = read_connection_file(directory.path() / "connection.toml");
   if (!login) return fail(login.error());
   login->endpoints.insert(login->endpoints.end(), arguments.endpoints.begin(), arguments.endpoints.end());
   login->name = "conclavectl setup";
   login->request_timeout = arguments.timeout;
-  return Cluster::open(std::move(*login));
+  return login;
 }
 
-Report report_of(const Path& directory, const std::set<std::string>& changed, const Report& notes) {
-  if (changed.empty()) return {"The files in " + directory.string() + " are up to date."};
+/// Then no TLS connection works, and only a renewal without the cluster helps.
+bool has_expired_member(const Inventory& inventory) {
+  return std::ranges::any_of(inventory.certificates, [now = std::time(nullptr)](const auto& entry) {
+    const Issued& issued = entry.second;
+    return issued.common_name == member_common_name && issued.revoked_at == 0 && issued.expires_at < now;
+  });
+}
+
+/// Fails if the cluster is there, and does not let this copy in. Going on without it would then only look like progress.
+Result<void> check_is_outage(const Directory& directory, const ClientOptions& login, const Error& why) {
+  const std::string path = directory.path();
+  if (why.code == Errc::unauthenticated || why.code == Errc::permission_denied)
+    return fail(why.code, "the cluster refuses root's login (" + why.context + "); " + password_remedy(path));
+  const std::string refusal = has_expired_member(directory.inventory()) ? "" : tls_refusal(login);
+  if (refusal.empty()) return {};
+  return fail(Errc::unauthenticated, "the members do not have certificates that " + path + "/ca.pem accepts (" + refusal +
+                                         "); if you have replaced the CA, use the copy in which you ran `setup new-ca`");
+}
+
+Report report_of(const Path& directory, const Saved& saved, const Report& notes) {
+  const std::set<std::string>& changed = saved.folders;
   Report report;
+  if (changed.empty()) report.push_back("The files in " + directory.string() + " are up to date.");
   for (const std::string& folder : changed) report.push_back("Wrote " + (directory / folder).string());
-  if (changed.begin()->starts_with("machines/"))
+  if (!changed.empty() && changed.begin()->starts_with("machines/"))
     report.emplace_back(
         "Next: copy each of these bundles to its machine, and run `conclavectl setup install BUNDLE` there as root.");
-  if (changed.rbegin()->starts_with("users/"))
+  if (!changed.empty() && changed.rbegin()->starts_with("users/"))
     report.emplace_back("Next: give each user's folder to its program, which connects with the file connection.toml in it.");
-  report.insert(report.end(), notes.begin(), notes.end());
+  if (!saved.elsewhere.empty())
+    report.push_back("Next: this also outdates the folders of " + absl::StrJoin(saved.elsewhere, ", ") +
+                     ", which another copy of the directory has. Run `conclavectl setup user DIR NAME` for each, there or here.");
+  if (!changed.empty()) report.insert(report.end(), notes.begin(), notes.end());
   return report;
 }
 
 }  // namespace
 
+std::string password_remedy(const std::string& directory) {
+  return "if root's password was replaced, copy the new one to " + directory +
+         "/root.password. If a restore has brought an earlier one back, put that into a file OLD, and run `conclavectl "
+         "--connection " +
+         directory + " --user root --password-file OLD user password root --password-file " + directory + "/root.password`";
+}
+
 Result<Site> Site::open(const Arguments& arguments, bool renews) {
   auto directory = Directory::open(arguments.directory);
   if (!directory) return fail(directory.error());
-  auto cluster = connect_as_root(*directory, arguments);
+  const auto login = root_login(*directory, arguments);
+  auto cluster = login.and_then(Cluster::open);
+  if (login && !cluster)
+    if (const auto checked = check_is_outage(*directory, *login, cluster.error()); !checked) return fail(checked.error());
   Site site{std::move(*directory), std::move(cluster)};
   if (!site.cluster) {
     site.warnings.push_back(
@@ -52,14 +87,14 @@ Result<Site> Site::open(const Arguments& arguments, bool renews) {
         "Warning: the cluster's inventory was not signed by this directory's CA, and is replaced. Its revocations stay.");
   // Not for every command, because a silent member would hold up each one for the whole timeout.
   const bool asks_members = renews || site.cluster->inventory_text().empty();
-  const auto [revoked, unread] = asks_members ? site.cluster->revoked_anywhere() : Cluster::Revocations{site.cluster->revoked()};
-  if (!unread.empty())
+  const auto found = asks_members ? site.cluster->revoked_anywhere() : Cluster::Revocations{site.cluster->revoked()};
+  if (!found.unread.empty())
     site.warnings.push_back(
-        "Warning: no revocation list could be read from " + absl::StrJoin(unread, ", ") +
+        "Warning: no revocation list could be read from " + absl::StrJoin(found.unread, ", ") +
         " (no response, or version 0.4). If this copy of the directory is not the newest, its bundles may admit "
         "a revoked key again. In that case, run `setup renew` once all members are upgraded and respond, and "
         "install no bundle before.");
-  if (const auto taken = site.directory.take_over(site.cluster->inventory_text(), revoked); !taken) return fail(taken.error());
+  if (const auto taken = site.directory.take_over(site.cluster->inventory_text(), found.ids); !taken) return fail(taken.error());
   return site;
 }
 
@@ -88,12 +123,12 @@ Result<void> Site::narrow_roles() {
 }
 
 /// The files come before the users, because the record of a certificate marks a user as ours when the command is repeated.
-Result<Report> Site::save(const Report& notes, const AccessChanges& changes, bool renews) {
+Result<Report> Site::save(const Scope& scope, const Report& notes, const AccessChanges& changes) {
   // Revocations come first, because the files of a large fleet take many seconds.
   auto told = validate(inventory());
   if (!told) return fail(told.error());
   if (cluster) told = cluster->apply(cluster->missing_revocations(inventory()));
-  const auto changed = directory.save(renews);
+  const auto changed = directory.save(scope);
   if (!changed) return fail(changed.error());
   if (cluster) {
     // While the old CA signs, copies that lack the new one can still read the inventory, and so learn that they are outdated.

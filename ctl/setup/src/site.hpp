@@ -5,14 +5,14 @@
 
 namespace conclave::setup {
 
-/// A setup directory together with its cluster, which knows what other copies of the directory have done.
+/// A setup directory together with its cluster, whose inventory counts.
 struct Site {
-  /// Succeeds without the cluster too.
+  /// Succeeds without the cluster too, but not if the cluster refuses the directory's login.
   [[nodiscard]] static Result<Site> open(const Arguments& arguments, bool renews = false);
 
   /// Saves the directory, and then gives the cluster the revocations, the `changes` and the inventory. The report says which
   /// folders the operator must copy, and has the `notes` if there are any such.
-  [[nodiscard]] Result<Report> save(const Report& notes = {}, const AccessChanges& changes = {}, bool renews = false);
+  [[nodiscard]] Result<Report> save(const Scope& scope, const Report& notes = {}, const AccessChanges& changes = {});
   /// Gives a fleet of version 0.4 the narrower roles. The agents use theirs with the next bundles.
   [[nodiscard]] Result<void> narrow_roles();
   [[nodiscard]] Inventory& inventory() { return directory.inventory(); }

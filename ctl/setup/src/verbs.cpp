@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <array>
+#include <optional>
 
 #include "conclave/setup/setup.hpp"
 #include "programs.hpp"
@@ -29,24 +30,50 @@ Result<void> enter_aliases(Inventory& inventory, const std::vector<std::string>&
   return validate(inventory);
 }
 
-/// Each machine is NAME=HOST, or the name of a known one.
-Result<void> enter_machines(Inventory& inventory, const Arguments& arguments, const std::vector<std::string>& programs) {
+/// The names that all members have, such as a balancer's, belong to the cluster.
+std::set<std::string> common_aliases(const Inventory& inventory) {
+  std::optional<std::set<std::string>> common;
+  for (const auto& entry : inventory.machines) {
+    const Machine& machine = entry.second;
+    if (!machine.is_member()) continue;
+    if (!common) common = machine.aliases;
+    std::erase_if(*common, [&](const std::string& alias) { return !machine.aliases.contains(alias); });
+  }
+  return common.value_or(std::set<std::string>());
+}
+
+/// What a revoked machine keeps. The two programs whose logins rule the cluster or the fleet go if the command asks for less.
+Machine returning(Machine machine, const std::set<std::string>& programs) {
+  if (!programs.empty()) machine.programs.erase("member");
+  if (programs.contains("scheduler-agent")) machine.programs.erase("scheduler");
+  return machine;
+}
+
+/// Each machine is NAME=HOST, or the name of a known one. Returns the names.
+Result<std::set<std::string>> enter_machines(Inventory& inventory, const Arguments& arguments,
+                                             const std::set<std::string>& programs) {
+  const std::set<std::string> common = common_aliases(inventory);
   std::set<std::string> seen;
   for (const std::string& item : items_of(arguments.machines)) {
     const std::string name = item.substr(0, item.find('='));
     if (!seen.insert(name).second) return invalid("the machine " + name + " is named twice");
-    Machine& machine = inventory.machines[name];
+    const auto revoked = inventory.revoked_machines.extract(name);
+    Machine& machine = inventory.machines.emplace(name, revoked ? returning(revoked.mapped(), programs) : Machine()).first->second;
     const std::string host = name == item ? machine.host : normal_host(item.substr(name.size() + 1));
-    if (host.empty()) return invalid("'" + item + "' has no address: expected NAME=HOST");
-    if (!machine.host.empty() && machine.host != host) return invalid(name + " already has the address " + machine.host);
+    // A mere name must not undo a revocation: it may be advice from before.
+    if (host.empty() || (revoked && name == item)) return invalid("'" + item + "' has no address: expected NAME=HOST");
+    if (!revoked && !machine.host.empty() && machine.host != host)
+      return invalid(name + " already has the address " + machine.host);
     machine.host = host;
     machine.programs.insert(programs.begin(), programs.end());
+    if (machine.programs.empty()) return invalid("pass --run to say what " + name + " runs");
+    if (machine.is_member()) machine.aliases.insert(common.begin(), common.end());
   }
-  return enter_aliases(inventory, arguments.aliases, seen);
+  return enter_aliases(inventory, arguments.aliases, seen).map([&] { return seen; });
 }
 
-Result<Report> save_with_users(Site& site, const std::set<std::string>& users, bool takes_over, bool reshapes = false) {
-  if (users.empty()) return site.save();
+Result<Report> save_with_users(Site& site, const Scope& scope, const std::set<std::string>& users, bool takes_over) {
+  if (users.empty()) return site.save(scope);
   if (!site.cluster) return fail(site.cluster.error().code, "cannot list the cluster's users: " + site.cluster.error().context);
   for (const std::string& user : users)
     if (const auto ours = check_user(site.cluster->rules(), site.inventory(), user, takes_over); !ours) return fail(ours.error());
@@ -55,8 +82,8 @@ Result<Report> save_with_users(Site& site, const std::set<std::string>& users, b
   AccessChanges changes;
   for (const std::string& user : users)
     if (user != agent_user || site.inventory().has_agent_login)
-      std::ranges::move(changes_for_user(site.cluster->rules(), site.inventory(), user, reshapes), std::back_inserter(changes));
-  auto report = site.save({}, changes);
+      std::ranges::move(changes_for_user(site.cluster->rules(), site.inventory(), user), std::back_inserter(changes));
+  auto report = site.save(scope, {}, changes);
   if (report && !changes.empty()) report->insert(report->begin(), "Users in the cluster: " + absl::StrJoin(users, ", "));
   return report;
 }
@@ -78,19 +105,27 @@ Result<void> enter_sharing(Inventory& inventory, const AccessList& rules, const 
     return invalid(with +
                    " has another namespace in the cluster than in this directory; first repeat `setup user` for it, with its "
                    "--with or --service");
-  if (!arguments.services.empty() && !sharing.is_global && !is_own)
-    return invalid("discovery does not read the namespace of " + with + "; add " + arguments.name +
+  const bool needs_fleet = !arguments.services.empty() || !arguments.reboot_groups.empty();
+  if (needs_fleet && !sharing.is_global && !is_own)
+    return invalid("discovery and locksmith do not read the namespace of " + with + "; add " + arguments.name +
                    " without --with, and then let " + with + " share with it");
-  sharing.is_global = sharing.is_global || !arguments.services.empty();
-  sharing.services = sharing.is_global ? inventory.sharing_of(arguments.name).services : std::set<std::string>();
+  const Sharing own = inventory.sharing_of(arguments.name);
+  sharing.is_global = sharing.is_global || needs_fleet;
+  sharing.services = sharing.is_global ? own.services : std::set<std::string>();
+  sharing.reboot_groups = sharing.is_global ? own.reboot_groups : std::set<std::string>();
   for (const std::string& service : items_of(arguments.services)) sharing.services.insert(service);
-  const auto user = std::ranges::find(rules.users, arguments.name, &AccessUser::name);
-  if (user != rules.users.end() && !user->roles.empty() && user->home != home_of(sharing) && !arguments.force)
-    return invalid("that changes the namespace of " + arguments.name +
-                   ", and its present keys, locks and queues, which it shares with " +
-                   others_in(rules, user->home, arguments.name) + ", stay behind; stop its programs, and pass --force");
+  for (const std::string& group : items_of(arguments.reboot_groups)) sharing.reboot_groups.insert(group);
   inventory.sharing[arguments.name] = sharing;
   return validate(inventory);
+}
+
+Result<void> check_namespace_stays(const Inventory& inventory, const AccessList& rules, const std::string& name) {
+  const auto user = std::ranges::find(rules.users, name, &AccessUser::name);
+  if (!inventory.sharing.contains(name) || user == rules.users.end() || user->roles.empty() ||
+      user->home == home_of(inventory.sharing.at(name)))
+    return {};
+  return invalid("that changes the namespace of " + name + ", and its present keys, locks and queues, which it shares with " +
+                 others_in(rules, user->home, name) + ", stay behind; stop its programs, and pass --force");
 }
 
 /// Goes by the cluster, where an operator may have changed a namespace.
@@ -105,7 +140,8 @@ std::string sharing_text(const Inventory& inventory, const AccessList& rules, co
   const std::string text = name + " has no namespace, and shares its locks and queues with " + whom + ".";
   if (!sharing.is_global) return text;
   return text + " Its keys must begin with " + sharing.space + "/. It sees all services, and may register " +
-         (sharing.services.empty() ? "none" : absl::StrJoin(sharing.services, ", ")) + ".";
+         (sharing.services.empty() ? "none" : absl::StrJoin(sharing.services, ", ")) + "." +
+         (sharing.reboot_groups.empty() ? "" : " It may use the reboot groups " + absl::StrJoin(sharing.reboot_groups, ", ") + ".");
 }
 
 bool is_part_of(const Inventory& wanted, const Inventory& existing) {
@@ -121,7 +157,9 @@ bool is_part_of(const Inventory& wanted, const Inventory& existing) {
 /// aside.
 Result<void> move_backup(Directory& directory, const Arguments& arguments) {
   Inventory& inventory = directory.inventory();
-  const bool is_new = Path(inventory.backup_to) / "" != Path(arguments.backup_to) / "";
+  const bool is_new = !is_same_location(inventory.backup_to, arguments.backup_to);
+  inventory.former_backups.insert(inventory.backup_to);
+  std::erase_if(inventory.former_backups, [&](const std::string& former) { return is_same_location(former, arguments.backup_to); });
   inventory.backup_to = arguments.backup_to;
   if (!arguments.backup_endpoint.empty() || !arguments.backup_to.starts_with("s3://"))
     inventory.backup_endpoint = arguments.backup_endpoint;
@@ -155,7 +193,8 @@ Result<Report> create(const Arguments& arguments) {
   wanted.backup_to = arguments.backup_to;
   wanted.backup_endpoint = arguments.backup_endpoint;
   if (arguments.days != 0) wanted.days = arguments.days;
-  if (const auto entered = enter_machines(wanted, arguments, {"member"}); !entered) return fail(entered.error());
+  const auto names = enter_machines(wanted, arguments, {"member"});
+  if (!names) return fail(names.error());
   auto directory = Directory::open_or_create(arguments.directory, wanted);
   if (!directory) return fail(directory.error());
   if (!is_part_of(wanted, directory->inventory()) || (arguments.days != 0 && arguments.days != directory->inventory().days))
@@ -167,17 +206,27 @@ Result<Report> create(const Arguments& arguments) {
   if (std::ranges::none_of(writable, [&](const char* place) { return wanted.backup_to.starts_with(place); }))
     notes.push_back("Warning: conclaved.service cannot write to " + wanted.backup_to +
                     " without a drop-in that sets ReadWritePaths.");
-  return Site{std::move(*directory), fail(Errc::not_sent)}.save(notes);
+  return Site{std::move(*directory), fail(Errc::not_sent)}.save({*names}, notes);
 }
 
 Result<Report> add_machines(const Arguments& arguments) {
   auto site = Site::open(arguments);
   if (!site) return fail(site.error());
-  const std::vector<std::string> programs = items_of(arguments.programs);
-  if (const auto entered = enter_machines(site->inventory(), arguments, programs); !entered) return fail(entered.error());
+  const std::vector<std::string> items = items_of(arguments.programs);
+  const std::set<std::string> programs(items.begin(), items.end());
+  const auto names = enter_machines(site->inventory(), arguments, programs);
+  if (!names) return fail(names.error());
+  for (const std::string& name : *names) {
+    const std::set<std::string>& all = site->inventory().machines.at(name).programs;
+    if (programs.contains("scheduler-agent") && !programs.contains("scheduler") && all.contains("scheduler"))
+      site->warnings.push_back(name + " also runs the scheduler, and keeps that login. To take it away, revoke " + name +
+                               " and add it again.");
+    else if (!site->directory.stored().machines.contains(name) && all != programs)
+      site->warnings.push_back(name + " runs " + absl::StrJoin(all, ", ") + ".");
+  }
   std::set<std::string> users;
   for (const std::string& program : programs) users.merge(users_of(program));
-  return save_with_users(*site, users, arguments.force);
+  return save_with_users(*site, {*names}, users, arguments.force);
 }
 
 Result<Report> add_user(const Arguments& arguments) {
@@ -185,10 +234,11 @@ Result<Report> add_user(const Arguments& arguments) {
   if (!site) return fail(site.error());
   Inventory& inventory = site->inventory();
   inventory.users.insert(arguments.name);
-  const bool reshapes = !arguments.with.empty() || !arguments.services.empty();
-  const auto valid = reshapes && site->cluster ? enter_sharing(inventory, site->cluster->rules(), arguments) : validate(inventory);
+  const bool reshapes = !arguments.with.empty() || !arguments.services.empty() || !arguments.reboot_groups.empty();
+  auto valid = reshapes && site->cluster ? enter_sharing(inventory, site->cluster->rules(), arguments) : validate(inventory);
+  if (valid && site->cluster && !arguments.force) valid = check_namespace_stays(inventory, site->cluster->rules(), arguments.name);
   if (!valid) return fail(valid.error());
-  auto report = save_with_users(*site, {arguments.name}, arguments.force, reshapes);
+  auto report = save_with_users(*site, {{arguments.name}}, {arguments.name}, arguments.force);
   if (report) report->push_back(sharing_text(inventory, site->cluster->rules(), arguments.name));
   return report;
 }
@@ -204,7 +254,7 @@ Result<Report> renew(const Arguments& arguments) {
     notes.emplace_back("To apply the backup's settings, install with --replace, and restart one member at a time.");
   }
   if (const auto narrowed = site->cluster ? site->narrow_roles() : Result<void>(); !narrowed) return fail(narrowed.error());
-  return site->save(notes, {}, true);
+  return site->save({.is_everybody = true, .renews = true}, notes);
 }
 
 Result<Report> revoke(const Arguments& arguments) {
@@ -227,12 +277,11 @@ Result<Report> revoke(const Arguments& arguments) {
                     "`. That machine also has root's password and the backup key.");
   }
   spread_revocations(inventory, serials);
-  auto report = site->save(notes);
+  auto report = site->save({}, notes);
   if (!report) return report;
-  if (!site->cluster) {
-    report->push_back("Warning: until then, a member accepts the keys of " + name + " unless it has its new bundle.");
-    return report;
-  }
+  if (!site->cluster)
+    return fail(Errc::not_sent,
+                "the keys of " + name + " still work at each member that lacks its new bundle\n" + absl::StrJoin(*report, "\n"));
   const Report unconfirmed =
       site->cluster->unconfirmed_members(name).value_or(Report{"the members could not be asked; repeat the command"});
   report->push_back(unconfirmed.empty()
@@ -248,7 +297,7 @@ Result<Report> new_ca(const Arguments& arguments) {
   const auto step = [&](int offset) -> std::string {
     return std::array{"trust", "sign", "retire"}[static_cast<std::size_t>((inventory.ca_steps + offset) % 3)];
   };
-  if (inventory.ca_steps > 0 && arguments.step == step(-1)) return site->save();
+  if (inventory.ca_steps > 0 && arguments.step == step(-1)) return site->save({.is_everybody = true});
   if (arguments.step != step(0)) return invalid("the next step is " + step(0) + ", not " + arguments.step);
   ++inventory.ca_steps;
   const auto ready = arguments.step == "trust" ? site->directory.create_newest_ca()
@@ -256,7 +305,8 @@ Result<Report> new_ca(const Arguments& arguments) {
                                                : check_previous_ca_step(site->directory, arguments);
   if (!ready) return fail(ready.error());
   if (arguments.step == "sign") inventory.revocation_list.clear();
-  return site->save({arguments.step == "retire" ? "After that, nothing trusts the old CA. Replace your safe copy of the directory."
+  return site->save({.is_everybody = true},
+                    {arguments.step == "retire" ? "After that, nothing trusts the old CA. Replace your safe copy of the directory."
                                                 : "After that, take the step " + step(0) + "."});
 }
 

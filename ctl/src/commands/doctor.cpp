@@ -219,7 +219,13 @@ int examine_cluster(const Session& session, const DoctorFlags& flags) {
   const milliseconds time = flags.has_timeout ? session.timeout() : doctor_time_default;
   const Deadline limit(time);
   const auto diagnosis = get_diagnosis(session, {.wait = session.timeout(), .limit = time, .may_pass = may_pass_unaided});
-  return diagnosis ? report_diagnosis(session, *diagnosis, flags, limit) : report(diagnosis.error());
+  if (diagnosis) return report_diagnosis(session, *diagnosis, flags, limit);
+  Error why = diagnosis.error();
+  const std::string directory = setup_directory_of(session);
+  if (!directory.empty() && session.options().user == "root" &&
+      (why.code == Errc::unauthenticated || why.code == Errc::permission_denied))
+    why.context += "; " + setup::password_remedy(directory);
+  return report(why);
 }
 
 int run_doctor(const Session& session, const DoctorFlags& flags) {

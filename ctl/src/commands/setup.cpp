@@ -63,12 +63,11 @@ void add_setup(CLI::App& app, Run& run) {
 
   add_verb("uninstall", setup::uninstall, "Stop and remove the archive's programs and units; keeps settings, keys and data");
 
-  CLI::App* add = add_verb("add", setup::add_machines, "Add machines, or programs to machines, with the users that they need");
+  CLI::App* add = add_verb("add", setup::add_machines, "Add machines or their programs, or bring their bundles up to date");
   add->add_option("MACHINE", given->machines, "NAME=HOST of a new machine, or the name of a known one")->required();
   add->add_option("--run", given->programs, "What they run: member, locksmith, discovery, scheduler, scheduler-agent or balancer")
       ->type_name("PROGRAM,...")
-      ->allow_extra_args(false)
-      ->required();
+      ->allow_extra_args(false);
   add->add_flag("--force", given->force, "Also use users that this directory did not make, with their rights");
   for (CLI::App* verb : {create, add})
     verb->add_option("--alias", given->aliases, "A further name or address of these members, or of one, as for a balancer or NAT")
@@ -81,9 +80,12 @@ void add_setup(CLI::App& app, Run& run) {
   user->add_option("--service", given->services, "Let it register these services with discovery; it then has no namespace")
       ->type_name("NAME,...")
       ->allow_extra_args(false);
+  user->add_option("--reboot-group", given->reboot_groups, "Let it use these reboot groups of locksmith; it then has no namespace")
+      ->type_name("NAME,...")
+      ->allow_extra_args(false);
   user->add_flag("--force", given->force,
                  "Also change an existing user's namespace, or use a user that this directory did not make");
-  command_line::refuse_empty(*user, {"--with", "--service"});
+  command_line::refuse_empty(*user, {"--with", "--service", "--reboot-group"});
 
   CLI::App* renew = add_verb("renew", setup::renew, "Issue new certificates for all machines and users; keeps all keys");
   renew->add_option("--days", given->days, "Lifetime of the certificates (default: as before)")->check(CLI::Range(1, 3000));

@@ -231,6 +231,8 @@ def follow_fleet_page(own, members, balancer):
     n1.run(login + "conclavectl health; curl --fail --cacert /etc/conclave/tls/conclaved/ca.pem https://10.0.0.1:7402/ui")
 
     own.run("conclavectl setup renew cluster")
+    own.await_healthy()  # the installed certificates are far from their end
+    own.run("conclavectl setup new-ca cluster trust")
     assert "lb lacks its newest bundle" in own.as_root("! conclavectl doctor")
     own.deliver([balancer])
     balancer.run("cmp /etc/conclave/tls/conclave-discovery-render/client.pem /run/credentials/conclave-discovery-render.service/tls_client.pem")

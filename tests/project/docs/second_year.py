@@ -17,8 +17,9 @@ class SecondYear:
     def __init__(self, site):
         *self.members, self.n4 = (Machine(site, name, number) for name, number in (("n1", 1), ("n2", 2), ("n3", 3), ("n4", 5)))
         self.own, self.written = Operator(site, "own", 100), []
-        for step in (self.first_day, self.add_programs, self.revoke_one, self.replace_a_member, self.renew_from_the_first_copy, self.restore,
-                     self.lose_all_machines, self.let_a_certificate_run_out, self.lose_every_copy, self.adopt_a_cluster_made_by_hand):
+        for step in (self.first_day, self.add_programs, self.revoke_one, self.replace_a_member, self.renew_from_the_first_copy,
+                     self.add_a_revoked_worker_again, self.restore, self.lose_all_machines,
+                     self.let_a_certificate_run_out, self.lose_every_copy, self.adopt_a_cluster_made_by_hand):
             print(step.__name__, flush=True)
             step()
             self.own.await_healthy()
@@ -52,6 +53,13 @@ class SecondYear:
         self.own.run(f"kill {pid}")
         self.own.fails(register.format("www2"), "permission denied")
         self.own.fails("conclavectl setup user cluster shop --service web", "shares with mailer, stay behind")
+        assert "may use the reboot groups racks/a" in self.own.run("conclavectl setup user cluster site --reboot-group racks/a")
+        self.own.as_root("conclavectl reboot budget racks/a 1; conclavectl reboot pause racks/a")
+        take = "conclavectl --connection site reboot take {} --wait 1s"
+        self.own.fails(take.format("racks/a"), "paused")
+        self.own.fails(take.format("racks/ab"), "permission denied")
+        self.own.as_root("conclavectl reboot resume racks/a")
+        self.own.run(take.format("racks/a") + "; conclavectl --connection site reboot release racks/a --boot next")
 
     def revoke_one(self):
         self.before_revocation = self.revision, list(self.written)
@@ -65,8 +73,8 @@ class SecondYear:
         self.own.run("rm -r second-day/users/mailer; unshare --net conclavectl --timeout 50ms setup renew second-day; cp -a second-day/users/mailer unknown")
         assert "mailer" not in self.own.run("conclavectl setup renew second-day")
         self.own.check_revoked("unknown", self.members)
-        self.own.fails("conclavectl --connection cluster doctor", "another copy of the directory")
-        self.own.run("conclavectl setup renew cluster")
+        self.own.fails("conclavectl --connection cluster doctor", "lacks its newest bundle; run `conclavectl setup add")
+        self.own.run("conclavectl setup add cluster n1 n2 n3")
         self.own.deliver(self.members)
 
     def replace_a_member(self):
@@ -88,6 +96,18 @@ class SecondYear:
         eventually("n4 serves", lambda: self.own.as_root(f"conclavectl --endpoints {self.n4.address}:7400 get k"))
         self.own.deliver(self.members)
         self.check_logins()
+
+    def add_a_revoked_worker_again(self):
+        def programs():
+            return json.loads((self.own.folder / "cluster/cluster.json").read_text())["machines"]["w1"]["programs"]
+
+        self.own.run("conclavectl setup add cluster w1=10.0.0.11 --run discovery,scheduler")
+        assert "also runs the scheduler" in self.own.run("conclavectl setup add cluster w1 --run scheduler-agent")
+        for asked, kept in ("locksmith", ["scheduler"]), ("scheduler-agent", []):
+            self.own.run(f"conclavectl setup revoke cluster w1; conclavectl setup add cluster w1=10.0.0.11 --run {asked}")
+            assert programs() == ["discovery", "locksmith", *kept, "scheduler-agent"], programs()
+        self.own.run("conclavectl setup revoke cluster w1")
+        self.own.deliver(self.members)
 
     def restore(self):
         revision, self.written = self.before_revocation

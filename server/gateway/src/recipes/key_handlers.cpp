@@ -77,7 +77,8 @@ Served<api::WriteResponse> compare_and_swap(RecipeCall& call, const api::Compare
   } else if (several.puts().empty() && several.deletes().empty()) {
     return refuse("the transaction has neither a put nor a delete");
   }
-  for (const api::Transaction::Condition& condition : several.conditions()) txn.when(has_revision(condition.key(), condition.revision()));
+  for (const api::Transaction::Condition& condition : several.conditions())
+    txn.when(has_revision(condition.key(), condition.revision()));
   for (const api::Transaction::Put& one : several.puts()) txn.then(PutOp{one.key(), one.value()});
   for (const api::Transaction::Delete& one : several.deletes()) txn.then(DeleteOp{Keys::one(one.key()), false});
   return write_once(call, request.write_id(), {std::move(txn), {}});

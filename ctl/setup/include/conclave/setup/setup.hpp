@@ -20,11 +20,12 @@ struct Arguments {
   std::string directory;              ///< the setup directory; for install(), the bundle, if any
   std::vector<std::string> machines;  ///< NAME=HOST
   std::vector<std::string> programs;
-  std::vector<std::string> aliases;    ///< further names of members: HOST for all, or NAME=HOST for one
-  std::vector<std::string> services;   ///< that a user may register
-  std::vector<std::string> endpoints;  ///< of the cluster, if those in the directory are outdated
-  std::string name;                    ///< of a user or a machine
-  std::string with;                    ///< the user whose namespace it shares
+  std::vector<std::string> aliases;        ///< further names of members: HOST for all, or NAME=HOST for one
+  std::vector<std::string> services;       ///< that a user may register
+  std::vector<std::string> reboot_groups;  ///< that a user may use
+  std::vector<std::string> endpoints;      ///< of the cluster, if those in the directory are outdated
+  std::string name;                        ///< of a user or a machine
+  std::string with;                        ///< the user whose namespace it shares
   std::string backup_to, backup_endpoint;
   std::string step;  ///< of new_ca()
   std::string root;  ///< install() writes below it and starts nothing; empty: this machine
@@ -43,10 +44,13 @@ using Report = std::vector<std::string>;
 [[nodiscard]] Result<Report> revoke(const Arguments& arguments);
 [[nodiscard]] Result<Report> new_ca(const Arguments& arguments);
 
+/// What to do if the cluster does not take the root.password of `directory`.
+[[nodiscard]] std::string password_remedy(const std::string& directory);
+
 /// How the cluster differs from its inventory, in sentences for the doctor.
 struct Drift {
   Report problems;
-  Report old_bundles;  ///< machines that lack their newest bundle
+  Report old_bundles;  ///< machines whose bundles are outdated
 };
 /// `directory` may be empty. `serials` are those of the certificates that the members and their clients use. Changes nothing.
 [[nodiscard]] Drift find_drift(const ClientOptions& login, const std::string& directory, const std::set<std::string>& serials);
