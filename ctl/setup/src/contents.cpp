@@ -3,6 +3,7 @@
 #include <absl/strings/str_join.h>
 
 #include <algorithm>
+#include <ctime>
 
 #include "conclave/base/name_hash.hpp"
 #include "conclave/net/known_certificates.hpp"
@@ -60,6 +61,11 @@ std::map<std::string, Logins> logins_of(const Inventory& inventory) {
     own[tls + "conclaved/member"] = login_of(hash, {member_common_name, name, hosts}, "");
   }
   return logins;
+}
+
+bool is_near_end(const Inventory& inventory, const Issued& issued) {
+  constexpr std::int64_t day_seconds = 86400;
+  return issued.expires_at < std::time(nullptr) + std::min(inventory.days * day_seconds / 3, 30 * day_seconds);
 }
 
 void add_missing_contents(Inventory& inventory) {

@@ -177,10 +177,9 @@ Result<void> Directory::plan_certificate(const std::string& stem, const Login& l
   if (needs_key) key = new_key();
   const Issued newest = newest_.contains(stem) ? inventory_.certificates.at(newest_.at(stem)) : Issued();
   const std::int64_t now = std::time(nullptr), lifetime = inventory_.days * day_seconds;
-  const std::int64_t soon = now + std::min(lifetime / 3, 30 * day_seconds);
   const bool is_due = renews_ || needs_key || old.authority != inventory_.signing_ca() || old.holder != subject.holder ||
-                      old.host != subject.host || newest.expires_at < soon;
-  const bool is_current = old.contents == login.contents && newest.contents == login.contents && old.expires_at >= soon;
+                      old.host != subject.host || is_near_end(inventory_, newest);
+  const bool is_current = old.contents == login.contents && newest.contents == login.contents && !is_near_end(inventory_, old);
   if (is_due || (!is_current && signing_authority())) {
     const auto authority = signing_authority();
     certificate =

@@ -68,12 +68,18 @@ class Comparison {
   /// `serials` are those of the certificates in use.
   void compare_bundles(const std::set<std::string>& serials, const Cluster::Revocations& revocations) {
     std::map<std::string, Logins> wanted = logins_of(inventory_);
+    const std::map<std::string, std::string> newest = inventory_.current_serials();
     std::set<std::string> outdated;
     for (const std::string& serial : serials) {
       const auto found = inventory_.certificates.find(serial);
       if (found == inventory_.certificates.end() || !inventory_.machines.contains(found->second.holder)) continue;
       const Logins& logins = wanted[found->second.holder];
       const auto login = logins.find(found->second.file);
+      // The members report a certificate that is near its end and has no successor yet.
+      const auto successor = newest.find(found->second.file);
+      if (successor != newest.end() && is_near_end(inventory_, found->second) &&
+          !is_near_end(inventory_, inventory_.certificates.at(successor->second)))
+        outdated.insert(found->second.holder);
       // Version 0.4 did not record the files of certificates that it had replaced.
       if (found->second.file.empty() || (login != logins.end() && login->second.contents != found->second.contents))
         outdated.insert(found->second.holder);
@@ -107,8 +113,9 @@ class Comparison {
     return !directory_.empty() && std::ranges::all_of(logins, [&](const auto& entry) {
       const std::string serial = facts_of(read_file(Path(directory_) / (entry.first + ".pem")).value_or("")).serial;
       const auto found = inventory_.certificates.find(serial);
-      return found != inventory_.certificates.end() && found->second.contents == entry.second.contents &&
-             newest.contains(entry.first) && inventory_.certificates.at(newest.at(entry.first)).contents == entry.second.contents;
+      return found != inventory_.certificates.end() && !is_near_end(inventory_, found->second) &&
+             found->second.contents == entry.second.contents && newest.contains(entry.first) &&
+             inventory_.certificates.at(newest.at(entry.first)).contents == entry.second.contents;
     });
   }
 

@@ -95,8 +95,13 @@ bool needs_new_plan(const Session& session, const Result<void>& done, int attemp
 /// While the members restart and join the new leader, a diagnosis can fail or advise what is about to happen by itself.
 Result<advice::Report> await_joins(const Session& session) {
   const Deadline deadline(joins_wait_max);
+  const Deadline silence(join_reaction_max);
+  std::string shown;
   for (Deadline reaction(join_reaction_max);;) {
     auto diagnosis = get_diagnosis(session, {});
+    if (diagnosis && !diagnosis->leader.empty() && diagnosis->step == advice::Step::wait && silence.has_passed() &&
+        std::exchange(shown, diagnosis->problem) != diagnosis->problem)
+      print_progress(session, diagnosis->leader + " leads the cluster; waiting up to a minute for the others: " + shown);
     if (!diagnosis || diagnosis->step == advice::Step::wait) {
       reaction = Deadline(join_reaction_max);
     } else if (diagnosis->step == advice::Step::none || reaction.has_passed() ||

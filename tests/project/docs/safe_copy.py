@@ -42,12 +42,16 @@ def recover_with_the_safe_copy(site):
     own.deliver([n1, n2, n3])
     advice = await_advice("was moved from /mnt/backup/conclave/1 to /mnt/backup/conclave/2")
     assert "Next" not in advice, advice
-    own.fails("conclavectl --connection cluster recover --yes", "was moved")
+    own.fails("conclavectl --connection cluster --timeout 3s recover --yes", "was moved")
 
     own.run(MOVE)
     own.deliver([n1, n2, n3], "systemctl stop conclaved; " + INSTALL_OVER)
     await_advice("Next: .* recover")
-    print(own.as_root("time conclavectl recover --yes 2>&1 || echo FAILED; conclavectl doctor 2>&1 || true"))
+    own.as_root("conclavectl recover --yes >recovery.txt 2>&1 &")
+    progress = (own.folder / "recovery.txt").read_text
+    # The recovery first waits for n4, and then for n2, whose key the recovered data revokes.
+    wait_for("recover says what it waits for", lambda: re.search(r"leads the cluster.*n2", progress()), 200, details=progress)
+    print(progress())
     assert "yes" in own.as_root("conclavectl get moved")
     own.check_revoked("leaked", [n1, n3])
 

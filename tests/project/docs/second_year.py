@@ -136,6 +136,13 @@ class SecondYear:
         self.own.fails(connected + "conclavectl --connection cluster doctor", "CN=shop")
         metrics = self.own.run(connected + "curl -s " + " ".join(f"{member.address}:2381/metrics" for member in self.members))
         assert re.search(r"^conclave_certificate_expiry_timestamp_seconds.*CN=shop", metrics, re.M), metrics
+        # A short life stands in for a year that has nearly passed.
+        self.own.run("conclavectl setup renew cluster --days 20")
+        self.own.deliver(self.members)
+        self.own.run("conclavectl setup renew cluster --days 365")
+        self.own.deliver(self.members[1:])
+        self.own.fails("conclavectl --connection cluster doctor", "n1 lacks its newest bundle; copy")
+        self.own.deliver(self.members[:1])
 
     def lose_every_copy(self):
         """The steps of "Adopt a cluster"."""
