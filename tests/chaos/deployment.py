@@ -89,8 +89,8 @@ class Deployment(Group[Machine], abc.ABC):
             raise CommandFailed(f"`{' '.join(command)}` exited with {ran.returncode}: {ran.stderr or ran.stdout}".replace(f"{self.directory}/", ""))
         return ran
 
-    def ctl(self, *words: object, at: list[Machine] | None = None, timeout: str = "30s") -> str:
-        return self.run("conclavectl", "--timeout", timeout, *(["--endpoints", self.endpoints(at)] if at else []), *words).stdout
+    def ctl(self, *words: object, at: list[Machine] | None = None, timeout: str = "30s", code: int | None = 0) -> str:
+        return self.run("conclavectl", "--timeout", timeout, *(["--endpoints", self.endpoints(at)] if at else []), *words, code=code).stdout
 
     def endpoints(self, machines: Iterable[Machine], native: bool = True) -> str:
         return ",".join(f"{machine.address}:{self.native_port if native else self.etcd_port}" for machine in machines)
