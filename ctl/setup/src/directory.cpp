@@ -204,6 +204,11 @@ Result<void> Directory::plan_certificate(const std::string& stem, const Login& l
   return {};
 }
 
+bool Directory::has_valid_key(const std::string& stem) const {
+  const auto found = inventory_.certificates.find(facts_of(read_file(path_ / (stem + ".pem")).value_or("")).serial);
+  return found != inventory_.certificates.end() && found->second.revoked_at == 0;
+}
+
 Result<void> Directory::plan_member(const std::string& name) {
   const std::string etc = "machines/" + name + "/etc/conclave/";
   const auto password = read_password(path_ / "root.password");
@@ -288,7 +293,7 @@ Result<Saved> Directory::save(const Scope& scope) {
     const bool is_asked_for = scope.is_everybody || scope.named.contains(holder);
     if (!is_asked_for && before[holder] == logins) continue;
     // A key that nobody has asked for would only lie around. A machine needs one, or the change could not reach it.
-    if (!is_asked_for && inventory_.users.contains(holder) && !is_present(path_ / "users" / holder)) {
+    if (!is_asked_for && inventory_.users.contains(holder) && !has_valid_key(logins.begin()->first)) {
       saved.elsewhere.insert(holder);
       continue;
     }

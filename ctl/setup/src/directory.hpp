@@ -56,6 +56,7 @@ class Directory {
   [[nodiscard]] Result<Authority> signing_authority() const;
   [[nodiscard]] Result<void> plan_shared();
   [[nodiscard]] Result<void> plan_certificate(const std::string& stem, const Login& login);
+  [[nodiscard]] bool has_valid_key(const std::string& stem) const;
   [[nodiscard]] Result<void> plan_member(const std::string& name);
   [[nodiscard]] Result<void> plan_folder(const std::string& holder, const Logins& logins);
   void plan_manifest(const std::string& name);

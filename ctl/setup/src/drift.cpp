@@ -133,7 +133,7 @@ Drift find_drift(const ClientOptions& login, const std::string& directory, const
   // Without the directory the cluster need not be from `setup`, nor the caller a user.
   if (directory.empty() && (!cluster || cluster->inventory_text().empty())) return {};
   if (!cluster && cluster.error().code == Errc::unauthenticated)
-    return {{"the cluster refuses the password; " + password_remedy(directory)}, {}};
+    return {{"the cluster refuses the login; " + login_remedy(login, directory)}, {}};
   if (!cluster) return not_compared(cluster.error().context);
   const Cluster::Revocations revocations = cluster->revoked_anywhere();
   Inventory stored, inventory;

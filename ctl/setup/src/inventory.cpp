@@ -38,7 +38,10 @@ Result<Record> parse_record(const std::string& text, const std::string& name) {
     auto json = nlohmann::json::parse(text);
     if constexpr (std::is_same_v<Record, Inventory>) {
       add_defaults<Inventory>(json, {"sharing", "has_agent_login", "revoked_machines", "former_backups"});
-      for (auto& sharing : json.at("sharing")) add_defaults<Sharing>(sharing, {"reboot_groups"});
+      const nlohmann::json groups = json.value("reboot_groups", nlohmann::json::object());
+      json.erase("reboot_groups");
+      for (const auto& [user, sharing] : json.at("sharing").items())
+        sharing["reboot_groups"] = groups.value(user, nlohmann::json::array());
       for (auto& machine : json.at("machines")) add_defaults<Machine>(machine, {"aliases"});
       for (auto& issued : json.at("certificates"))
         add_defaults<Issued>(issued, {"key", "file", "expires_at", "order", "epoch", "contents"});
@@ -155,6 +158,11 @@ Result<Inventory> read_inventory(const Path& file) { return read_record<Inventor
 Result<Manifest> read_manifest(const Path& file) { return read_record<Manifest>(file); }
 std::string to_text(const Inventory& inventory) {
   nlohmann::json json = inventory;
+  // Version 0.5 would drop them from a user's entry in silence. It refuses a field at the top.
+  for (const auto& [user, sharing] : inventory.sharing) {
+    json.at("sharing").at(user).erase("reboot_groups");
+    if (!sharing.reboot_groups.empty()) json["reboot_groups"][user] = sharing.reboot_groups;
+  }
   for (const char* const field : {"revoked_machines", "former_backups"})
     if (json.at(field).empty()) json.erase(field);  // so that version 0.5 can read it during an upgrade
   return json.dump(2) + "\n";

@@ -12,6 +12,8 @@
 namespace conclave::setup {
 namespace {
 
+constexpr const char* ca_remedy = "if you have replaced the CA, use the copy in which you ran `setup new-ca`";
+
 /// With the directory's own CA and password, so that no flag or variable can lead to another cluster.
 Result<ClientOptions> root_login(const Directory& directory, const Arguments& arguments) {
   auto login = read_connection_file(directory.path() / "connection.toml");
@@ -30,6 +32,13 @@ bool has_expired_member(const Inventory& inventory) {
   });
 }
 
+std::string password_remedy(const std::string& directory) {
+  return "if root's password was replaced, copy the new one to " + directory +
+         "/root.password. If a restore has brought an earlier one back, put that into a file OLD, and run `conclavectl "
+         "--connection " +
+         directory + " --user root --password-file OLD user password root --password-file " + directory + "/root.password`";
+}
+
 /// Fails if the cluster is there, and does not let this copy in. Going on without it would then only look like progress.
 Result<void> check_is_outage(const Directory& directory, const ClientOptions& login, const Error& why) {
   const std::string path = directory.path();
@@ -37,8 +46,8 @@ Result<void> check_is_outage(const Directory& directory, const ClientOptions& lo
     return fail(why.code, "the cluster refuses root's login (" + why.context + "); " + password_remedy(path));
   const std::string refusal = has_expired_member(directory.inventory()) ? "" : tls_refusal(login);
   if (refusal.empty()) return {};
-  return fail(Errc::unauthenticated, "the members do not have certificates that " + path + "/ca.pem accepts (" + refusal +
-                                         "); if you have replaced the CA, use the copy in which you ran `setup new-ca`");
+  return fail(Errc::unauthenticated,
+              "the members do not have certificates that " + path + "/ca.pem accepts (" + refusal + "); " + ca_remedy);
 }
 
 Report report_of(const Path& directory, const Saved& saved, const Report& notes) {
@@ -60,11 +69,8 @@ Report report_of(const Path& directory, const Saved& saved, const Report& notes)
 
 }  // namespace
 
-std::string password_remedy(const std::string& directory) {
-  return "if root's password was replaced, copy the new one to " + directory +
-         "/root.password. If a restore has brought an earlier one back, put that into a file OLD, and run `conclavectl "
-         "--connection " +
-         directory + " --user root --password-file OLD user password root --password-file " + directory + "/root.password`";
+std::string login_remedy(const ClientOptions& login, const std::string& directory) {
+  return tls_refusal(login).empty() ? password_remedy(directory) : ca_remedy;
 }
 
 Result<Site> Site::open(const Arguments& arguments, bool renews) {

@@ -280,8 +280,10 @@ Result<Report> revoke(const Arguments& arguments) {
   auto report = site->save({}, notes);
   if (!report) return report;
   if (!site->cluster)
-    return fail(Errc::not_sent,
-                "the keys of " + name + " still work at each member that lacks its new bundle\n" + absl::StrJoin(*report, "\n"));
+    return fail(Errc::not_sent, "the keys of " + name +
+                                    " still work, because the cluster was not reached; repeat the command when it serves. Until "
+                                    "then, only a member that has installed its new bundle from " +
+                                    arguments.directory + "/machines refuses them. The cause: " + site->cluster.error().context);
   const Report unconfirmed =
       site->cluster->unconfirmed_members(name).value_or(Report{"the members could not be asked; repeat the command"});
   report->push_back(unconfirmed.empty()

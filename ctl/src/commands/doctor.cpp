@@ -224,7 +224,7 @@ int examine_cluster(const Session& session, const DoctorFlags& flags) {
   const std::string directory = setup_directory_of(session);
   if (!directory.empty() && session.options().user == "root" &&
       (why.code == Errc::unauthenticated || why.code == Errc::permission_denied))
-    why.context += "; " + setup::password_remedy(directory);
+    why.context += "; " + setup::login_remedy(session.options(), directory);
   return report(why);
 }
 

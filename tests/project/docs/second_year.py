@@ -54,6 +54,8 @@ class SecondYear:
         self.own.fails(register.format("www2"), "permission denied")
         self.own.fails("conclavectl setup user cluster shop --service web", "shares with mailer, stay behind")
         assert "may use the reboot groups racks/a" in self.own.run("conclavectl setup user cluster site --reboot-group racks/a")
+        assert json.loads((self.own.folder / "cluster/cluster.json").read_text())["reboot_groups"] == {"site": ["racks/a"]}
+        assert "racks/a" in self.own.run("conclavectl setup user cluster site")
         self.own.as_root("conclavectl reboot budget racks/a 1; conclavectl reboot pause racks/a")
         take = "conclavectl --connection site reboot take {} --wait 1s"
         self.own.fails(take.format("racks/a"), "paused")

@@ -198,6 +198,7 @@ class TwoAdmins:
         assert self.files() == before
         self.own.run("conclavectl setup create foreign n1=10.0.0.1 --backup-to /mnt/backup/none")
         self.own.fails("conclavectl --timeout 1s setup renew foreign", "ca.pem accepts")
+        self.own.fails("conclavectl --connection foreign --timeout 5s doctor", "setup new-ca")
         # As after a restore to before the change.
         self.own.run("conclavectl --connection a user password root --password-file OLD")
         self.own.run(re.search(r"run `(.*user password.*)`", self.attempt(self.own, "conclavectl --connection a doctor")[1])[1])

@@ -44,8 +44,8 @@ using Report = std::vector<std::string>;
 [[nodiscard]] Result<Report> revoke(const Arguments& arguments);
 [[nodiscard]] Result<Report> new_ca(const Arguments& arguments);
 
-/// What to do if the cluster does not take the root.password of `directory`.
-[[nodiscard]] std::string password_remedy(const std::string& directory);
+/// What to do if the cluster refuses root's `login` from this setup directory, be it for its CA or for its password.
+[[nodiscard]] std::string login_remedy(const ClientOptions& login, const std::string& directory);
 
 /// How the cluster differs from its inventory, in sentences for the doctor.
 struct Drift {
