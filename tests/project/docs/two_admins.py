@@ -23,7 +23,7 @@ class TwoAdmins:
         self.random, self.numbers = random.Random(SEED), itertools.count(2)
         self.own, self.n1 = Operator(site, "own", 100), Machine(site, "n1", 1)
         self.keys, self.revoked = {}, set()  # each key that a copy has had, with its holder and a folder that logs in with it
-        self.is_up, self.writes = True, []
+        self.is_up, self.writes, self.abandoned = True, [], set()
         self.first_day()
         steps = {self.add_user: 4, self.add_worker: 2, self.add_alias: 1, self.revoke: 4, self.renew: 2, self.move_backup: 1, self.install: 2,
                  self.toggle_outage: 2, self.restore: 1, self.restore_snapshot: 0.5}
@@ -135,7 +135,7 @@ class TwoAdmins:
         self.follow_the_doctor()
 
     def restore_snapshot(self, copy):
-        self.restore(copy, "--from /mnt/backup/snapshot")
+        self.restore(copy, "--from /mnt/backup/snapshot --allow-unencrypted")
 
     def follow_the_doctor(self):
         if not self.is_up:
@@ -152,7 +152,10 @@ class TwoAdmins:
             print(f"doctor {copy}: {problem}", flush=True)
             for verb, words in re.findall(r"run `conclavectl setup (renew|user|add) \S+?(| [^`]*)`", problem):
                 assert self.setup(copy, verb, words)[0] == 0
-            if "with --replace" in problem:
+            if "set backup-to to an empty location on" in problem:  # a snapshot file may be older than the backup's location
+                self.setup(copy, "renew", "--backup-to", f"/mnt/backup/conclave/{next(self.numbers)}")
+                self.abandoned.add(re.search(r"the backup /mnt/backup/conclave/(\d+)", problem)[1])
+            if "with --replace" in problem or "set backup-to to an empty location on" in problem:
                 self.install(copy, "--replace")
                 self.restart()
             elif "lacks its newest bundle" in problem:
@@ -180,7 +183,7 @@ class TwoAdmins:
         used = json.loads(self.as_root("-w json backup status"))["place"]
         assert used.startswith(json.loads((self.own.folder / "a/cluster.json").read_text())["backup_to"])
         for other in (self.own.site.directory / "share/backup/conclave").iterdir():
-            assert f"{used}/".startswith(f"/mnt/backup/conclave/{other.name}/") or list(other.rglob("discontinued")), other
+            assert f"{used}/".startswith(f"/mnt/backup/conclave/{other.name}/") or list(other.rglob("discontinued")) or other.name in self.abandoned, other
 
     def check_undisturbed(self):
         """What one admin does, and installs, needs nothing from the other."""
