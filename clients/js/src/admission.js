@@ -87,8 +87,7 @@ class Admission {
     if (!isFirst) return rotation.keepOpen(ticket, false, this.#openMax) ? undefined : rotation.turns.enter(scope);
     const place = await this.#newWaits.enter(scope);
     // Behind the requests of earlier holders, which would otherwise pile up and time out.
-    (await this.#calls.enter(scope)).end();
-    (await this.#releases.enter(scope)).end();
+    for (const gate of [this.#calls, this.#releases]) if (gate.isFull) (await gate.enter(scope)).end();
     return place;
   }
 

@@ -197,7 +197,7 @@ class Cluster {
     const { member, link, path, json, ticket, place, limitMs } = attempt;
     const lasts = ticket.kind === "wait" || ticket.kind === "stream";
     const scope = lasts ? new Scope(ticket.scope, link.scope, member.waits) : new Scope(ticket.scope);
-    const unanswered = lasts ? new Scope(scope) : scope;
+    const unanswered = ticket.kind === "stream" ? new Scope(scope) : scope;
     const progress = { at: performance.now() };
     // A renewal has no time to wait for others.
     if (ticket.kind !== "wait")
@@ -221,7 +221,7 @@ class Cluster {
     };
     const onMoved = () => {
       progress.at = performance.now();
-      if (!scope.ended) reopen?.refresh();
+      if (onResult && !scope.ended) reopen?.refresh();
     };
     /** @param {Message} [result] */
     const onLine = (result) => {

@@ -17,6 +17,10 @@ class Gate {
     return this.#inside === 0;
   }
 
+  get isFull() {
+    return this.#inside >= this.#limit();
+  }
+
   /**
    * Waits for a place, or for the end of `parent`. The place is free again when the returned scope ends.
    * @param {Scope} parent @returns {Promise<Scope>}

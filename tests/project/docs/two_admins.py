@@ -32,6 +32,7 @@ class TwoAdmins:
         self.follow_the_doctor()
         self.check_one_state()
         self.check_undisturbed()
+        self.check_unreadable_list()
         self.check_refused_login()
 
     def attempt(self, machine, script):
@@ -192,6 +193,12 @@ class TwoAdmins:
         self.install("b")
         assert re.findall(r"Wrote (.*)", self.setup("a", "user", "other")[1]) == ["a/users/other"]
         assert all(map(self.is_healthy_else_advised, COPIES))
+
+    def check_unreadable_list(self):
+        self.n1.run("echo damaged | tee /etc/conclave/tls/conclaved/crl.pem /run/credentials/conclaved.service/tls_crl.pem")
+        self.own.fails("conclavectl --connection b doctor", "the revocation list of n1 could not be read")
+        self.install("b")
+        assert self.is_healthy_else_advised("b")
 
     def check_refused_login(self):
         self.own.run("""echo another-password >new; conclavectl --connection a user password root --password-file new
