@@ -301,7 +301,7 @@ def restore_from_each_local_backup(r):
     r.use_new_location()
     for member in r.all:
         r.start([member], "--restore-from", r.local_backups[member])
-    if r.founder_serves(f"but reaches entry|{DAMAGE}"):
+    if r.founder_serves(f"but reaches entry|its backup was moved|{DAMAGE}"):
         return r.expect_restored(r.backed_up())
     restore_from_backup(r)
 
