@@ -3,7 +3,7 @@
 
 Without MinIO, the cases that do not depend on it run against the stand-in.
 """
-from harness import cannot_run, main
+from harness import cannot_run, main, wait_for
 from minio_server import CREDENTIALS, NO_MINIO, s3_server
 from probe import ArchiveError, Probe, isolate_environment
 from real import BackupTest
@@ -90,6 +90,20 @@ class MinioTest(BackupTest):
         new = self.members("new", names=["one"], token="after", environment=CREDENTIALS)
         self.restore(place, new, *flags)
         self.assertEqual(new.serve().keys("w"), keys)
+
+    def test_a_backup_that_the_options_move_leaves_its_new_address(self):
+        places, flags = ["s3://backups/first", "s3://backups/second", str(self.folder / "third")], ("--backup-endpoint", self.endpoint)
+        cluster = self.members("moving", names=["one"], environment=CREDENTIALS)
+        for place in places:
+            cluster.flags = ["--backup-to", place, *flags]
+            cluster.serve()
+            wait_for("the membership records the location",
+                     lambda: "members names=" in cluster["one"].output().partition("backup has a new copy")[2])
+            cluster.kill()
+        for old, new in zip(places, places[1:]):
+            archive = self.archive(old)
+            marks = [name for name, _ in archive.list() if name.endswith("discontinued")]
+            self.assertEqual([archive.get(mark) for mark in marks], [new])
 
 
 if __name__ == "__main__":
