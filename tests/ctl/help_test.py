@@ -37,11 +37,18 @@ class Help(Bench):
         blocks = [block for text in self.help_texts() for block in re.findall(r"^Examples:\n((?:  .*\n)+)", text, re.M)]
         self.assertGreater(len(blocks), 30)
         for block in blocks:
-            script = re.sub(r"\w+\.example:\d+", lambda found: addresses[found[0]], block)
+            script = re.sub(r"\w+\.example:\d+", lambda found: addresses[found[0]], block).replace("=10.0.0.", "=127.0.10.")
             with self.subTest(block):
                 if script.strip().startswith(RUNS_UNTIL_INTERRUPTED):
                     for example in script.splitlines():
                         self.run_until_output(example)
+                elif script.strip().startswith("conclavectl setup "):  # of another cluster, whose members never start
+                    ran = self.shell(f"export CONCLAVECTL_ENDPOINTS=127.0.0.1:{free_ports(1)[0]}\n" + script)
+                    if " revoke " in script:
+                        self.assertEqual(ran.returncode, 1, ran.stderr)
+                        self.assertIn(b"the keys of n5 still work", ran.stderr)
+                    else:
+                        self.assertEqual(ran.returncode, 0, ran.stderr)
                 else:
                     # A member hashes passwords at low priority, which takes seconds on a busy machine.
                     ran = self.shell("set -eo pipefail; export CONCLAVECTL_TIMEOUT=20s\n" + script)
