@@ -49,9 +49,14 @@ conclave_command_test(js_service COMMAND node "${CMAKE_CURRENT_SOURCE_DIR}/js/se
 conclave_command_test(js_timelines COMMAND node "${CMAKE_CURRENT_SOURCE_DIR}/js/timelines_test.mjs")
 conclave_script_test(js_install js/install_test.py ARGS "${bin}")
 # go_unit compiles Go's standard library for the race detector, which all of these would otherwise do at once.
-foreach(name workload moments operations recovery service keys)
+foreach(name workload moments operations recovery)
   conclave_script_test(scenarios_${name} scenarios/${name}_test.py TIMEOUT 900 PYTHON_PACKAGE SHARDS 2 AFTER go_unit ARGS "${bin}")
 endforeach()
+# Hundreds of TLS handshakes, or megabytes of JSON under the race detector, must fit into one call's timeout.
+conclave_script_test(scenarios_service scenarios/service_test.py TIMEOUT 900 PYTHON_PACKAGE SHARDS 2 AFTER go_unit
+  ALONE_CASES burst_through_a_proxy ARGS "${bin}")
+conclave_script_test(scenarios_keys scenarios/keys_test.py TIMEOUT 900 PYTHON_PACKAGE SHARDS 2 AFTER go_unit
+  ALONE_CASES large_prefix ARGS "${bin}")
 conclave_test_program(cpp_driver scenarios/cpp_driver.cpp LIBS conclave_recipes nlohmann_json::nlohmann_json)
 # A member must load its snapshot within the seven seconds that etcd's client waits there.
 conclave_script_test(scenarios_drill scenarios/drill_test.py TIMEOUT 900 PYTHON_PACKAGE BUSY AFTER go_unit ALONE_CASES snapshot_that_loads
