@@ -48,9 +48,8 @@ advice::Word look_at_cluster(const Session& session, advice::Evidence evidence, 
 
 bool may_settle(const Result<advice::Report>& diagnosis, const Inquiry& inquiry) {
   if (diagnosis) return diagnosis->step == advice::Step::wait || (inquiry.may_pass != nullptr && inquiry.may_pass(*diagnosis));
-  // A TLS handshake that a closing port cuts off ends as `unauthenticated`.
-  const auto passing = {Errc::not_sent,   Errc::connection_lost, Errc::shutting_down,  Errc::no_leader,
-                        Errc::overloaded, Errc::timeout,         Errc::unauthenticated};
+  const auto passing = {Errc::not_sent,  Errc::connection_lost, Errc::shutting_down,
+                        Errc::no_leader, Errc::overloaded,      Errc::timeout};
   return std::ranges::count(passing, diagnosis.error().code) != 0;
 }
 

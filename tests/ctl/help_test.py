@@ -43,14 +43,14 @@ class Help(Bench):
                     for example in script.splitlines():
                         self.run_until_output(example)
                 elif script.strip().startswith("conclavectl setup "):  # of another cluster, whose members never start
-                    ran = self.shell(f"export CONCLAVECTL_ENDPOINTS=127.0.0.1:{free_ports(1)[0]}\n" + script)
+                    ran = self.shell("export CONCLAVECTL_TIMEOUT=1s\n" + script)
                     if " revoke " in script:
                         self.assertEqual(ran.returncode, 1, ran.stderr)
                         self.assertIn(b"the keys of n5 still work", ran.stderr)
                     else:
                         self.assertEqual(ran.returncode, 0, ran.stderr)
                 else:
-                    # A member hashes passwords at low priority, which takes seconds on a busy machine.
+                    # A member can take seconds to hash a password on a busy machine.
                     ran = self.shell("set -eo pipefail; export CONCLAVECTL_TIMEOUT=20s\n" + script)
                     self.assertEqual(ran.returncode, 0, ran.stderr)
 

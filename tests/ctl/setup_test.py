@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
 """setup_test.py BIN_DIR: the files of `conclavectl setup`. tests/project/docs/fleet.py runs a cluster on them."""
+import contextlib
 import re
 import shutil
+import socketserver
 import ssl
 import subprocess
 import tomllib
@@ -233,6 +235,26 @@ class Setup(TestCase):
         self.assertEqual((self.folder / "m/etc/conclave/replaced/backup.key.1").read_text(), old)
         self.assertEqual((self.folder / "m/etc/conclave/backup.key").read_text(), (self.folder / "c/backup.key").read_text())
         self.assertEqual(self.settings("m")["backup-to"], "/mnt/new")
+
+    def test_only_a_refused_certificate_ends_a_command_that_works_offline(self):
+        self.setup("create", "other", *CREATE[2:])
+        foreign = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        foreign.load_cert_chain(*(self.folder / "other/machines/n1" / TLS / name for name in ("member.pem", "member.key")))
+        peers = [(0, "was not reached", lambda peer: None), (0, "was not reached", lambda peer: peer.sendall(b"HTTP/1.1 400 Bad Request\r\n\r\n")),
+                 (1, "ca.pem accepts", lambda peer: foreign.wrap_socket(peer, server_side=True))]
+        for code, said, respond in peers:
+            class Handler(socketserver.BaseRequestHandler):
+                def handle(self, respond=respond):
+                    with contextlib.suppress(OSError):
+                        respond(self.request)
+
+            with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Handler) as server, ThreadPoolExecutor() as pool:
+                pool.submit(server.serve_forever, 0.01)
+                try:
+                    endpoint = f"127.0.0.1:{server.server_address[1]}"
+                    self.assertIn(said, self.call(self.programs / "conclavectl", "--timeout=2s", "--endpoints", endpoint, "setup", "renew", "c", code=code))
+                finally:
+                    server.shutdown()
 
     def test_a_wrong_bundle_is_refused(self):
         for copy in ("old", "cut", "outer", "outer/n1"):

@@ -158,9 +158,16 @@ void Channel::start_tls() {
   secure_.emplace(socket_, tls_->context->connecting(name).release());
   secure_->async_handshake(asio::ssl::stream_base::client, [self = shared_from_this()](const asio::error_code& error) {
     if (self->closed_) return;
-    if (error) return self->fail_with(Errc::unauthenticated, "TLS with " + self->endpoint_ + " failed: " + self->text_of(error));
-    self->on_ready();
+    if (!error) return self->on_ready();
+    // A balancer without members, or another program at the port, says nothing about the certificates.
+    const Errc code = self->is_certificate_refusal(error) ? Errc::unauthenticated : Errc::not_sent;
+    self->fail_with(code, "TLS with " + self->endpoint_ + " failed: " + self->text_of(error));
   });
+}
+
+bool Channel::is_certificate_refusal(const asio::error_code& error) {
+  return secure_ && error.category() == asio::error::get_ssl_category() &&
+         net::is_certificate_refusal(secure_->native_handle(), static_cast<unsigned int>(error.value()));
 }
 
 std::string Channel::text_of(const asio::error_code& error) {
@@ -174,8 +181,7 @@ std::string Channel::text_of(const asio::error_code& error) {
 /// With TLS 1.3 a server judges the client's certificate after the client's handshake has ended: its refusal is the first thing
 /// read.
 void Channel::fail_reading(const asio::error_code& error) {
-  const bool refused = !heard_ && secure_ && error.category() == asio::error::get_ssl_category();
-  if (refused) return fail_with(Errc::unauthenticated, "TLS with " + endpoint_ + " failed: " + text_of(error));
+  if (!heard_ && is_certificate_refusal(error)) return fail_with(Errc::unauthenticated, "TLS with " + endpoint_ + " failed: " + text_of(error));
   fail_with(Errc::connection_lost, endpoint_ + ": " + text_of(error));
 }
 

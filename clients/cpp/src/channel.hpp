@@ -64,6 +64,7 @@ class Channel : public std::enable_shared_from_this<Channel> {
   void fail_with(Errc code, const std::string& text);
   void fail_reading(const asio::error_code& error);
   [[nodiscard]] std::string text_of(const asio::error_code& error);
+  [[nodiscard]] bool is_certificate_refusal(const asio::error_code& error);
   template <class Use>
   void with_stream(Use use);
 

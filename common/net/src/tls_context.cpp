@@ -498,4 +498,22 @@ std::string tls_failure(SSL* ssl, unsigned long code) {
   return reason == nullptr ? "TLS failed" : reason;
 }
 
+bool is_certificate_refusal(SSL* ssl, unsigned long code) {
+  if (SSL_get_ex_data(ssl, slot()) != nullptr) return true;
+  if (ERR_GET_LIB(code) != ERR_LIB_SSL) return false;
+  switch (ERR_GET_REASON(code)) {
+    case SSL_R_CERTIFICATE_VERIFY_FAILED:
+    case SSL_R_SSLV3_ALERT_BAD_CERTIFICATE:
+    case SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED:
+    case SSL_R_SSLV3_ALERT_CERTIFICATE_REVOKED:
+    case SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN:
+    case SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE:
+    case SSL_R_SSLV3_ALERT_HANDSHAKE_FAILURE:  // TLS 1.2 has no alert of its own for a missing certificate
+    case SSL_R_TLSV1_ALERT_DECRYPT_ERROR:      // the CA has the right name and another key
+    case SSL_R_TLSV1_ALERT_UNKNOWN_CA:
+    case SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED: return true;
+    default: return false;
+  }
+}
+
 }  // namespace conclave::net

@@ -104,5 +104,7 @@ class TlsContext {
 /// Why a handshake, a read or a write failed: whose certificate was refused and for what, or what else OpenSSL says. `code`: of its
 /// error queue.
 [[nodiscard]] std::string tls_failure(SSL* ssl, unsigned long code);
+/// Whether that failure means that one side has refused the other's certificate, or the lack of one.
+[[nodiscard]] bool is_certificate_refusal(SSL* ssl, unsigned long code);
 
 }  // namespace conclave::net
