@@ -6,7 +6,8 @@ set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${conclave_SOURC
 # conclave_layer(NAME [ONE_BATCH] [OPTIMISE -O1] [PUBLIC_LIBS ...] [PRIVATE_LIBS ...]): the library conclave_<NAME>, from src/ and
 # include/ of the layer's folder. The libraries to name here are those from outside the project.
 # ONE_BATCH: compile all sources together, because a second batch of a large layer costs 4 to 9 s for the same headers.
-# OPTIMISE: a level below -O3, for code off the path of a request. -O2 compiles a fifth faster, -O1 twice as fast.
+# OPTIMISE: a level below -O3, for code off the path of a request. -O2 compiles a fifth faster, -O1 twice as fast,
+# and -Og a quarter faster than -O1.
 function(conclave_layer name)
   cmake_parse_arguments(L "ONE_BATCH" "OPTIMISE" "PUBLIC_LIBS;PRIVATE_LIBS" ${ARGN})
   set(line ${CONCLAVE_LAYER_LINES})

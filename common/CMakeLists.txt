@@ -21,6 +21,9 @@ if(NOT CONCLAVE_PROGRAMS)
   return()
 endif()
 
+# JSON's parser, compiled once.
+conclave_layer(json OPTIMISE -O2 PUBLIC_LIBS nlohmann_json::nlohmann_json)
+
 # HTTP/1.1, HTTP/2 and gRPC's framing as values; the server for them, over Asio.
 conclave_layer(http_core OPTIMISE -O2 PRIVATE_LIBS ${HTTP_PARSER} ${NGHTTP2} absl::strings absl::str_format nlohmann_json::nlohmann_json)
 conclave_layer(http OPTIMISE -O2 PUBLIC_LIBS conclave_asio PRIVATE_LIBS OpenSSL::SSL OpenSSL::Crypto prometheus-cpp::core)

@@ -25,8 +25,8 @@ conclave_optimise(conclave_grpc_messages -O1)
 conclave_layer(grpc OPTIMISE -O2 PUBLIC_LIBS conclave_asio conclave_grpc_messages)
 
 # The options; the driver of a member's life; and the wiring of a member.
-conclave_layer(options ONE_BATCH OPTIMISE -O1 PRIVATE_LIBS ${YAML-CPP} absl::strings absl::time)
-conclave_layer(lifecycle ONE_BATCH OPTIMISE -O1 PRIVATE_LIBS resolv absl::strings nlohmann_json::nlohmann_json)
+conclave_layer(options ONE_BATCH OPTIMISE -Og PRIVATE_LIBS ${YAML-CPP} absl::strings absl::time)
+conclave_layer(lifecycle ONE_BATCH OPTIMISE -Og PRIVATE_LIBS resolv absl::strings nlohmann_json::nlohmann_json)
 conclave_program(conclaved app ONE_BATCH OPTIMISE -O1 PRIVATE_LIBS ${CRYPT} ${SYSTEMD} absl::strings absl::time nlohmann_json::nlohmann_json)
 # Versions of keys are allocated on the loop and freed on the state thread; decision 0021 says why that needs this allocator.
 if(JEMALLOC AND NOT CONCLAVE_SANITIZE)

@@ -3,9 +3,9 @@ set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME locksmith)
 # Groups and machines as Prometheus metrics, for locksmithd and locksmith-fleetlock.
 conclave_layer(locksmith_metrics OPTIMISE -O1)
 
-conclave_program(locksmithd locksmith_daemon OPTIMISE -O1 PUBLIC_LIBS ${SYSTEMD} PRIVATE_LIBS nlohmann_json::nlohmann_json)
-conclave_program(locksmith-fleetlock locksmith_fleetlock OPTIMISE -O1 PUBLIC_LIBS ${SYSTEMD} PRIVATE_LIBS nlohmann_json::nlohmann_json)
-conclave_program(locksmithctl locksmithctl ONE_BATCH OPTIMISE -O1 PUBLIC_LIBS nlohmann_json::nlohmann_json)
+conclave_program(locksmithd locksmith_daemon OPTIMISE -Og PUBLIC_LIBS ${SYSTEMD} PRIVATE_LIBS nlohmann_json::nlohmann_json)
+conclave_program(locksmith-fleetlock locksmith_fleetlock OPTIMISE -Og PUBLIC_LIBS ${SYSTEMD} PRIVATE_LIBS nlohmann_json::nlohmann_json)
+conclave_program(locksmithctl locksmithctl ONE_BATCH OPTIMISE -Og PUBLIC_LIBS nlohmann_json::nlohmann_json)
 target_include_directories(conclave_locksmithctl PRIVATE .)  # it requests a reboot with the code of locksmithd
 
 conclave_man_pages(man)

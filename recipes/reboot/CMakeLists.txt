@@ -6,5 +6,5 @@ conclave_layer(locksmith_fleet OPTIMISE -O1)
 
 # Reboot groups over a client, which locksmith and conclavectl share.
 if(CONCLAVE_PROGRAMS)
-  conclave_layer(locksmith_groups OPTIMISE -O1)
+  conclave_layer(locksmith_groups OPTIMISE -Og)
 endif()

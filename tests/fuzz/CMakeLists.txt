@@ -41,7 +41,7 @@ set(recipes "${CMAKE_SOURCE_DIR}/recipes/core")
 conclave_fuzz(NAME recipes_json LAYERS session_core SOURCES "${recipes}/src/record.cpp" "${recipes}/src/item_record.cpp"
   "${recipes}/src/service_record.cpp" INCLUDES "${recipes}/include")
 conclave_fuzz(NAME scheduler_json LAYERS scheduler_core RUNS 10000)
-conclave_fuzz(NAME locksmith_json LAYERS locksmith_core http_core RUNS 10000 SOURCES "${fleetlock}/protocol.cpp" INCLUDES "${fleetlock}")
+conclave_fuzz(NAME locksmith_json LAYERS locksmith_core http_core json RUNS 10000 SOURCES "${fleetlock}/protocol.cpp" INCLUDES "${fleetlock}")
 set(discovery "${CMAKE_SOURCE_DIR}/examples/discovery")
 conclave_fuzz(NAME dns_packet LAYERS session_core SOURCES "${discovery}/program/src/dns/dns_packet.cpp" "${discovery}/program/src/dns/dns_wire.cpp"
   "${discovery}/program/src/dns/dns_relay.cpp" "${discovery}/core/src/dns_zone.cpp"

@@ -19,7 +19,7 @@ target_include_directories(command_lines_test PRIVATE "${tree}")
 conclave_script_test(program_flags program_flags.py ARGS "${bin}")
 
 # The sample programs of the clients and the recipes, compiled as their users compile them.
-conclave_test(examples samples SMOKE RUNS conclaved)
+conclave_test(examples samples RUNS conclaved)
 target_compile_definitions(examples_test PRIVATE CONCLAVE_BIN_DIR="${bin}")
 function(conclave_samples prefix pattern library)
   file(GLOB sources CONFIGURE_DEPENDS "${tree}/${pattern}")

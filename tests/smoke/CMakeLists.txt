@@ -1,4 +1,4 @@
-# One short story on three real members for each thing that conclave is for. The test `examples` adds each recipe in C++ and in C.
+# One short story on three real members for each thing that conclave is for.
 set(stories Backup Locksmith Discovery Scheduler)
 set(script programs_test.py SMOKE IMPORTS examples/locksmith/fleet ARGS "${bin}")
 foreach(story IN LISTS stories)

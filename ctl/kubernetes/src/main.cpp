@@ -4,6 +4,7 @@
 #include <cstdio>
 
 #include "conclave/command_line/parse.hpp"
+#include "conclave/json/parse.hpp"
 #include "verbs.hpp"
 
 namespace {
@@ -13,7 +14,7 @@ using namespace conclave::kubernetes;
 
 Result<void> run_verb(const std::string& verb, const program::ConnectionFlags& login, const std::string& argument) {
   if (verb == "fleetlock-user") return add_fleetlock_user(login, argument);
-  const Json release = Json::parse(argument);
+  const Json release = parse_json<Json>(argument);
   auto api = ApiClient::open("/var/run/secrets/kubernetes.io/serviceaccount");
   if (!api) return fail(api.error());
   Resources resources(std::move(*api), release);

@@ -4,6 +4,7 @@
 
 #include <set>
 
+#include "conclave/json/parse.hpp"
 #include "conclave/rollout/checks.hpp"
 
 namespace conclave::kubernetes {
@@ -70,7 +71,7 @@ Result<Json> Resources::call(const std::string& method, const std::string& path,
   const auto response = api_.send(method, path, body.is_null() ? "" : body.dump());
   if (!response) return fail(response.error().code, method + " " + path + ": " + response.error().context);
   if (response->status == 404) return Json::object();
-  Json json = Json::parse(response->body, nullptr, false);
+  Json json = parse_json<Json>(response->body, nullptr, false);
   if (response->status / 100 == 2 && json.is_object()) return json;
   return fail(Errc::io_error,
               method + " " + path + ": HTTP status " + std::to_string(response->status) + ": " + field(json, "/message"));

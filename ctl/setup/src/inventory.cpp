@@ -11,6 +11,7 @@
 #include "certificates.hpp"
 #include "conclave/base/member_list.hpp"
 #include "conclave/base/text.hpp"
+#include "conclave/json/parse.hpp"
 #include "programs.hpp"
 
 namespace conclave::setup {
@@ -35,7 +36,7 @@ void add_defaults(nlohmann::json& json, std::initializer_list<const char*> field
 template <class Record>
 Result<Record> parse_record(const std::string& text, const std::string& name) {
   try {
-    auto json = nlohmann::json::parse(text);
+    auto json = parse_json<nlohmann::json>(text);
     if constexpr (std::is_same_v<Record, Inventory>) {
       add_defaults<Inventory>(json, {"sharing", "has_agent_login", "revoked_machines", "former_backups"});
       const nlohmann::json groups = json.value("reboot_groups", nlohmann::json::object());

@@ -5,6 +5,7 @@
 #include <cstdio>
 
 #include "commands.hpp"
+#include "conclave/json/parse.hpp"
 #include "diagnosis.hpp"
 #include "print.hpp"
 
@@ -19,7 +20,7 @@ std::uint64_t number_of_client(const Json& client, const char* field) { return c
 Result<Json> clients_of(const Session& session, const DiagnosedMember& member) {
   const auto reply = call_diagnosed(session, member, {protocol::OperatorRequest::Action::clients});
   if (!reply) return fail(reply.error());
-  Json list = Json::parse(reply->json, nullptr, false);
+  Json list = parse_json<Json>(reply->json, nullptr, false);
   if (!list.contains("clients") || !list["clients"].is_array())
     return fail(Errc::malformed, "the member's response lists no clients");
   return list;

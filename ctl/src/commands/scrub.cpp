@@ -1,6 +1,7 @@
 #include <cstdio>
 
 #include "commands.hpp"
+#include "conclave/json/parse.hpp"
 #include "deadline.hpp"
 #include "diagnosis.hpp"
 #include "print.hpp"
@@ -24,7 +25,7 @@ std::string scrubbed_size(const Json& status) {
 Result<Json> scrub_status(const Session& session, const DiagnosedMember& member, const std::string& since) {
   const auto reply = call_diagnosed(session, member, {.action = ScrubAction::scrub, .plan = since});
   if (!reply) return fail(reply.error());
-  Json status = Json::parse(reply->json, nullptr, false);
+  Json status = parse_json<Json>(reply->json, nullptr, false);
   for (const char* field : {"since", "done", "rejoined", "waits_for", "read_bytes", "mended", "damaged", "problem", "needs_rejoin"})
     if (!status.contains(field)) return fail(Errc::malformed, std::string("the member's response lacks the field ") + field);
   return status;

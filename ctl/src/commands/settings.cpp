@@ -12,6 +12,7 @@
 #include "conclave/base/settings_rules.hpp"
 #include "conclave/command_line/quantity.hpp"
 #include "conclave/command_line/settings.hpp"
+#include "conclave/json/parse.hpp"
 #include "print.hpp"
 #include "settings_wait.hpp"
 
@@ -227,7 +228,7 @@ std::vector<std::pair<std::string, std::string>> settings_lines(const ClusterSet
 
 Json settings_json(const ClusterSettings& settings) {
   Json json{{"version", settings.version}};
-  for (const auto& [key, value] : settings_lines(settings)) json[key] = value.empty() ? Json() : Json::parse(value);
+  for (const auto& [key, value] : settings_lines(settings)) json[key] = value.empty() ? Json() : parse_json<Json>(value);
   return json;
 }
 

@@ -8,7 +8,7 @@ namespace conclave::recipes::core {
 
 std::string with_stamp(std::string object, Instant now, Instant deadline) {
   if (deadline == Instant::max()) return object;
-  auto json = nlohmann::json::parse(object, nullptr, false);
+  auto json = nlohmann::json::parse(std::string_view(object), nullptr, false);
   if (!json.is_object()) return object;
   json["attempt"] = deadline.time_since_epoch().count();
   json["timeout_ms"] = std::chrono::ceil<milliseconds>(deadline - now).count();
@@ -16,7 +16,7 @@ std::string with_stamp(std::string object, Instant now, Instant deadline) {
 }
 
 std::optional<AttemptStamp> stamp_in(std::string_view object) {
-  auto json = nlohmann::json::parse(object, nullptr, false);
+  auto json = nlohmann::json::parse(std::string_view(object), nullptr, false);
   if (!json.is_object() || !json["attempt"].is_number_integer() || !json["timeout_ms"].is_number_integer()) return std::nullopt;
   return AttemptStamp{Instant(Duration(json["attempt"].get<std::int64_t>())),
                       client::clamp_span(milliseconds(json["timeout_ms"].get<std::int64_t>()))};

@@ -11,7 +11,7 @@ namespace {
 /// Records of other programs may lack the address, or have something else for a port. Nobody must pick those.
 ServiceRecord unhealthy_if_unreadable(ServiceRecord record, std::string_view text) {
   if (record.state != ServiceState::up || (!record.address.empty() && record.port != 0)) return record;
-  auto json = nlohmann::json::parse(text, nullptr, false);
+  auto json = nlohmann::json::parse(std::string_view(text), nullptr, false);
   const bool has_bad_port = record.port == 0 && json.contains("port") && json["port"] != 0;
   if (has_bad_port || !json["address"].is_string()) record.state = ServiceState::unhealthy;
   return record;

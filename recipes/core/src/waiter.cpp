@@ -31,7 +31,7 @@ Write rewrite(Compare condition, std::string key, std::string value) {
 
 /// The value of a place that says when its wait ended. Its `at_ms` says only when the wait began.
 std::string with_held_time(const std::string& value, std::int64_t now_millis) {
-  auto json = nlohmann::json::parse(value, nullptr, false);
+  auto json = nlohmann::json::parse(std::string_view(value), nullptr, false);
   if (!json.is_object()) return value;
   json["held_ms"] = now_millis;
   return json.dump();

@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <thread>
 
+#include "conclave/json/parse.hpp"
 #include "conclave/kubernetes_api/api_client.hpp"
 #include "conclave/options/kubernetes_names.hpp"
 
@@ -26,7 +27,7 @@ std::string advice_for_status(long status) {
 Result<std::string> zone_in(const kubernetes::ApiResponse& response) {
   if (response.status != 200)
     return fail(Errc::io_error, "HTTP status " + std::to_string(response.status) + advice_for_status(response.status));
-  const auto node = nlohmann::json::parse(response.body, nullptr, false);
+  const auto node = parse_json<nlohmann::json>(response.body, nullptr, false);
   if (!node.contains("kind") || node["kind"] != "Node" || !node.contains("metadata"))
     return fail(Errc::malformed, "the response is not a Node");
   const nlohmann::json& metadata = node["metadata"];

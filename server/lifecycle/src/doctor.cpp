@@ -11,6 +11,7 @@
 #include "conclave/backup/times.hpp"
 #include "conclave/base/setup_records.hpp"
 #include "conclave/credentials.hpp"
+#include "conclave/json/parse.hpp"
 #include "conclave/net/known_certificates.hpp"
 #include "conclave/net/revocations.hpp"
 #include "conclave/raft/membership_change.hpp"
@@ -190,7 +191,7 @@ Result<std::string> Doctor::follow_scrub(const Task& task) {
   const std::string& plan = task.call.request.plan;
   // The client repeats this: the number of the first pass that begins after its first request, and the data directory at that time.
   const nlohmann::json since = plan.empty() ? nlohmann::json::array({view.scrub.begun_pass + 1, view.self.incarnation.value()})
-                                            : nlohmann::json::parse(plan, nullptr, false);
+                                            : parse_json<nlohmann::json>(plan, nullptr, false);
   const bool is_pair = since.is_array() && since.size() == 2 && since[0].is_number_unsigned() && since[1].is_number_unsigned();
   const std::uint64_t pass = is_pair ? since[0].get<std::uint64_t>() : 0;
   constexpr std::uint64_t pass_max = std::uint64_t{1} << 53U;  // so that the numbers cannot wrap

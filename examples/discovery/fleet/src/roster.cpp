@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "conclave/json/parse.hpp"
 #include "listing.hpp"
 
 namespace conclave::discovery {
@@ -53,7 +54,7 @@ std::vector<Txn> roster_writes(const std::string& machine, const RosterEntries& 
 std::string claim_key(std::string_view machine) { return std::string(claims_prefix).append(machine); }
 
 RosterEntry roster_entry_from(std::string_view json) {
-  const auto object = nlohmann::json::parse(json, nullptr, false);
+  const auto object = parse_json<nlohmann::json>(json, nullptr, false);
   RosterEntry entry{strings_at(object, "ids")};
   for (const std::string& text : strings_at(object, "min_available"))
     if (const auto minimum = parse_minimum(text)) entry.minimums.insert(*minimum);

@@ -17,6 +17,7 @@
 #include "conclave/discovery_core/maintenance.hpp"
 #include "conclave/discovery_core/services.hpp"
 #include "conclave/discovery_fleet/roster.hpp"
+#include "conclave/json/parse.hpp"
 #include "conclave/recipes/cached_view.hpp"
 
 namespace conclave::discovery {
@@ -285,7 +286,7 @@ std::string failure_of(const ServiceRecord& record) {
 }
 
 json instance_json(const Overview& overview, const InstanceName& name, const ServiceRecord& record) {
-  json one = json::parse(recipes::core::to_json(record), nullptr, false);
+  json one = parse_json<json>(recipes::core::to_json(record), nullptr, false);
   one["id"] = name.id;
   one["state"] = name_of(record.state);
   if (overview.restarting.contains(name)) one["restarting"] = true;

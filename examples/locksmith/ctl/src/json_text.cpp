@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "conclave/base/text.hpp"
+#include "conclave/json/parse.hpp"
 
 namespace conclave::locksmith::ctl {
 namespace {
@@ -47,7 +48,7 @@ Result<std::string> read_json_text(std::string_view bytes, std::string_view name
     return event != Event::object_end;  // the parser scans an object's siblings at its end, so none are kept
   };
   try {
-    [[maybe_unused]] const nlohmann::json read = nlohmann::json::parse(*text, look);
+    [[maybe_unused]] const nlohmann::json read = parse_json<nlohmann::json>(*text, look);
   } catch (const nlohmann::json::parse_error& error) {
     const std::size_t at = error.byte == 0 ? 0 : std::min(error.byte - 1, text->size());
     const auto line = 1 + std::count(text->begin(), text->begin() + static_cast<std::ptrdiff_t>(at), '\n');

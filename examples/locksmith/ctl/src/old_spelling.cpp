@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
+#include "conclave/json/parse.hpp"
 #include "conclave/locksmith_core/records.hpp"
 
 namespace conclave::locksmith::ctl {
@@ -25,7 +26,7 @@ Result<nlohmann::json> parsed(std::string_view text) {
     deep = deep || depth > 2;
     return !deep;  // what is nested deeper is thrown away as it comes
   };
-  nlohmann::json json = nlohmann::json::parse(text, look, false);
+  nlohmann::json json = parse_json<nlohmann::json>(text, look, false);
   if (deep) return malformed("is nested too deeply");
   if (json.is_discarded() || !json.is_object()) return malformed("is not a JSON object");
   if (!twice.empty()) return malformed("has the field \"" + twice + "\" twice");

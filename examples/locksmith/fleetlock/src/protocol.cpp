@@ -5,6 +5,7 @@
 
 #include "conclave/base/text.hpp"
 #include "conclave/http_core/response.hpp"
+#include "conclave/json/parse.hpp"
 #include "conclave/locksmith_core/records.hpp"
 
 namespace conclave::locksmith::fleetlock {
@@ -30,7 +31,7 @@ bool is_group(std::string_view text) {
 }
 
 std::variant<ClientParams, Refusal> parse_request(std::string_view body) {
-  const Json json = Json::parse(body, nullptr, false);
+  const Json json = parse_json<Json>(body, nullptr, false);
   if (json.is_discarded()) return bad("bad_body", "the body is not JSON");
   if (!json.is_object()) return bad("bad_body", "the body is not a JSON object");
   const Json* const params = member(json, "client_params");

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "conclave/json/parse.hpp"
 #include "conclave/scheduler_core/lost_runs.hpp"
 #include "conclave/scheduler_core/schedule_runs.hpp"
 
@@ -15,7 +16,7 @@ constexpr std::size_t command_bytes_max = 200;  // of what lists show
 
 std::string text_of(const Json& json) { return json.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n"; }
 
-Json parsed(const std::string& text) { return Json::parse(text, nullptr, false); }
+Json parsed(const std::string& text) { return parse_json<Json>(text, nullptr, false); }
 
 /// The values may be secrets. They become null, not a placeholder, so that a copy of the spec is refused when it is submitted.
 Json without_env_values(Json spec) {

@@ -7,6 +7,7 @@
 
 #include "conclave/base/parse_number.hpp"
 #include "conclave/http_core/response.hpp"
+#include "conclave/json/parse.hpp"
 #include "conclave/scheduler_core/keys.hpp"
 
 namespace conclave::scheduler::api {
@@ -43,7 +44,7 @@ Parsed<Json> object_in(std::string_view body) {
   if (body.empty()) return Json::object();
   bool deep = false;
   const auto seen = [&](int depth, Json::parse_event_t, Json&) { return deep = deep || depth > 2, !deep; };
-  Json json = Json::parse(body, seen, false);
+  Json json = parse_json<Json>(body, seen, false);
   if (deep) return Trouble{400, "malformed", "the body", "the JSON is nested too deeply", false};
   if (json.is_discarded()) return Trouble{400, "malformed", "the body", "invalid JSON", false};
   if (!json.is_object()) return wrong("the body", "must be a JSON object");

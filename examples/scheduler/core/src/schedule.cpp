@@ -73,7 +73,7 @@ std::optional<CatchUp> catch_up_from(std::string_view name) { return from<CatchU
 std::string to_json(const ScheduleRecord& record) {
   Json json{{"cron", record.cron},
             {"time_zone", record.time_zone},
-            {"job", Json::parse(to_json(record.job))},
+            {"job", Json::parse(std::string_view(to_json(record.job)))},
             {"overlap", name_of(record.overlap)},
             {"catch_up", name_of(record.catch_up)},
             {"done_ms", record.done_ms}};

@@ -33,7 +33,7 @@ bool may_be_one_path(const std::string& argument) {
 
 /// With the field names of a file of schedules.
 lenient::Json definition_json(const ScheduleRecord& record) {
-  lenient::Json json = lenient::Json::parse(to_json(record.job));
+  lenient::Json json = lenient::Json::parse(std::string_view(to_json(record.job)));
   json.erase("elements");
   json["count"] = record.job.count;
   json["cron"] = record.cron;

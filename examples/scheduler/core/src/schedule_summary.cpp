@@ -150,13 +150,13 @@ ScheduleSummary summarize(const Picture& picture, const std::string& name, const
 
 std::string to_json(const ScheduleSummary& summary) {
   using lenient::Json;
-  Json json = Json::parse(to_json(summary.record));
+  Json json = Json::parse(std::string_view(to_json(summary.record)));
   json["schedule"] = summary.name;
   json["next"] = summary.next;
   json["due"] = summary.due;
   json["overdue"] = summary.overdue;
   json["runs"] = Json::array();
-  for (const ScheduleRun& run : summary.runs) json["runs"].push_back(Json::parse(to_json(run)));
+  for (const ScheduleRun& run : summary.runs) json["runs"].push_back(Json::parse(std::string_view(to_json(run))));
   for (const MissCause cause : miss_causes) json["missed"][std::string(name_of(cause))] = summary.history.missed_for(cause);
   if (summary.history.last_success_ms != 0) json["last_success_ms"] = summary.history.last_success_ms;
   if (std::string text = overruns_text(summary.history); !text.empty()) json["overrun"] = std::move(text);

@@ -9,6 +9,7 @@
 #include "conclave/base/lenient_json.hpp"
 #include "conclave/command_line/output.hpp"
 #include "conclave/command_line/text.hpp"
+#include "conclave/json/parse.hpp"
 #include "conclave/scheduler_core/agents.hpp"
 #include "conclave/scheduler_core/schedule_runs.hpp"
 #include "job_text.hpp"
@@ -20,7 +21,7 @@ namespace {
 using nlohmann::json;
 using recipes::core::Call;
 
-json parsed(const std::string& text) { return json::parse(text, nullptr, false); }
+json parsed(const std::string& text) { return parse_json<json>(text, nullptr, false); }
 
 void print_freeze(const Picture& picture) {
   if (picture.freeze)

@@ -9,6 +9,7 @@
 #include <nlohmann/json.hpp>
 
 #include "conclave/base/assert.hpp"
+#include "conclave/json/parse.hpp"
 #include "conclave/posix/read_file.hpp"
 #include "conclave/program/atomic_file.hpp"
 #include "run_files.hpp"
@@ -51,7 +52,7 @@ Result<void> write_reboot_status(const std::filesystem::path& state, const Reboo
 
 std::optional<RebootStatus> read_reboot_status(const std::filesystem::path& state) {
   try {
-    const auto json = nlohmann::json::parse(read_without_link(state / reboot_status_name, reboot_status_bytes_max));
+    const auto json = parse_json<nlohmann::json>(read_without_link(state / reboot_status_name, reboot_status_bytes_max));
     return RebootStatus{json.at("request").get<std::string>(), json.at("registered").get<bool>(),
                         json.at("jobs").get<std::vector<std::string>>()};
   } catch (const nlohmann::json::exception&) {

@@ -5,6 +5,7 @@
 
 #include "conclave/base/lenient_json.hpp"
 #include "conclave/base/parse_number.hpp"
+#include "conclave/json/parse.hpp"
 #include "conclave/posix/read_file.hpp"
 #include "conclave/program/atomic_file.hpp"
 
@@ -74,7 +75,7 @@ std::string to_json(const RunOrder& order) {
 }
 
 std::optional<RunOrder> order_from_json(const std::string& text) {
-  const auto json = nlohmann::json::parse(text, nullptr, false);
+  const auto json = parse_json<nlohmann::json>(text, nullptr, false);
   if (!json.is_object() || !json.contains("job") || !json["job"].is_string() || !json.contains("epoch") ||
       !json["epoch"].is_number_unsigned() || !json.contains("spec") || !json["spec"].is_string() || !json.contains("env") ||
       !json["env"].is_object())

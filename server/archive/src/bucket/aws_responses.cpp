@@ -9,6 +9,7 @@
 
 #include "conclave/base/parse_number.hpp"
 #include "conclave/base/text.hpp"
+#include "conclave/json/parse.hpp"
 
 namespace conclave::archive {
 namespace {
@@ -138,14 +139,14 @@ Result<Credentials> parse_sts_credentials(std::string_view body, const std::stri
 }
 
 Result<Credentials> parse_process_credentials(std::string_view output) {
-  const auto object = nlohmann::json::parse(output, nullptr, false);
+  const auto object = parse_json<nlohmann::json>(output, nullptr, false);
   if (!object.is_object()) return fail(Errc::unauthenticated, "its output is not a JSON object");
   if (string_field(object, "Version") != "1") return fail(Errc::unauthenticated, "its output does not have \"Version\": 1");
   return json_credentials(object, "SessionToken");
 }
 
 Result<Credentials> parse_container_credentials(std::string_view body) {
-  const auto object = nlohmann::json::parse(body, nullptr, false);
+  const auto object = parse_json<nlohmann::json>(body, nullptr, false);
   if (!object.is_object()) return fail(Errc::unauthenticated, "the response is not a JSON object");
   return json_credentials(object, "Token");
 }

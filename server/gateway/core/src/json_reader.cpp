@@ -6,6 +6,7 @@
 
 #include "conclave/base/base64.hpp"
 #include "conclave/base/parse_number.hpp"
+#include "conclave/json/parse.hpp"
 
 namespace conclave::gateway {
 namespace {
@@ -212,7 +213,7 @@ JsonDocument JsonDocument::parse(ByteView text, const JsonLimits& limits, Proble
   if (object && splitter.next()) note(problem, Code::invalid_argument, "invalid JSON: more than one object");
   if (!object || problem) return document;
   try {
-    document.json_ = std::make_unique<Json>(Json::parse(*object));
+    document.json_ = std::make_unique<Json>(parse_json<Json>(*object));
   } catch (const Json::exception& failed) {
     const std::string_view what = failed.what();
     const auto words = what.find("] ");

@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "conclave/base/parse_number.hpp"
+#include "conclave/json/parse.hpp"
 
 namespace conclave::advice {
 namespace {
@@ -130,7 +131,7 @@ std::string encode_report(const Report& report) {
 }
 
 Result<Report> decode_report(std::string_view text) {
-  const Json json = Json::parse(text, nullptr, false);
+  const Json json = parse_json<Json>(text, nullptr, false);
   for (const char* field :
        {"seen_by", "leader", "copies", "members", "step", "targets", "problem", "loses", "lost", "plan", "refusal"})
     if (!json.contains(field)) return fail(Errc::malformed, std::string("the member's diagnosis lacks the field ") + field);

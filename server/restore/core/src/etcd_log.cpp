@@ -6,6 +6,7 @@
 
 #include "conclave/base/crc32c.hpp"
 #include "conclave/base/little_endian.hpp"
+#include "conclave/json/parse.hpp"
 #include "etcd_records.hpp"
 #include "proto_view.hpp"
 
@@ -141,7 +142,7 @@ Result<void> check_no_v2_data(ByteView snap_file) {
   if (!snapshot) return fail(Errc::corruption, "the snapshot of the v2 store is damaged");
   const ByteView text = snapshot->bytes(1);
   if (text.empty()) return {};
-  const auto store = nlohmann::json::parse(text, nullptr, false);
+  const auto store = parse_json<nlohmann::json>(text, nullptr, false);
   const auto root = store.find("Root");
   if (root == store.end()) return fail(Errc::corruption, "the snapshot of the v2 store has no tree");
   for (const nlohmann::json* directory : {v2_child(&*root, "1"), v2_child(v2_child(&*root, "2"), "users")}) {

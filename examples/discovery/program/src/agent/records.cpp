@@ -4,6 +4,7 @@
 
 #include "conclave/base/lenient_json.hpp"
 #include "conclave/command_line/text.hpp"
+#include "conclave/json/parse.hpp"
 
 namespace conclave::discovery {
 namespace {
@@ -46,20 +47,20 @@ HealthReport report_in(const recipes::core::ServiceRecord& record) {
 std::string maintenance_request(std::string_view reason) { return lenient::text_of(nlohmann::json{{"reason", reason}}); }
 
 std::string reason_in_request(std::string_view request) {
-  return published_reason(lenient::get<std::string>(nlohmann::json::parse(request, nullptr, false), "reason"));
+  return published_reason(lenient::get<std::string>(parse_json<nlohmann::json>(request, nullptr, false), "reason"));
 }
 
 std::string published_reason(std::string_view reason) { return terminal::shorten(terminal::clean(reason), reason_columns_max); }
 
 std::string restarting_json(recipes::core::ServiceRecord record) {
   record.incarnation += "-restarting";
-  auto json = nlohmann::json::parse(recipes::core::to_json(record), nullptr, false);
+  auto json = parse_json<nlohmann::json>(recipes::core::to_json(record), nullptr, false);
   json[restarting_field] = true;
   return json.dump();
 }
 
 bool is_restarting(std::string_view json) {
-  return lenient::get<bool>(nlohmann::json::parse(json, nullptr, false), restarting_field);
+  return lenient::get<bool>(parse_json<nlohmann::json>(json, nullptr, false), restarting_field);
 }
 
 }  // namespace conclave::discovery

@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "conclave/base/lenient_json.hpp"
+#include "conclave/json/parse.hpp"
 #include "conclave/program/atomic_file.hpp"
 #include "conclave/program/input.hpp"
 
@@ -53,7 +54,7 @@ Result<State> read_state_file(const std::filesystem::path& path, State (*from_js
   if (!text && is_missing()) return State();  // another action has just removed it
   if (!text) return fail(text.error());
   try {
-    return from_json(nlohmann::json::parse(*text));
+    return from_json(parse_json<nlohmann::json>(*text));
   } catch (const nlohmann::json::exception&) {
     return fail(Errc::malformed, path.string() + " is damaged; remove it");
   }
@@ -125,7 +126,7 @@ std::string agent_status_json(const AgentStatus& status) {
 
 Result<AgentStatus> agent_status_from(std::string_view text) {
   try {
-    const auto object = nlohmann::json::parse(text);
+    const auto object = parse_json<nlohmann::json>(text);
     AgentStatus status;
     object.at("started").get_to(status.has_started);
     object.at("drains_for_reboot").get_to(status.drains_for_reboot);
@@ -157,7 +158,7 @@ std::string refusal_json(const Refusal& refusal) {
 
 Result<Refusal> refusal_from_json(std::string_view text) {
   try {
-    const auto object = nlohmann::json::parse(text);
+    const auto object = parse_json<nlohmann::json>(text);
     if (object.is_null()) return Refusal();
     return Refusal(Objection{object.at("text").get<std::string>(), object.at("planned").get<bool>()});
   } catch (const nlohmann::json::exception& error) {

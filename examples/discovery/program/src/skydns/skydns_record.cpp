@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "conclave/base/hex.hpp"
+#include "conclave/json/parse.hpp"
 
 namespace conclave::discovery {
 namespace {
@@ -67,7 +68,7 @@ std::optional<std::string> skydns_value(const recipes::core::ServiceRecord& reco
 
 bool is_same_for_skydns(const std::string& one, const std::string& other) {
   const auto without_time = [](const std::string& text) {
-    auto value = nlohmann::json::parse(text, nullptr, false);
+    auto value = parse_json<nlohmann::json>(text, nullptr, false);
     if (value.is_object()) value.erase("ttl");
     return value;
   };

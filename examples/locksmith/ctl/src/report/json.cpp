@@ -5,6 +5,7 @@
 
 #include "conclave/base/assert.hpp"
 #include "conclave/command_line/text.hpp"
+#include "conclave/json/parse.hpp"
 
 namespace conclave::locksmith::report {
 namespace {
@@ -40,7 +41,7 @@ Json window_json(const Policy& policy, const Viewer& viewer) {
 
 }  // namespace
 
-Json json_of(const Policy& policy) { return Json::parse(to_json(policy)); }
+Json json_of(const Policy& policy) { return parse_json<Json>(to_json(policy)); }
 
 Json json_of(const SlotView& slot, const GroupView& group, const Viewer& viewer) {
   const Claim& claim = slot.claim;
