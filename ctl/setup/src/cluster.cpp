@@ -11,6 +11,7 @@
 #include "conclave/base/parse_number.hpp"
 #include "conclave/base/setup_records.hpp"
 #include "conclave/credentials.hpp"
+#include "conclave/json/parse.hpp"
 #include "conclave/operator_call.hpp"
 #include "conclave/program/member_probe.hpp"
 #include "settings.hpp"
@@ -112,7 +113,7 @@ Cluster::Revocations Cluster::revoked_anywhere() {
   Revocations found{revoked()};
   for (const program::ProbedMember& member : program::probe_members(login_, list->members, login_.request_timeout)) {
     const auto reply = member.problem.empty() ? ask(member.endpoint, setup_records::listed_query) : fail(Errc::not_sent);
-    const auto json = nlohmann::json::parse(reply.value_or(""), nullptr, false);
+    const auto json = parse_json<nlohmann::json>(reply.value_or(""), nullptr, false);
     if (!json.contains(setup_records::listed_query)) {
       found.unread.push_back(member.name);
       continue;
@@ -124,6 +125,8 @@ Cluster::Revocations Cluster::revoked_anywhere() {
   }
   return found;
 }
+
+Result<MemberList> Cluster::members() { return program::current_members(client_, {}); }
 
 std::string Cluster::backup_location() {
   auto status = client_.status();
@@ -156,7 +159,7 @@ AccessChanges Cluster::missing_revocations(const Inventory& inventory) const {
 }
 
 Result<void> Cluster::check_can_spare(const std::string& name) {
-  auto list = program::current_members(client_, {});
+  auto list = members();
   if (!list) return fail(list.error());
   std::erase_if(list->members, [](const Member& member) { return !member.voter; });
   const auto voters = std::ssize(list->members);
@@ -169,7 +172,7 @@ Result<void> Cluster::check_can_spare(const std::string& name) {
 }
 
 Result<Report> Cluster::unconfirmed_members(const std::string& except) {
-  auto list = program::current_members(client_, {});
+  auto list = members();
   if (!list) return fail(list.error());
   std::erase_if(list->members, [&](const Member& member) { return member.name == except; });
   Report unconfirmed;

@@ -29,6 +29,7 @@ class Cluster {
   [[nodiscard]] Revocations revoked_anywhere();
   [[nodiscard]] AccessChanges missing_revocations(const Inventory& inventory) const;
 
+  [[nodiscard]] Result<MemberList> members();
   /// Where the leader keeps the backup; empty: nowhere, or it could not be asked.
   [[nodiscard]] std::string backup_location();
 

@@ -53,6 +53,14 @@ class Comparison {
       drift.problems.push_back("the user discovery has its rights of version 0.4 again; " + run("renew"));
   }
 
+  void compare_members(const std::vector<Member>& members) {
+    for (const auto& [name, machine] : inventory_.machines)
+      if (machine.is_member() && std::ranges::count(members, name, &Member::name) == 0)
+        drift.absent_members.push_back(
+            name + " is a member in the inventory, but not in the cluster; copy " + path() + "/machines/" + name +
+            " there, and run `conclavectl setup install BUNDLE`. If it is gone for good, " + run("revoke", name));
+  }
+
   void compare_backup() {
     const std::string used = cluster_.backup_location();
     if (used.empty() || is_same_location(used, inventory_.backup_to)) return;
@@ -136,6 +144,8 @@ Drift find_drift(const ClientOptions& login, const std::string& directory, const
     return {{"the cluster refuses the login; " + login_remedy(login, directory)}, {}};
   if (!cluster) return not_compared(cluster.error().context);
   const Cluster::Revocations revocations = cluster->revoked_anywhere();
+  const auto list = cluster->members();
+  if (!list) return not_compared(list.error().context);
   Inventory stored, inventory;
   if (directory.empty()) {
     auto parsed = parse_inventory(cluster->inventory_text(), "the cluster's inventory");
@@ -152,6 +162,7 @@ Drift find_drift(const ClientOptions& login, const std::string& directory, const
   Comparison comparison(*cluster, std::move(inventory), directory);
   comparison.compare_with_stored(stored);
   comparison.compare_users();
+  comparison.compare_members(list->members);
   comparison.compare_backup();
   comparison.compare_bundles(serials, revocations);
   return std::move(comparison.drift);

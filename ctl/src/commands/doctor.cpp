@@ -9,6 +9,7 @@
 
 #include "advice_text.hpp"
 #include "commands.hpp"
+#include "conclave/json/parse.hpp"
 #include "conclave/program/process.hpp"
 #include "conclave/setup/setup.hpp"
 #include "deadline.hpp"
@@ -68,7 +69,7 @@ struct DoctorResult {
 
 /// Members before version 0.5 have no field "risks", and show a risk only by the end of a sentence.
 Result<Json> decode_rehearsal(const std::string& text) {
-  Json found = Json::parse(text, nullptr, false);
+  Json found = parse_json<Json>(text, nullptr, false);
   if (!found.contains("problems")) return fail(Errc::malformed, "invalid response");
   if (found.contains("risks")) return found;
   Json risks = Json::object();
@@ -138,7 +139,10 @@ DoctorResult rehearse_at_members(const Session& session, const advice::Report& d
   if (drift.old_bundles.empty()) compare_revocations(revocations, result.problems);
   if (flags.accepted.contains("old-bundles") && !std::exchange(drift.old_bundles, {}).empty())
     result.accepted.insert("old-bundles");
-  for (const setup::Report& lines : {drift.problems, drift.old_bundles})
+  // Such a member has not installed its bundle yet, or a recovery has left it behind.
+  for (const char* const risk : {"fewer-voters", "old-bundles"})
+    if (flags.accepted.contains(risk) && !std::exchange(drift.absent_members, {}).empty()) result.accepted.insert(risk);
+  for (const setup::Report& lines : {drift.problems, drift.old_bundles, drift.absent_members})
     result.problems.insert(result.problems.end(), lines.begin(), lines.end());
   return result;
 }
@@ -179,7 +183,7 @@ int report_diagnosis(const Session& session, advice::Report diagnosis, const Doc
   }
   const auto machines = diagnosis.step == advice::Step::start ? diagnosis.targets : std::vector<std::string>();
   if (session.json()) {
-    const Json encoded = Json::parse(advice::encode_report(diagnosis));
+    const Json encoded = parse_json<Json>(advice::encode_report(diagnosis));
     Json all{{"healthy", result.problems.empty()},
              {"leader", diagnosis.leader},
              {"copies", encoded["copies"]},
@@ -232,7 +236,7 @@ int run_doctor(const Session& session, const DoctorFlags& flags) {
   if (flags.config.empty()) return examine_cluster(session, flags);
   const auto output = examine_on_disk(session, flags);
   if (!output) return report(output.error());
-  if (const Json running = Json::parse(*output, nullptr, false); running.contains("running_at")) {
+  if (const Json running = parse_json<Json>(*output, nullptr, false); running.contains("running_at")) {
     GlobalFlags there = session.flags();
     there.endpoints = running["running_at"];
     const auto options = program::client_options(there, "conclavectl");

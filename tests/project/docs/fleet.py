@@ -140,7 +140,11 @@ def follow_setup_page(own, members, n4):
     _, _, aliases, add, remove, new_ca, password, backup_key, replace = blocks("operate/setup.md")
     n4.run(blocks("start/production.md")[1])
     own.as_root(aliases + "\n" + add)
-    own.deliver([*members, n4])
+    own.deliver(members)
+    own.fails("conclavectl --connection cluster doctor", "n4 is a member in the inventory, but not in the cluster")
+    for risk in "old-bundles", "fewer-voters":
+        eventually(f"the doctor accepts {risk}", lambda risk=risk: own.as_root(f"conclavectl doctor --accept {risk}"))
+    own.deliver([n4])
     own.run("curl --fail --cacert cluster/ca.pem --connect-to ::10.0.0.2: https://conclave.example.com:7402/version")
     wait_for("n4 votes", lambda: re.search(r"n4 .*voter", own.as_root("conclavectl member list")))
     own.as_root("conclavectl health; conclavectl move-leader n1\n" + remove)

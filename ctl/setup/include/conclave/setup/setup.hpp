@@ -50,7 +50,8 @@ using Report = std::vector<std::string>;
 /// How the cluster differs from its inventory, in sentences for the doctor.
 struct Drift {
   Report problems;
-  Report old_bundles;  ///< machines whose bundles are outdated
+  Report old_bundles{};     ///< machines whose bundles are outdated
+  Report absent_members{};  ///< members of the inventory that the cluster does not have
 };
 /// `directory` may be empty. `serials` are those of the certificates that the members and their clients use. Changes nothing.
 [[nodiscard]] Drift find_drift(const ClientOptions& login, const std::string& directory, const std::set<std::string>& serials);
