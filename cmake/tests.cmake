@@ -38,10 +38,14 @@ if(CONCLAVE_SANITIZE)
 endif()
 
 # The slow tests start members so often that WiredTiger's calibration of its clock took a third of their processor time on some machines.
-# They load a copy with a shorter one. The quick suite, and the tests of the packages and of ./dev, load the original.
-set(quick_wiredtiger "${conclave_BINARY_DIR}/quick-wiredtiger")
-execute_process(COMMAND "${conclave_SOURCE_DIR}/tests/support/quick_wiredtiger.py" "${WIREDTIGER}" "${quick_wiredtiger}")
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${WIREDTIGER}")
+# In the place of Debian's library they load the archive's, which has none. The quick suite, and the tests of the packages and of ./dev,
+# load Debian's.
+set(archive_wiredtiger "")
+if(WIREDTIGER MATCHES "^/usr/lib/x86_64-linux-gnu/" AND EXISTS /usr/bin/apt-get)
+  set(archive_wiredtiger "${conclave_BINARY_DIR}/test-libraries/wiredtiger/shared")
+  add_custom_target(archive_wiredtiger VERBATIM COMMENT "Providing archive_wiredtiger"
+    COMMAND "${static_tools}/build_libraries.py" "${conclave_BINARY_DIR}/test-libraries" wiredtiger)
+endif()
 
 # ctest begins with the longest tests. It learns their times by itself, but a fresh clone has only this table.
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS durations.txt)
@@ -92,8 +96,10 @@ function(conclave_command_test name)
     string(PREPEND python_path "${conclave_SOURCE_DIR}/clients/python/src:")
     list(APPEND environment "CONCLAVE_LIBRARY=${python_library}")
   endif()
-  if(NOT (T_UNIT OR T_SMOKE OR T_IDLE OR name MATCHES "^(packaging|dev)_|^upgrade_.*programs$"))
-    list(APPEND environment "LD_LIBRARY_PATH=${quick_wiredtiger}")
+  set(libraries "")
+  if(archive_wiredtiger AND NOT (T_UNIT OR T_SMOKE OR T_IDLE OR name MATCHES "^(packaging|dev)_|^upgrade_.*programs$|^lint"))
+    list(APPEND environment "LD_LIBRARY_PATH=${archive_wiredtiger}")
+    set(libraries archive_wiredtiger)
   endif()
   if(files_in_memory AND NOT (T_DISK OR T_ALONE))
     list(APPEND environment TMPDIR=/dev/shm)
@@ -104,7 +110,7 @@ function(conclave_command_test name)
   if("${bin}" IN_LIST T_COMMAND OR "${conclaved}" IN_LIST T_COMMAND)
     list(APPEND targets conclaved conclavectl)
   endif()
-  conclave_test_needs(${name} ${targets})
+  conclave_test_needs(${name} ${targets} ${libraries})
 
   if(T_IDLE)
     list(PREPEND T_COMMAND chrt --idle 0)

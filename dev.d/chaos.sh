@@ -4,9 +4,9 @@ verb_chaos() {
   local commit
   commit=$(sed -nE 's/^set\(latest_commit ([0-9a-f]+)\)$/\1/p' tests/cluster/upgrade/CMakeLists.txt)
   local release=$PWD/build/releases/$commit
-  # The copy of WiredTiger that the slow tests load saves a second at each start of a member. OLDPWD is where ./dev was called.
+  # The archive's WiredTiger, which the slow tests load, saves a second at each start of a member. OLDPWD is where ./dev was called.
   local chaos=(env -C "$OLDPWD" "PYTHONPATH=$PWD/clients/python/src:$PWD/tests/support:$PWD/tests/clients/scenarios:$PWD/tests" PYTHONDONTWRITEBYTECODE=1
-    "CONCLAVE_LIBRARY=$PWD/build/lib/libconclave.so" "LD_LIBRARY_PATH=$PWD/build/quick-wiredtiger"
+    "CONCLAVE_LIBRARY=$PWD/build/lib/libconclave.so" "LD_LIBRARY_PATH=$PWD/build/test-libraries/wiredtiger/shared"
     /usr/bin/python3 "$PWD/tests/chaos/main.py" --build "$PWD/build" --release "$release/bin" "$@")
   install_packages python3
   [[ ! " $* " =~ \ (-h|--help|--print)\  ]] || exec "${chaos[@]}"

@@ -34,6 +34,7 @@ prepare_tests() {
   targets=$(dev.d/needs.py targets "$build_dir" <<<"$names")
   # The build itself needs these, so they cannot be installed beside it.
   [[ $targets != *static_* ]] || install_packages "${STATIC_PACKAGES[@]}"
+  [[ $targets != *archive_wiredtiger* ]] || install_packages dpkg-dev
   # shellcheck disable=SC2086  # lists of words
   if [ "$(id -u)" = 0 ]; then
     # apt uses one processor, so the build runs beside it. sudo could not ask for a password there.

@@ -87,8 +87,8 @@ def provide(libraries: list[Library], architecture: str) -> None:
 
 
 def lacking(architecture: str, root: pathlib.Path) -> list[str]:
-    # Debian's libcurl.a needs Kerberos, which has no static library.
-    return [name for name in HEADERS if name == "curl" or not (root / f"usr/lib/{TRIPLETS[architecture]}/lib{name}.a").exists()]
+    # Debian's libcurl.a needs Kerberos, which has no static library. Its WiredTiger starts slowly.
+    return [name for name in HEADERS if name in ("curl", "wiredtiger") or not (root / f"usr/lib/{TRIPLETS[architecture]}/lib{name}.a").exists()]
 
 
 def main() -> None:

@@ -21,6 +21,7 @@
 #include "conclave/posix/queued_output.hpp"
 #include "conclave/protocol/version.hpp"
 #include "conclave/storage/check.hpp"
+#include "conclave/storage/first_state.hpp"
 #include "conclave/storage/storage.hpp"
 #include "conclave/monitoring/pages.hpp"
 #include "conclave/monitoring/read_probe.hpp"
@@ -480,6 +481,7 @@ int run(const Options& options, const std::string& version, const ParseAgain& pa
   if (options.check) return check_data(options, log);
   if (options.doctor) return print_diagnosis(options, log);
   exit_on_signals_during_start();
+  storage::prepare_database_library();
   if (auto may = come_first(options); !may.has_value()) return refuse_to_start(log, may.error());
   // Before a directory is made, or other members wait for this one.
   if (auto password = root_password(options); !password.has_value()) return refuse_to_start(log, password.error());

@@ -127,7 +127,7 @@ int run_restore(const Flags& flags) {
   WarningPrinter log;
   const auto key = flags.key_file.empty() ? std::unique_ptr<backup::Key>() : backup::read_key_file(flags.key_file);
   if (!key) return report_error(key.error());
-  auto library = flags.writes_directories() ? storage::prepare_database_library() : std::future<void>();
+  if (flags.writes_directories()) storage::prepare_database_library();
   Flags reading = flags;
   const bool unpacks = is_packed(flags.from);
   const auto unpacked = unpacks ? UnpackedFile::of(flags.from) : UnpackedFile();

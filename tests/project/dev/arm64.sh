@@ -24,4 +24,4 @@ if dev build; then fail "the failed build of WiredTiger went unnoticed"; fi
 mkdir -p src/btree
 touch src/btree/row_srch.c
 if bash -eu "$1/deploy/archive/recipes/wiredtiger.sh" >said 2>&1; then fail "the recipe accepted an unknown source"; fi
-grep -q 'cannot add memory barriers' said || fail "the cause is not named"
+grep -q 'cannot patch WiredTiger' said || fail "the cause is not named"

@@ -21,8 +21,8 @@ using GiveRows = std::function<Result<void>(const std::function<Result<void>(cod
 [[nodiscard]] Result<void> write_first_state(const Options& options, const raft::SnapshotMeta& meta, const GiveRows& rows,
                                              LogSink& log);
 
-/// WiredTiger spins for a third of a second at its first use, to calibrate a clock. This does that beside the caller, who has a
-/// state to read meanwhile. The result waits for it when destroyed.
-[[nodiscard]] std::future<void> prepare_database_library();
+/// Debian's WiredTiger spins for up to a second at its first use, to calibrate a clock. The first call starts that on a thread of
+/// its own, beside the rest of the program's start. The process waits for that thread when it exits.
+std::shared_future<void> prepare_database_library();
 
 }  // namespace conclave::storage
