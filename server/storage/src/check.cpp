@@ -87,8 +87,8 @@ Result<StoppedMember> read_log_and_state(const std::filesystem::path& root, Repl
     return fail(Errc::corruption,
                 "the log ends at index " + to_string(head->last.index) + ", but the state is at " + to_string(meta.applied));
   if (auto meets = check_meeting(index, meta); !meets.has_value()) return fail(meets.error());
-  const auto replayed = replay(
-      index, last, batches, **machine, [](const mvcc::StateDelta&) {}, [] { return Result<void>(); });
+  const auto replayed =
+      replay(index, last, batches, **machine, [](const std::vector<mvcc::StateDelta>&) { return Result<void>(); });
   if (!replayed.has_value()) return fail(replayed.error());
 
   StoppedMember member;

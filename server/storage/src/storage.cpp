@@ -85,8 +85,7 @@ Result<void> make_missing(const std::filesystem::path& root, const DurableMark& 
 /// WiredTiger's threads take over what the system knows of the thread that opens the connection.
 Result<std::unique_ptr<WtConnection>> open_database(const std::filesystem::path& path, const Options& options, LogSink& log) {
   // At the low priority of the thread below, the calibration would take ten times as long on a busy machine.
-  static std::once_flag calibrated;
-  std::call_once(calibrated, [] { prepare_database_library().wait(); });
+  prepare_database_library().wait();
   AsyncWork<Result<std::unique_ptr<WtConnection>>> opened([&] {
     if (options.on_background_thread) options.on_background_thread();
     return WtConnection::open(path, config_of(options), log);
@@ -373,8 +372,8 @@ Result<void> Storage::Parts::tick() {
   return ground.mark.sync();
 }
 
-std::future<void> prepare_database_library() {
-  return std::async(std::launch::async, [] {
+std::shared_future<void> prepare_database_library() {
+  static const std::shared_future<void> prepared = std::async(std::launch::async, [] {
     WT_EVENT_HANDLER silent{};
     silent.handle_error = [](WT_EVENT_HANDLER*, WT_SESSION*, int, const char*) { return 0; };
     WT_CONNECTION* connection = nullptr;
@@ -382,6 +381,7 @@ std::future<void> prepare_database_library() {
     const int code = wiredtiger_open(nullptr, &silent, "no_such_option", &connection);
     CONCLAVE_ASSERT(code != 0);
   });
+  return prepared;
 }
 
 Result<Opened> Storage::open(Options options, LogSink& log, Sink sink) {
@@ -398,6 +398,7 @@ Result<Opened> Storage::open(Options options, LogSink& log, Sink sink) {
     auto done = catch_up(*found->index, found->settled, *options.batches, *found->machine, *found->state, ground->disk, options.dirty_bytes_max);
     if (!done.has_value()) return fail(done.error());
   }
+  ground->segments->drop_from_cache();  // or each direct write to a reused file would have to
   const auto incarnation = ground->directory.identity.incarnation;
   const bool fresh = found->log.head.sequence == 0;
   auto parts = std::make_unique<Parts>(std::move(*ground), log, std::move(sink));

@@ -19,18 +19,13 @@ std::vector<std::uint64_t> without_gap(std::vector<std::uint64_t> numbers) {
   return numbers;
 }
 
-/// To be read once: past the page cache, where it is not because the log is written past it, too.
-Result<SegmentPtr> open_segment(const SegmentDirectory& directory, std::uint64_t number) {
-  return directory.open(number, {}, 0, File::Mode::read_direct);
-}
-
 /// Reads all segments through a replay.
 class Walk {
  public:
   Walk(SegmentDirectory& directory, LogReplay& replay) : directory_(directory), replay_(replay) {}
 
   Result<void> read(std::uint64_t number, bool newest) {
-    auto opened = open_segment(directory_, number);
+    auto opened = directory_.open(number, {}, 0);
     if (!opened.has_value()) return fail(opened.error());
     RecordScanner scanner(**opened, 0);
     const auto first = scanner.next();
@@ -100,10 +95,11 @@ Result<void> create_log(const std::filesystem::path& root, std::size_t segment_b
 }
 
 Result<Head> read_head(const SegmentDirectory& directory) {
+  directory.drop_from_cache();
   const auto numbers = directory.numbers();
   if (!numbers.has_value()) return fail(numbers.error());
   for (auto number = numbers->rbegin(); number != numbers->rend(); ++number) {
-    auto segment = open_segment(directory, *number);
+    auto segment = directory.open(*number, {}, 0);
     if (!segment.has_value()) return fail(segment.error());
     RecordScanner scanner(**segment, 0);
     std::optional<Head> head;

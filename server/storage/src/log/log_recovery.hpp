@@ -31,7 +31,8 @@ struct RecoveredLog {
 [[nodiscard]] Result<void> create_log(const std::filesystem::path& root, std::size_t segment_bytes,
                                       const raft::Membership& bootstrap);
 
-/// The head after the last record that verifies.
+/// The head after the last record that verifies. It first drops the log from the page cache, so that what follows checks the disk's
+/// bytes. This function, recover_log() and the replay then share one read of each.
 [[nodiscard]] Result<Head> read_head(const SegmentDirectory& directory);
 /// Reads and verifies the whole log and fills `index`, which is empty. Of entries at or below `settled` it keeps the newest
 /// `keep_bytes` in memory and moves the base up to them. Everything it found is durable then. corruption names file and place:

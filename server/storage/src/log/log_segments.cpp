@@ -156,6 +156,11 @@ Result<void> SegmentDirectory::prepare_spare() {
   return *place ? rename_file(beside, spare(**place)) : remove_file(beside);
 }
 
+void SegmentDirectory::drop_from_cache() const {
+  for (const std::uint64_t number : numbers().value_or(std::vector<std::uint64_t>()))
+    if (const auto file = File::open(path_of(number), File::Mode::read)) file->drop_from_cache();
+}
+
 void SegmentDirectory::allow_new_spares(bool allowed) {
   const std::scoped_lock lock(*mutex_);
   makes_spares_ = allowed;

@@ -40,6 +40,8 @@ class SegmentDirectory {
   /// is durable, and so is every change of names before it.
   [[nodiscard]] Result<void> make(std::uint64_t number, std::size_t bytes);
   [[nodiscard]] Result<void> sync() const { return sync_directory(path_); }
+  /// Of all segments, as far as it can.
+  void drop_from_cache() const;
   /// Takes a segment out; `reusable`: nobody reads it. It becomes a spare file, or waits for remove_some() if there are enough
   /// of them. Any other is removed at once.
   [[nodiscard]] Result<void> retire(std::uint64_t number, bool reusable);

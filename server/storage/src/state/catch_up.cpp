@@ -1,7 +1,11 @@
 #include "catch_up.hpp"
 
+#include <algorithm>
+#include <iterator>
+#include <optional>
 #include <utility>
 
+#include "async_work.hpp"
 #include "conclave/base/arena.hpp"
 #include "conclave/engine/entry_batch.hpp"
 #include "log_reader.hpp"
@@ -14,22 +18,29 @@ constexpr std::size_t read_together_bytes = std::size_t{1} << 20;  // of entries
 }  // namespace
 
 Result<void> replay(const LogIndex& log, Index settled, const engine::BatchCodec& batches, mvcc::Machine& machine,
-                    const std::function<void(mvcc::StateDelta)>& changed, const std::function<Result<void>()>& between) {
+                    const std::function<Result<void>(std::vector<mvcc::StateDelta>)>& changed) {
+  std::optional<AsyncWork<Result<std::vector<codec::DecodedLogRow>>>> reading;
+  const auto read_after = [&](Index index) {
+    if (index < settled) reading.emplace([&log, index] { return read_entries(log, index.next(), read_together_bytes); });
+  };
+  read_after(machine.applied());
   Arena arena;
   while (machine.applied() < settled) {
-    const auto rows = read_entries(log, machine.applied().next(), read_together_bytes);
+    const auto rows = reading.value().get();
     if (!rows.has_value()) return fail(rows.error());
     if (rows->empty()) {
       return fail(Errc::corruption, "committed log entry " + to_string(machine.applied().next()) + " is missing");
     }
+    read_after(rows->back().entry->id.index);
+    std::vector<mvcc::StateDelta> deltas;
     for (const auto& row : *rows) {
       if (machine.applied() == settled) break;
       arena.clear();
       const auto batch = engine::batch_of(*row.entry, machine, batches, arena);
       if (!batch.has_value()) return fail(batch.error());
-      changed(machine.apply(row.entry->id.index, row.entry->id.term, *batch).delta);
+      deltas.push_back(machine.apply(row.entry->id.index, row.entry->id.term, *batch).delta);
     }
-    if (auto done = between(); !done.has_value()) return done;
+    if (auto done = changed(std::move(deltas)); !done.has_value()) return done;
   }
   return {};
 }
@@ -37,7 +48,8 @@ Result<void> replay(const LogIndex& log, Index settled, const engine::BatchCodec
 Result<void> catch_up(const LogIndex& log, Index settled, const engine::BatchCodec& batches, mvcc::Machine& machine,
                       StateWriter& writer, DiskWatch& disk, std::size_t dirty_bytes_max) {
   writer.set_durable(settled);
-  const auto write_early = [&]() -> Result<void> {
+  const auto write_early = [&](std::vector<mvcc::StateDelta> deltas) -> Result<void> {
+    for (mvcc::StateDelta& delta : deltas) writer.hand_over(std::move(delta));
     if (auto looked = disk.look(writer.owed_bytes()); !looked.has_value()) return looked;
     writer.merge(disk.room());
     for (Result<bool> more = writer.fits(disk.room()) && writer.is_due(dirty_bytes_max); more.has_value() && *more;) {
@@ -46,8 +58,24 @@ Result<void> catch_up(const LogIndex& log, Index settled, const engine::BatchCod
     }
     return {};
   };
-  return replay(
-      log, settled, batches, machine, [&](mvcc::StateDelta delta) { writer.hand_over(std::move(delta)); }, write_early);
+  // As in a running member, the state is written beside the machine. Only one thread at a time uses the writer.
+  std::optional<AsyncWork<Result<void>>> writing;
+  const auto await_writing = [&] { return writing ? writing->get() : Result<void>(); };
+  std::vector<mvcc::StateDelta> waiting;
+  std::size_t waiting_bytes = 0;
+  const auto replayed = replay(log, settled, batches, machine, [&](std::vector<mvcc::StateDelta> deltas) -> Result<void> {
+    std::ranges::move(deltas, std::back_inserter(waiting));
+    // The writer works in bursts of a quarter of the bound. With smaller steps, the two threads would take turns.
+    waiting_bytes += read_together_bytes;
+    if (waiting_bytes <= dirty_bytes_max / 4) return {};
+    if (auto done = await_writing(); !done.has_value()) return done;
+    waiting_bytes = 0;
+    writing.emplace([&write_early, some = std::exchange(waiting, {})]() mutable { return write_early(std::move(some)); });
+    return {};
+  });
+  return replayed.and_then(await_writing).and_then([&] {
+    return waiting.empty() ? Result<void>() : write_early(std::move(waiting));
+  });
 }
 
 }  // namespace conclave::storage

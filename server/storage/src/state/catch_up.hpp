@@ -1,6 +1,7 @@
 #pragma once
 
 #include <functional>
+#include <vector>
 
 #include "conclave/base/result.hpp"
 #include "conclave/engine/ports.hpp"
@@ -12,11 +13,10 @@
 namespace conclave::storage {
 
 /// Applies the committed log entries after `machine`'s index up to `settled`. It reads them in batches, so that it needs no more
-/// memory than a running member. `changed` gets the delta of each entry, and `between` is called after each batch. Errors: those of
-/// engine::batch_of() and of `between`, and corruption if an entry is missing.
+/// memory than a running member, and on another thread. `changed` gets the deltas of each batch. Errors: those of
+/// engine::batch_of() and of `changed`, and corruption if an entry is missing.
 [[nodiscard]] Result<void> replay(const LogIndex& log, Index settled, const engine::BatchCodec& batches, mvcc::Machine& machine,
-                                  const std::function<void(mvcc::StateDelta)>& changed,
-                                  const std::function<Result<void>()>& between);
+                                  const std::function<Result<void>(std::vector<mvcc::StateDelta>)>& changed);
 
 /// The same for a member that starts: `writer` is at the machine's index, gets the deltas, and writes them once they exceed
 /// `dirty_bytes_max`.
