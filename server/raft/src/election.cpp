@@ -1,3 +1,5 @@
+#include <algorithm>
+
 #include "activities.hpp"
 #include "conclave/base/assert.hpp"
 #include "conclave/base/rare_branch.hpp"
@@ -10,6 +12,18 @@ namespace {
 /// Campaigns after one closed link, at most: then the ordinary timeout decides.
 constexpr std::uint32_t fast_campaigns_max = 8;
 constexpr std::uint32_t last_campaign_timeouts = 3;
+
+/// When a leader goes silent, all its followers have heard it last at about the same moment. So they need no random timeouts to avoid a
+/// split vote: they campaign in the order of their ids, beginning after the leader's. The first waits one tick more than the timeout,
+/// because the others refuse it until their own timeouts have passed. The next follows after a twentieth of the timeout, which is the
+/// one-way delay of the slowest network that the timeout suits.
+[[nodiscard]] std::uint32_t ordered_timeout(const Parts& p, MemberId leader) {
+  const auto distance = [&](MemberId id) { return id.value() - leader.value(); };  // wraps around
+  const auto is_ahead = [&](MemberId id) { return id != leader && distance(id) < distance(p.self()); };
+  const auto ahead = static_cast<std::uint32_t>(std::ranges::count_if(p.membership().voters, is_ahead));
+  const std::uint32_t timeout = p.config.election_timeout_ticks;
+  return std::min(timeout + 1 + ahead * std::max(2U, timeout / 20), 2 * timeout - 1);
+}
 
 /// A member that replaced a lost directory replays memberships in which that directory voted, perhaps as the only voter. Those votes
 /// are not this directory's: with them it could elect itself without the committed log.
@@ -107,6 +121,9 @@ void settle_campaign(Parts& p) {
 void answer_pre_vote(Parts& p, MemberId from, const VoteRequest& m) {
   const bool granted = m.term > p.hard.term && may_lead_with(p, m.last) && (m.transfer || !is_leader_protected(p));
   if (granted) {
+    // The member ahead in the order gets time for its vote, but only once: it may be one that can send and not receive.
+    const std::uint32_t half = p.config.election_timeout_ticks / 2;
+    if (p.leader && p.election.timeout < p.config.election_timeout_ticks + half) p.election.timeout += half;
     send(p, from, VoteReply{.term = m.term, .pre_vote = true, .granted = true, .stamp = p.stamp, .stamp_term = p.stamp_term});
   } else {
     send_when_durable(
@@ -118,8 +135,9 @@ void answer_pre_vote(Parts& p, MemberId from, const VoteRequest& m) {
 
 void reset_election_timer(Parts& p) {
   p.election.elapsed = 0;
-  p.election.timeout = p.config.election_timeout_ticks + static_cast<std::uint32_t>(p.prng.below(p.config.election_timeout_ticks));
-  if (p.config.campaigns_last) p.election.timeout += (last_campaign_timeouts - 1) * p.config.election_timeout_ticks;
+  const std::uint32_t timeout = p.config.election_timeout_ticks;
+  p.election.timeout = p.leader ? ordered_timeout(p, *p.leader) : timeout + static_cast<std::uint32_t>(p.prng.below(timeout));
+  if (p.config.campaigns_last) p.election.timeout += (last_campaign_timeouts - 1) * timeout;
 }
 
 void tick_election(Parts& p) {
@@ -142,6 +160,7 @@ void tick_election(Parts& p) {
 void become_follower(Parts& p, Term term, std::optional<MemberId> leader) {
   CONCLAVE_ASSERT(term >= p.hard.term);
   if (p.role == Role::leader) leave_leadership(p);
+  p.leader = leader;
   // A candidate that only raised our term does not put off our own campaign: its log may be too short to win.
   if (p.role != Role::follower || leader) reset_election_timer(p);
   if (term > p.hard.term) {
@@ -151,7 +170,6 @@ void become_follower(Parts& p, Term term, std::optional<MemberId> leader) {
     end_fast_failover(p);
   }
   p.role = Role::follower;
-  p.leader = leader;
   p.election.votes.clear();
   if (leader) end_fast_failover(p);
   if (leader) p.election.backup_end = {};

@@ -22,7 +22,7 @@ constexpr std::uint64_t number_max = std::uint64_t{1} << 62;
 /// What a member that does not lead does about it.
 struct Election {
   std::uint32_t elapsed = 0;                      ///< ticks since the leader was heard, a vote was granted or a campaign began
-  std::uint32_t timeout = 0;                      ///< campaign when elapsed reaches this; drawn at random
+  std::uint32_t timeout = 0;                      ///< campaign when elapsed reaches this; random only without a leader
   std::map<MemberId, bool> votes;                 ///< of the campaign going on
   bool leader_link_closed = false;                ///< fast failover: the leader counts as unheard
   std::optional<std::uint32_t> fast_campaign_in;  ///< ticks

@@ -45,6 +45,37 @@ TEST_CASE("when the leader dies and its links close, another leads long before t
   }
 }
 
+TEST_CASE("when the leader goes silent, another leads just after the election timeout, in the next term", "[election]") {
+  for (std::uint64_t seed = 1; seed <= 30; ++seed) {
+    Network network({.voters = {1, 2, 3, 4, 5}, .seed = seed, .configure = [](Config& config) { config.election_timeout_ticks = 100; }});
+    const std::uint64_t silent = network.elect();
+    const Term term = network.core(silent).term();
+    const std::uint64_t first = silent % 5 + 1;
+    int ticks_max = 101;
+    if (seed % 3 == 1) {  // the first in the order cannot win
+      network.cut(silent, first);
+      network.propose("only the others have this");
+      ticks_max = 106;
+    } else if (seed % 3 == 2) {  // a slow network
+      network.faults.delay_ticks_max = 2;
+      ticks_max = 125;
+    }
+    network.crash(silent);
+    INFO("seed " << seed);
+    CHECK_FALSE(network.tick_until([&] { return network.leader() != 0; }, 98));
+    REQUIRE(network.tick_until([&] { return network.leader() != 0; }, ticks_max - 98));
+    CHECK(network.core(network.leader()).term() == term.next());
+  }
+}
+
+TEST_CASE("a follower that can send but not receive puts off an election only once", "[election]") {
+  Network network({.voters = {1, 2, 3, 4, 5}, .configure = [](Config& config) { config.election_timeout_ticks = 100; }});
+  const std::uint64_t silent = network.elect();
+  network.crash(silent);
+  for (std::uint64_t id = 1; id <= 5; ++id) network.cut(id, silent % 5 + 1);
+  CHECK(network.tick_until([&] { return network.leader() != 0; }, 160));
+}
+
 TEST_CASE("a member whose own link to a living leader closed deposes nobody", "[election]") {
   Network network;
   const std::uint64_t leader = network.elect();

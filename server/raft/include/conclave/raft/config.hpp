@@ -14,7 +14,7 @@ struct Config {
   Incarnation incarnation;
 
   std::uint32_t heartbeat_ticks = 10;          ///< >= 1
-  std::uint32_t election_timeout_ticks = 100;  ///< > heartbeat_ticks * 2; drawn from [n, 2n) for each term
+  std::uint32_t election_timeout_ticks = 100;  ///< > heartbeat_ticks * 2; a member campaigns within [n, 2n)
   std::uint32_t link_closed_campaign_ticks_max = 5;  ///< after the leader's link closed: pre-vote after [0, n] ticks
   /// Campaigns only after the others have had three timeouts to elect one of themselves. It cannot abstain altogether: it may be the
   /// only survivor that has every committed entry.
