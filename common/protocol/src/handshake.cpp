@@ -173,7 +173,7 @@ Bytes encode(const ServerHello& hello) {
   builder.Finish(wire::CreateServerHello(builder, hello.version, hello.features, hello.cluster.value(), hello.member.value(), name,
                                          hello.leader.value(), hello.frame_bytes_max, hello.request_bytes_max, hello.requests_max,
                                          hello.machine_version.value(), hello.timeline.value(), hello.ancestry.parent_cluster.value(),
-                                         hello.ancestry.parent.value(), hello.ancestry.first_revision.value()));
+                                         hello.ancestry.parent.value(), hello.ancestry.first_revision.value(), hello.election_timeout_millis));
   return finish(builder, FrameKind::server_hello);
 }
 
@@ -281,6 +281,7 @@ Result<ServerHello> decode_server_hello(const Bytes& payload) {
   hello.machine_version = MachineVersion(wire.machine_version());
   hello.timeline = TimelineId(wire.timeline());
   hello.ancestry = {ClusterId(wire.parent_cluster()), TimelineId(wire.parent_timeline()), Revision(wire.first_revision())};
+  hello.election_timeout_millis = wire.election_timeout_millis();
   return hello;
 }
 

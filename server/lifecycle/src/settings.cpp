@@ -51,6 +51,7 @@ transport::Config transport_settings(const Options& options, const Identity& sel
   config.peer_tls = tls_files(options.peer_tls);
   config.requests = {options.max_request_bytes, options.max_txn_ops};
   config.seed = seed;
+  config.election_timeout = options.election_timeout;
   return config;
 }
 

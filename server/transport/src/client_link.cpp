@@ -160,6 +160,7 @@ void ClientLink::send_hello() {
   answer.machine_version = hub_.member.machine_version;
   answer.timeline = hub_.member.timeline;
   answer.ancestry = hub_.member.ancestry;
+  answer.election_timeout_millis = static_cast<std::uint32_t>(config.election_timeout / milliseconds(1));
   send(protocol::encode(answer));
 }
 

@@ -71,6 +71,7 @@ void ClientDoor::send_hello(engine::ConnectionId id) {
   welcome.member_name = node_.config().name;
   welcome.leader = node_.engine()->core().leader().value_or(MemberId());
   welcome.machine_version = mvcc::machine_version_max;
+  welcome.election_timeout_millis = static_cast<std::uint32_t>(node_.config().election_timeout / milliseconds(1));
   welcome.timeline = node_.engine()->timeline().id;
   welcome.ancestry = engine::ancestry_of(node_.engine()->timeline());
   (void)send(id, std::string(protocol::encode(welcome).view()), false);

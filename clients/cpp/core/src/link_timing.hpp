@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 
 #include "conclave/base/time.hpp"
@@ -26,10 +27,18 @@ constexpr Duration idle_leaderless_max = seconds(3);
 constexpr std::size_t attempts_max = 8;        // without the overdue ones
 constexpr Duration overdue_max = seconds(30);  // longer than a member waits for a handshake
 
-// When a zone is cut off, its members close no connection. The others elect a leader after a second at the earliest, and the
-// client should have arrived at one of them by then.
-constexpr Duration waiting_ping_after = milliseconds(250);
-constexpr Duration silent_after = milliseconds(750);
+// When a zone is cut off, its members close no connection. The others elect a leader after their election timeout, and the client
+// should have arrived at one of them by then. A longer timeout than the default is no reason to stay at a silent member.
+constexpr Duration silent_after_max = milliseconds(750);
+
+/// How long a response may be due before its member counts as silent. A ping goes after a third of that time. A client that is
+/// further from the members than they are from each other would never get a response in time, so its own handshake sets a lower
+/// bound.
+constexpr Duration silent_after(Duration election_timeout, Duration handshake) {
+  if (election_timeout == Duration()) return silent_after_max;
+  return std::min(silent_after_max, std::max(election_timeout * 3 / 4, 3 * handshake));
+}
+
 // A large request on a slow network looks like silence, too. Its repeat must get the whole of silence_max. So must a member that is
 // short of processor time, because each search for another one costs all members handshakes.
 constexpr Duration patient_for = seconds(5);

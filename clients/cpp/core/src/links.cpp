@@ -61,6 +61,10 @@ void Links::on_leader(MemberId leader) {
   if (leader.is_zero() && main_ && main_->has_leader && main_->waiting_since) main_->waiting_since = shared_.now;
   if (main_) main_->has_leader = !leader.is_zero();
   if (leader.is_zero()) return;
+  if (!silent_leader_.is_zero() && leader != silent_leader_) {  // the members found it silent too, so no large request was the cause
+    silent_leader_ = {};
+    patient_until_ = {};
+  }
   if (main_ && shared_.now - main_->since >= shared_.options.backoff_max) failures_ = 0;
   note_use(true);
 }

@@ -128,6 +128,7 @@ class Links {
     Instant until{};                            ///< retired: for how long at most
     bool costly = false;                        ///< a replacement would cost a member a TLS handshake
     std::optional<Instant> refused_since{};     ///< it has a leader but cannot serve, and its address is the only one
+    Duration silent_after{};                    ///< counted from `unanswered_since`
   };
 
   void start(const std::string& endpoint, MemberId target);
@@ -138,6 +139,7 @@ class Links {
   void drop_attempt(LinkId id);
   void drop_attempts();
   void allow_for_own_pause();
+  void be_patient(MemberId silent_leader);
   [[nodiscard]] std::optional<Instant> silent_from() const;
   [[nodiscard]] std::optional<Instant> stalled_from() const;
   [[nodiscard]] bool is_due(std::optional<Instant> at) const { return at && shared_.now >= *at; }
@@ -190,6 +192,7 @@ class Links {
   Instant next_attempt_{};
   Instant next_move_{};
   Instant patient_until_{};               ///< no member is left early for its silence until then
+  MemberId silent_leader_;                ///< the leader whose silence began that time, if it was one
   Instant leader_wanted_until_{};
   std::optional<Instant> zone_deadline_;  ///< of looks_for_zone()
   MemberId leader_;

@@ -103,14 +103,15 @@ void Links::take_over(const Attempt& attempt, const protocol::ServerHello& hello
   if (is_due(stalled_from())) {
     avoid(main_->member, failed_avoided_for);
     if (main_->costly && is_due(silent_from())) next_move_ = shared_.now + shared_.prng.between(move_pause, costly_return_within);
-    if (is_due(silent_from())) patient_until_ = shared_.now + patient_for;
+    if (is_due(silent_from())) be_patient(main_->member == leader_ ? leader_ : MemberId());
     retire(LinkNews::Kind::stalled, retired_max);
   } else if (main_) {
     retire(LinkNews::Kind::retired, retired_max);
   }
-  if (attempt.at_member && shared_.now - attempt.since >= silent_after) patient_until_ = shared_.now + patient_for;
+  if (attempt.at_member && shared_.now - attempt.since >= silent_after_max) be_patient(MemberId());
   main_ = Link{attempt.id, attempt.endpoint, hello.member, hello.features, false, shared_.now, shared_.now};
   main_->costly = attempt.at_member;
+  main_->silent_after = silent_after(milliseconds(hello.election_timeout_millis), shared_.now - attempt.since);
   ++connections_;
   requests_max_ = std::max<std::uint32_t>(1, hello.requests_max);
   if (!hello.leader.is_zero()) return on_leader(hello.leader);

@@ -19,7 +19,12 @@ std::optional<Instant> Links::silent_from() const {
   if (!main_) return std::nullopt;
   const Instant latest = main_->last_received + shared_.options.silence_max;
   if (!main_->unanswered_since) return latest;
-  return std::min(latest, std::max(*main_->unanswered_since + silent_after, patient_until_));
+  return std::min(latest, std::max(*main_->unanswered_since + main_->silent_after, patient_until_));
+}
+
+void Links::be_patient(MemberId silent_leader) {
+  patient_until_ = shared_.now + patient_for;
+  silent_leader_ = silent_leader;
 }
 
 /// When to look for a member to replace the serving one, because that is silent, refuses, or lets requests wait for a leader.
@@ -67,7 +72,7 @@ void Links::check(const std::optional<Link>& link) {
 
 Instant Links::next_ping(const Link& link) const {
   const Instant regular = link.pinged.value_or(link.last_received) + shared_.options.ping_interval;
-  return link.unanswered_since && !link.pinged ? std::min(regular, *link.unanswered_since + waiting_ping_after) : regular;
+  return link.unanswered_since && !link.pinged ? std::min(regular, *link.unanswered_since + link.silent_after / 3) : regular;
 }
 
 void Links::ping(std::optional<Link>& link) {

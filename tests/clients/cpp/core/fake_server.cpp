@@ -158,6 +158,7 @@ void Bench::hello(std::uint64_t member, std::uint64_t leads, std::uint64_t featu
   hello.member = MemberId(member);
   hello.leader = MemberId(leads);
   hello.features = features;
+  hello.election_timeout_millis = election_timeout_millis;
   leader = leads;
   deliver(protocol::encode(hello));
 }

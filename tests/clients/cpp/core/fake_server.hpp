@@ -75,6 +75,7 @@ class Bench {
   Instant now{seconds(50)};
   std::uint64_t leader = 1;  ///< as every answer says
   Lineage lineage{ClusterId(77)};  ///< as every hello says
+  std::uint32_t election_timeout_millis = 0;  ///< as every hello says
   bool answers_pings = false;  ///< while time passes: members are slow, but not silent
   SessionCore core;
   std::vector<Sent> sent;

@@ -122,6 +122,33 @@ TEST_CASE("a request that takes seconds to upload is not moved twice") {
   CHECK(bench.count("put large") == 2);
 }
 
+TEST_CASE("the client leaves a silent member before the election timeout ends, unless it is far away itself") {
+  const auto [election_timeout, handshake, leaves_after] =
+      GENERATE(table<std::uint32_t, int, int>({{200, 0, 150}, {200, 100, 300}, {1000, 0, 750}, {60'000, 0, 750}, {0, 0, 750}}));
+  Bench bench(behind_one_name(false));
+  bench.election_timeout_millis = election_timeout;
+  bench.run(milliseconds(handshake));
+  bench.hello(1, 1);
+  bench.answer_members(bench.last("members").id, {{1, "m1:1"}, {2, "m2:1"}, {3, "m3:1"}});
+  bench.put("a");
+  bench.run(milliseconds(leaves_after - 10));
+  CHECK(bench.connects.size() == 1);
+  bench.run(milliseconds(20));
+  CHECK(bench.connects.size() == 2);
+}
+
+TEST_CASE("once the members have replaced a silent leader, the next silent one is left as quickly") {
+  AtSilentLeader bench;
+  bench.put("a");
+  bench.run(milliseconds(800));
+  bench.hello(2, 1);
+  bench.leader = 2;
+  bench.answer_put(bench.last("put a").id);
+  bench.put("b");
+  bench.run(milliseconds(760));
+  CHECK(bench.connects.size() == 3);
+}
+
 TEST_CASE("requests do not wait at a member without a leader if another one has a leader") {
   Bench bench;
   bench.hello(1, 0);

@@ -82,6 +82,7 @@ struct Config {
   net::ClientMemory* memory = nullptr;  ///< limits clients further, and outlives the transport; may be null
   engine::RequestLimits requests;  ///< unless the cluster settings have others
   std::uint64_t seed = 1;          ///< of the jitter
+  Duration election_timeout{};     ///< only told to clients
 };
 
 }  // namespace conclave::transport
