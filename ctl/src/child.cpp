@@ -10,12 +10,12 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <cstdio>
 #include <cstdlib>
 #include <fstream>
 #include <memory>
+#include <numeric>
 
 #include "conclave/program/connection.hpp"
 #include "conclave/program/process.hpp"
@@ -24,10 +24,9 @@
 namespace conclave::ctl {
 namespace {
 
-constexpr int inherited_files_max = 1024;
 /// Written once, before threads are.
 struct Inheritance {
-  std::array<bool, inherited_files_max> files{};
+  std::vector<int> files;  // beyond the standard ones
   sigset_t blocked{};
 };
 Inheritance& inherited() {
@@ -82,14 +81,27 @@ std::optional<ProcessEntry> entry_of(pid_t pid) {
   return entry;
 }
 
+/// The names in a directory of /proc that are positive numbers.
+std::vector<int> numbers_in(const char* path) {
+  std::vector<int> numbers;
+  const std::unique_ptr<DIR, int (*)(DIR*)> directory(opendir(path), closedir);
+  while (const dirent* const one = directory ? readdir(directory.get()) : nullptr)
+    if (const int number = std::atoi(one->d_name); number > 0) numbers.push_back(number);
+  return numbers;
+}
+
+std::vector<int> possibly_open_files() {
+  std::vector<int> files = numbers_in("/proc/self/fd");
+  if (!files.empty()) return files;
+  files.resize(1024);  // /proc is not mounted
+  std::iota(files.begin(), files.end(), 0);
+  return files;
+}
+
 std::vector<ProcessEntry> all_processes() {
   std::vector<ProcessEntry> all;
-  const std::unique_ptr<DIR, int (*)(DIR*)> directory(opendir("/proc"), closedir);
-  while (const dirent* const one = directory ? readdir(directory.get()) : nullptr) {
-    const auto pid = static_cast<pid_t>(std::atoi(one->d_name));
-    if (pid <= 0) continue;
+  for (const pid_t pid : numbers_in("/proc"))
     if (const auto entry = entry_of(pid)) all.push_back(*entry);
-  }
   return all;
 }
 
@@ -113,8 +125,7 @@ std::vector<ProcessEntry> descendants(pid_t leader) {
 
 /// In the child. Other threads may have held any lock when it was made: system calls only, no allocation.
 int restore_inheritance() {
-  for (int file = STDERR_FILENO + 1; file < inherited_files_max; ++file)
-    if (!inherited().files[static_cast<std::size_t>(file)]) fcntl(file, F_SETFD, FD_CLOEXEC);
+  for (const int file : inherited().files) fcntl(file, F_SETFD, 0);
   signal(SIGPIPE, SIG_DFL);
   return pthread_sigmask(SIG_SETMASK, &inherited().blocked, nullptr);
 }
@@ -122,8 +133,8 @@ int restore_inheritance() {
 }  // namespace
 
 void Child::note_inheritance() {
-  for (int file = 0; file < inherited_files_max; ++file)
-    inherited().files[static_cast<std::size_t>(file)] = fcntl(file, F_GETFD) >= 0;
+  inherited().files = possibly_open_files();
+  std::erase_if(inherited().files, [](int file) { return file <= STDERR_FILENO || fcntl(file, F_GETFD) != 0; });
   pthread_sigmask(SIG_SETMASK, nullptr, &inherited().blocked);
 }
 
@@ -144,7 +155,6 @@ Result<Child> Child::start(const ChildOptions& options) {
                                    .input = input,
                                    .group = program::ProcessGroup::same,
                                    .die_with_parent = true,
-                                   .close_other_files = false,
                                    .reset_ignored_signals = false,
                                    .before_exec = restore_inheritance},
                                   &reason);

@@ -1,12 +1,16 @@
 #include "command_line.hpp"
 
 #include <absl/strings/str_join.h>
+#include <absl/strings/str_split.h>
 
 #include <algorithm>
+#include <array>
 #include <csignal>
 #include <map>
 #include <set>
+#include <span>
 
+#include "conclave/base/assert.hpp"
 #include "conclave/command_line/complete.hpp"
 #include "conclave/command_line/output.hpp"
 #include "events.hpp"
@@ -22,6 +26,59 @@ void add_global_flags(CLI::App& app, GlobalFlags& flags) {
   app.add_option("-w,--write-out", flags.format, "Output format; json has keys and values in base64")
       ->transform(CLI::CheckedTransformer(std::map<std::string, Format>{{"simple", Format::simple}, {"json", Format::json}}))
       ->default_str("simple");
+  app.add_flag_callback(
+      "--json", [&flags] { flags.format = Format::json; }, "The same as -w json");
+}
+
+/// The verbs that one function adds.
+struct VerbFamily {
+  const char* group;  ///< their heading in the help
+  void (*add)(CLI::App&, Run&);
+  std::string_view names;  ///< with their aliases, separated by spaces
+};
+
+constexpr auto verb_families = std::to_array<VerbFamily>({
+    {"Keys", add_put, "put"},
+    {"Keys", add_get, "get"},
+    {"Keys", add_del, "del"},
+    {"Keys", add_txn, "txn"},
+    {"Keys", add_update, "update"},
+    {"Keys", add_watch, "watch"},
+    {"Keys", add_history, "log"},
+    {"Keys", add_undo, "undo"},
+    {"Leases", add_lease, "lease"},
+    {"Locks and elections", add_lock, "lock rwlock semaphore"},
+    {"Locks and elections", add_elect, "elect"},
+    {"Locks and elections", add_partition, "partition"},
+    {"Locks and elections", add_reboot, "reboot"},
+    {"Queues, barriers and counters", add_queue, "queue"},
+    {"Queues, barriers and counters", add_barrier, "barrier double-barrier"},
+    {"Queues, barriers and counters", add_number, "counter latch"},
+    {"Services", add_service, "register discover"},
+    {"Cluster", add_setup, "setup"},
+    {"Cluster", add_cluster, "compact compaction status hash move-leader"},
+    {"Cluster", add_health, "health"},
+    {"Cluster", add_clients, "clients"},
+    {"Cluster", add_member, "member"},
+    {"Cluster", add_settings, "cluster"},
+    {"Cluster", add_discovery, "discovery"},
+    {"Cluster", add_upgrade, "upgrade"},
+    {"Cluster", add_check, "check"},
+    {"Cluster", add_scrub, "scrub"},
+    {"Backup and disasters", add_snapshot, "snapshot"},
+    {"Backup and disasters", add_backup, "backup"},
+    {"Backup and disasters", add_doctor, "doctor"},
+    {"Backup and disasters", add_recover, "recover"},
+    {"Access control", add_role, "role"},
+    {"Access control", add_user, "user"},
+    {"Access control", add_quota, "quota"},
+    {"Access control", add_auth, "auth"},
+});
+
+bool is_wanted(const VerbFamily& family, const std::optional<std::vector<std::string>>& words) {
+  if (!words) return true;
+  const std::vector<std::string> names = absl::StrSplit(std::string(family.names), ' ');
+  return std::ranges::find_first_of(*words, names) != words->end();
 }
 
 /// The examples in the help, by verb. The test ctl_help runs all of them in the order of the help.
@@ -183,10 +240,30 @@ std::vector<std::string> known_values(const GlobalFlags& flags, const std::strin
                                                           : std::vector<std::string>{};
 }
 
+int run_parsed(const CommandLine& line) {
+  const auto options = program::client_options(line.flags, "conclavectl");
+  if (!options) return usage_error(options.error().context);
+  Session session(line.flags, *options);
+  return line.run(session);
+}
+
+/// Most of a short command's processor time would go into building the verbs that it does not name. Help, completions and errors
+/// need all of them, so they take a second attempt.
+std::unique_ptr<CommandLine> parse_named_verbs(const std::vector<std::string>& words) {
+  auto line = std::make_unique<CommandLine>(words);
+  try {
+    command_line::parse(line->app, words);
+    return line;
+  } catch (const CLI::ParseError&) {
+    return nullptr;
+  }
+}
+
 /// Returns the exit code after the client has shut down.
 int run_line(int argc, char** argv) {
-  CommandLine line;
   const std::vector<std::string> words(argv + std::min(argc, 1), argv + argc);
+  if (const auto parsed = parse_named_verbs(words)) return run_parsed(*parsed);
+  CommandLine line;
   const auto known = [&](const std::string& verbs, const std::string& what, const std::string& begun) {
     return known_values(line.flags, verbs, what, begun);
   };
@@ -196,34 +273,30 @@ int run_line(int argc, char** argv) {
   } catch (const CLI::ParseError& error) {
     return command_line::answer(line.app, error);
   }
-  const auto options = program::client_options(line.flags, "conclavectl");
-  if (!options) return usage_error(options.error().context);
-  Session session(line.flags, *options);
-  return line.run(session);
+  return run_parsed(line);
 }
 
 }  // namespace
 
-CommandLine::CommandLine() : app("Command-line client for a conclave cluster. Each subcommand has its own --help.", "conclavectl") {
+CommandLine::CommandLine(const std::optional<std::vector<std::string>>& words)
+    : app("Command-line client for a conclave cluster. Each subcommand has its own --help.", "conclavectl") {
   app.require_subcommand(1);
   app.fallthrough();
   app.set_version_flag("--version", "conclavectl " CONCLAVE_VERSION);
   add_global_flags(app, flags);
-  const auto add_group = [this](const char* title, std::initializer_list<void (*)(CLI::App&, Run&)> adders) {
+  for (const VerbFamily& family : verb_families) {
+    if (!is_wanted(family, words)) continue;
     const std::size_t before = verbs_of(app).size();
-    for (const auto add : adders) add(app, run);
+    family.add(app, run);
     const auto verbs = verbs_of(app);
-    for (std::size_t i = before; i < verbs.size(); ++i) verbs[i]->group(title);
-  };
-  add_group("Keys", {add_put, add_get, add_del, add_txn, add_update, add_watch, add_history, add_undo});
-  add_group("Leases", {add_lease});
-  add_group("Locks and elections", {add_lock, add_elect, add_partition, add_reboot});
-  add_group("Queues, barriers and counters", {add_queue, add_barrier, add_number});
-  add_group("Services", {add_service});
-  add_group("Cluster", {add_setup, add_cluster, add_health, add_clients, add_member, add_settings, add_discovery, add_upgrade,
-                        add_check, add_scrub});
-  add_group("Backup and disasters", {add_snapshot, add_backup, add_doctor, add_recover});
-  add_group("Access control", {add_role, add_user, add_quota, add_auth});
+    std::vector<std::string> names;
+    for (CLI::App* const verb : std::span(verbs).subspan(before)) {
+      verb->group(family.group);
+      names.push_back(verb->get_name());
+      names.insert(names.end(), verb->get_aliases().begin(), verb->get_aliases().end());
+    }
+    CONCLAVE_ASSERT(absl::StrJoin(names, " ") == family.names);
+  }
   app.footer(
       "Exit codes:\n"
       "  0  Success\n"

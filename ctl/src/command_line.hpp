@@ -1,5 +1,9 @@
 #pragma once
 
+#include <optional>
+#include <string>
+#include <vector>
+
 #include "commands.hpp"
 #include "conclave/command_line/parse.hpp"
 
@@ -7,7 +11,8 @@ namespace conclave::ctl {
 
 /// The verbs and options of conclavectl, and the result of parsing them.
 struct CommandLine {
-  CommandLine();
+  /// With `words`, it leaves out verbs that are not among them. It then parses those words as it would with all verbs.
+  explicit CommandLine(const std::optional<std::vector<std::string>>& words = std::nullopt);
   CommandLine(const CommandLine&) = delete;
   CommandLine& operator=(const CommandLine&) = delete;
 

@@ -44,6 +44,18 @@ class Pipes(Bench):
                 wait_for("its end", ended)
                 self.assertEqual(writer.returncode, -signal.SIGPIPE)
 
+    def test_a_command_inherits_the_callers_files_and_none_of_the_clients(self):
+        with open(os.devnull, "rb") as file:
+            ran = self.ctl("lock", "files", "--", "sh", "-c", "ls /proc/$$/fd; true", pass_fds=[file.fileno()])
+            self.assertEqual(sorted(map(int, ran.stdout.split())), [0, 1, 2, file.fileno()])
+
+    def test_json_has_the_flag_of_the_other_programs(self):
+        self.assertEqual(json.loads(self.ctl("get", "ready", "--json").stdout)["kvs"], json.loads(self.ctl("get", "ready", "-w", "json").stdout)["kvs"])
+
+    def test_a_key_may_have_the_name_of_a_verb(self):
+        self.ctl("put", "lock", "status")
+        self.assertEqual(self.ctl("-w", "simple", "get", "lock", "--raw").stdout, b"status")
+
     def test_values_come_back_byte_for_byte(self):
         for value in (BINARY, b"", b"\n", b"text", os.urandom(1_000_000)):
             self.ctl("put", "binary", input=value)

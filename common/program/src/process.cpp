@@ -79,7 +79,7 @@ int execute(const SpawnOptions& options, char* const* arguments, char* const* en
   if (!redirect(options.input, STDIN_FILENO) || !redirect(options.errors, STDERR_FILENO) ||
       !redirect(options.output, STDOUT_FILENO))
     return errno;
-  if (options.close_other_files) close_others_on_exec();
+  close_others_on_exec();
   // The parent's handlers must be gone before signals are unblocked: after vfork() they would run on the parent's memory.
   for (int number = 1; number < NSIG; ++number) {
     struct sigaction action {};

@@ -62,7 +62,7 @@ TEST_CASE("a child inherits only what its options say") {
   const int file = open("/dev/zero", O_RDONLY);
   const std::string look = "readlink /proc/$$/fd/" + std::to_string(file);
   CHECK(output_of(look).empty());
-  CHECK(output_of(look, {.close_other_files = false}) == "/dev/zero\n");
+  CHECK(output_of(look, {.before_exec = [&] { return ::fcntl(file, F_SETFD, 0); }}) == "/dev/zero\n");
   close(file);
 
   const auto before = signal(SIGHUP, SIG_IGN);

@@ -14,6 +14,7 @@ void add_global_flags(CLI::App& app, GlobalFlags& flags) {
   };
   add("--group", "NAME", flags.group, "Group of machines to operate on");
   add("-o,--output", "FORMAT", flags.output, "Output format: text or json")->check(CLI::IsMember({"text", "json"}));
+  app.add_flag_callback("--json", [&flags] { flags.output = "json"; }, "The same as -o json");
   add("--machine", "ID", flags.machine, "ID of this machine (default: read from /etc/machine-id)");
   add("--boot", "ID", flags.boot, "ID of this boot (default: read from /proc/sys/kernel/random/boot_id)");
   add("--environment-file", "FILE", flags.environment_file,

@@ -52,6 +52,8 @@ TEST_CASE("the familiar flags and environment variables work, flags before varia
       {"LOCKSMITHCTL_ENDPOINT=" + endpoints, "LOCKSMITHCTL_GROUP=familiar", "LOCKSMITHCTL_OUTPUT=json"}, {"status"});
   CHECK(variables.code == 0);
   CHECK(Json::parse(variables.out)["max"] == 2);
+  const Ran json = with_environment({"LOCKSMITHCTL_ENDPOINT=" + endpoints, "LOCKSMITHCTL_GROUP=familiar"}, {"status", "--json"});
+  CHECK(Json::parse(json.out)["max"] == 2);
   const Ran both = with_environment({"LOCKSMITHCTL_ENDPOINT=127.0.0.1:1", "LOCKSMITHCTL_GROUP=none", "LOCKSMITHCTL_DEBUG=true"},
                                     {"-endpoint", endpoints, "-group", "familiar", "status"});
   CHECK(both.code == 0);

@@ -34,10 +34,9 @@ struct SpawnOptions {
   int errors = inherited;
   ProcessGroup group = ProcessGroup::own;  ///< with its own, kill(-pid) also reaches the child's children
   bool die_with_parent = false;            ///< the child gets SIGKILL when the calling thread ends
-  bool close_other_files = true;           ///< false: descriptors above 2 without O_CLOEXEC stay open
   bool reset_ignored_signals = true;       ///< false: they stay ignored, as nohup expects. No signal is blocked in either case
   /// Runs in the forked child just before exec, and returns 0 or an errno that fails the spawn. If the parent has other threads,
-  /// it must not allocate or lock. It must not close descriptors that have O_CLOEXEC.
+  /// it must not allocate or lock. All descriptors above 2 have O_CLOEXEC by then; it may clear that, but must not close them.
   std::function<int()> before_exec{};
 };
 
