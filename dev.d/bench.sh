@@ -19,6 +19,7 @@ declare -grA BENCHMARKS=(
   [python]="conclaved conclavectl conclave_shared : etcd-server python3-etcd3 zookeeper python3-kazoo"
   [queue]="conclaved conclave-queue-bench :"
   [recovery]="conclaved conclavectl conclave-restore : $ETCD_AND_LOAD etcd-client"
+  [restart]="conclaved conclavectl conclave_shared : $ETCD_AND_LOAD"
   [run]="conclave-bench :"
   [scheduler]="conclaved conclavectl conclave-scheduler-bench :"
   [served]="conclaved conclavectl : $ETCD_AND_LOAD"

@@ -125,8 +125,6 @@ class World:
 
     def _first_lock(self, row: Row) -> Figures:
         command = self._recipe_command(row)
-        if row.client == "native":
-            command = [str(self._options.bin / "conclavectl"), *LOGIN, "--endpoints", self._endpoints(row), "lock", "free", "--", "sh", "-c", "echo held; cat"]
         times, entries, end = [], [], time.monotonic() + self._options.seconds
         while time.monotonic() < end:
             index, start = self._leader.log_index(), time.monotonic()

@@ -2,6 +2,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <latch>
+#include <map>
 #include <thread>
 
 #include "conclave/client.hpp"
@@ -31,13 +32,17 @@ T must(Result<T> result) {
   if constexpr (!std::is_void_v<T>) return std::move(*result);
 }
 
-Client connect(const Run& run) {
+Client open_client(const Run& run) {
   ClientOptions options;
   options.endpoints = {run.endpoint};
   options.tls = TlsOptions{"ca.pem"};
   options.user = "bench";
   options.password_file = "password";
-  Client client = must(Client::open(std::move(options)));
+  return must(Client::open(std::move(options)));
+}
+
+Client connect(const Run& run) {
+  Client client = open_client(run);
   must(client.put("warm-up", ""));
   return client;
 }
@@ -69,6 +74,18 @@ void hand_over_lock(const Run& run) {
   for (std::jthread& thread : threads) thread = std::jthread(contend);
 }
 
+/// The caller times the line.
+void hold_first_lock(const Run& run) {
+  Client client = open_client(run);
+  recipes::Mutex mutex(client, run.name);
+  recipes::Hold hold = must(mutex.lock());
+  std::puts("held");
+  std::fflush(stdout);
+  while (std::getchar() != EOF) {
+  }
+  must(hold.release());
+}
+
 void hand_over_items(const Run& run) {
   Client producer = connect(run), worker = connect(run);
   recipes::WorkQueue in(producer, run.name), out(worker, run.name);
@@ -92,7 +109,9 @@ void hand_over_items(const Run& run) {
 
 int main(int argc, char** argv) {
   const std::vector<std::string> words(argv + 1, argv + argc);
-  if (words.size() != 5 || (words[0] != "lock" && words[0] != "queue")) die("expected lock|queue ENDPOINT NAME RUN_MS PAUSE_MS");
+  const std::map<std::string, void (*)(const Run&)> loads = {
+      {"lock", hand_over_lock}, {"queue", hand_over_items}, {"first-lock", hold_first_lock}};
+  if (words.size() != 5 || !loads.contains(words[0])) die("expected lock|queue|first-lock ENDPOINT NAME RUN_MS PAUSE_MS");
   const Run run{words[1], words[2], std::chrono::milliseconds(std::stoi(words[3])), std::chrono::milliseconds(std::stoi(words[4]))};
-  words[0] == "lock" ? hand_over_lock(run) : hand_over_items(run);
+  loads.at(words[0])(run);
 }
