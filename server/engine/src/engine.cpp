@@ -6,6 +6,7 @@
 #include "conclave/base/assert.hpp"
 #include "conclave/engine/entry_batch.hpp"
 #include "conclave/raft/log_loss.hpp"
+#include "member_name.hpp"
 #include "mutants.hpp"
 #include "parts.hpp"
 
@@ -235,8 +236,10 @@ void Engine::Parts::leader_changed() {
   if (!changed) return;
   if (leader && (leader != known_leader || context.core.term() != known_term)) {
     ++context.counters.leader_changes;
-    context.log.info("leader",
-                     {{"leader", leader->value()}, {"term", context.core.term().value()}, {"self", leads ? "yes" : "no"}});
+    context.log.info("leader", {{"leader", leader->value()},
+                                {"name", member_name(context.core.membership(), *leader)},
+                                {"term", context.core.term().value()},
+                                {"self", leads ? "yes" : "no"}});
   }
   // A leader that has lost its quorum may never hear of the next one. Clients whose requests wait here begin to look elsewhere.
   if (was_leader && !leader && context.core.term() == known_term) watches.tell_leader(true);

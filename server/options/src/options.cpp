@@ -28,9 +28,9 @@ constexpr const char* help_footer =
     "  conclaved --name n1 --listen-client 10.0.0.1:7400 --listen-peer 10.0.0.1:7401 \\\n"
     "    --members n1=10.0.0.1:7401,n2=10.0.0.2:7401,n3=10.0.0.3:7401\n"
     "\n"
-    "  # Add a member to that cluster\n"
+    "  # Add a member to that cluster; with the same options it also rejoins after the loss of its disk\n"
     "  conclaved --name n4 --listen-client 10.0.0.4:7400 --listen-peer 10.0.0.4:7401 \\\n"
-    "    --join 10.0.0.1:7400\n"
+    "    --members n1=10.0.0.1:7401,n2=10.0.0.2:7401,n3=10.0.0.3:7401,n4=10.0.0.4:7401\n"
     "\n"
     "  # Take the place of etcd, with its flags and ETCD_* variables\n"
     "  conclaved --as-etcd --name n1 --listen-client-urls http://127.0.0.1:2379";

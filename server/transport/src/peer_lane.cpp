@@ -29,7 +29,7 @@ void PeerLane::renew(const raft::Member& peer) {
   const bool moves = peer.peer_address != peer_.peer_address;
   peer_ = peer;
   if (moves && state_ != State::up) {  // a link that is up lasts until the peer has moved
-    failure_logged_ = false;
+    outage_.reset();
     failures_ = 0;
     stop();
     return start();
@@ -136,7 +136,7 @@ void PeerLane::link_up(Incarnation incarnation) {
   state_ = State::up;
   incarnation_ = incarnation;
   pause_ = hub_.config.limits.reconnect_min;
-  failure_logged_ = false;
+  outage_.reset();
   failures_ = 0;
   ++hub_.counters.peer_links_opened;
   if (kind_ == Kind::main) {
@@ -163,7 +163,7 @@ void PeerLane::link_down(const PeerOutLink* link, bool was_up, bool by_other_sid
   if (link != link_.get()) return;
   link_.reset();
   if (was_up && kind_ == Kind::main) {
-    hub_.log.warning("connection to peer lost", {{"peer", peer_.name}, {"why", why}});
+    hub_.log.info("connection to peer lost", {{"peer", peer_.name}, {"why", why}});
     table_.lane_down(peer_.id, by_other_side);
     return pause();
   }
@@ -172,9 +172,14 @@ void PeerLane::link_down(const PeerOutLink* link, bool was_up, bool by_other_sid
 }
 
 void PeerLane::failed(const std::string& why) {
-  // A peer that is down would fill the log with the same line.
-  if (!std::exchange(failure_logged_, true)) {
-    hub_.log.warning("cannot connect to peer, trying on", {{"peer", peer_.name}, {"address", address_}, {"why", why}});
+  // A peer that is down would fill the log with the same line. One that only starts or restarts is no reason for a warning.
+  constexpr Duration warn_after = seconds(10);
+  const std::initializer_list<LogField> fields = {{"peer", peer_.name}, {"address", address_}, {"why", why}};
+  if (!outage_) {
+    outage_ = Outage{Hub::now()};
+    hub_.log.info("cannot connect to peer, trying on", fields);
+  } else if (Hub::now() - outage_->since >= warn_after && !std::exchange(outage_->warned, true)) {
+    hub_.log.warning("cannot connect to peer, trying on", fields);
   }
   ++failures_;
   drop_waiting();

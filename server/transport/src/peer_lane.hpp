@@ -60,7 +60,11 @@ class PeerLane : public std::enable_shared_from_this<PeerLane> {
   State state_ = State::idle;
   std::uint64_t attempt_ = 0;  // what an older attempt still reports is ignored
   Duration pause_{};
-  bool failure_logged_ = false;
+  struct Outage {
+    Instant since;
+    bool warned = false;
+  };
+  std::optional<Outage> outage_;  // from the first failed attempt
   asio::steady_timer timer_;
   net::Lookups::Ticket lookup_ = 0;  ///< the last one; to be forgotten when nobody waits for it
   std::weak_ptr<asio::ip::tcp::socket> connecting_;

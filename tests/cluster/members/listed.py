@@ -53,6 +53,20 @@ class ListedTest(TestCase):
         self.assertEqual(ran.returncode, 0, ran.stderr)
         return ran.stdout.strip()
 
+    def test_only_a_wait_that_lasts_is_a_warning_and_the_log_names_the_leader(self):
+        first, *others = self.cluster()
+        first.launch()
+        first.await_output("warning n1: waiting to start")
+        self.assertRegex(first.log(), "(?s)^[^\n]*info n1: waiting to start")
+        self.serve(*others)
+        first.await_output("leader leader=")
+        self.assertRegex(first.log(), r"leader leader=\d+ name=n[123] ")
+        offset = len(first.log())
+        others[0].stop()
+        first.await_output("warning n1: cannot connect to peer, trying on peer=n2")
+        self.assertRegex(first.log()[offset:], "(?s)info n1: cannot connect to peer, trying on peer=n2.*warning n1: cannot connect")
+        self.assertNotIn("warning n1: connection to peer lost", first.log())
+
     def identity(self, node):
         self.value(node)  # a linearizable read, after which the member has applied its timeline
         status = json.loads(self.at(node, "-w", "json", "status").stdout)[0]

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "conclave/base/overload.hpp"
+#include "member_name.hpp"
 
 namespace conclave::engine {
 
@@ -74,9 +75,13 @@ Result<void> Leadership::transfer(const Transfer& decision) {
   auto begun = context_.core.transfer_leadership(decision.to);
   if (!begun || is_repeat) return begun;
   if (decision.is_trouble) {
-    context_.log.warning("handing over leadership", {{"to", decision.to.value()}, {"why", decision.why}});
+    context_.log.warning(
+        "handing over leadership",
+        {{"to", decision.to.value()}, {"name", member_name(context_.core.membership(), decision.to)}, {"why", decision.why}});
   } else {
-    context_.log.info("handing over leadership", {{"to", decision.to.value()}, {"why", decision.why}});
+    context_.log.info(
+        "handing over leadership",
+        {{"to", decision.to.value()}, {"name", member_name(context_.core.membership(), decision.to)}, {"why", decision.why}});
   }
   return begun;
 }

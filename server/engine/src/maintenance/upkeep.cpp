@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "member_name.hpp"
+
 namespace conclave::engine {
 namespace {
 constexpr std::size_t hashes_remembered_max = 8192;
@@ -69,7 +71,10 @@ void CheckpointKeeper::on_chunk_read(const SnapshotChunkRead& read) {
   if (!read.chunk) return;
   const raft::SnapshotMeta& meta = read.chunk->meta;
   if (std::exchange(transfers_[read.peer], meta.last.index) == meta.last.index) return;
-  context_.log.info("sending a snapshot", {{"to", read.peer.value()}, {"index", meta.last.index.value()}, {"bytes", meta.total_bytes}});
+  context_.log.info("sending a snapshot", {{"to", read.peer.value()},
+                                           {"name", member_name(context_.core.membership(), read.peer)},
+                                           {"index", meta.last.index.value()},
+                                           {"bytes", meta.total_bytes}});
 }
 
 /// The peer now needs all that was written during the transfer, or it would get one snapshot after the other. It may fall as far

@@ -15,9 +15,15 @@ void Context::wait_as(OwnView view, const std::string& reason) {
 
 void Context::announce(const std::string& reason) {
   constexpr Duration reminder_interval = seconds(60);
+  constexpr Duration warn_after = seconds(10);  // members that are started together wait for each other too
   waiting.value().report.waits_for = reason;
-  if (reason == announced && now - announced_at < reminder_interval) return;
-  log.warning("waiting to start", {{"why", reason}});
+  if (announced.empty()) warn_from = now + warn_after;
+  const bool is_first_warning = announced_at < warn_from && now >= warn_from;
+  if (reason == announced && now - announced_at < reminder_interval && !is_first_warning) return;
+  if (now >= warn_from)
+    log.warning("waiting to start", {{"why", reason}});
+  else
+    log.info("waiting to start", {{"why", reason}});
   announced = reason;
   announced_at = now;
 }

@@ -44,6 +44,7 @@ struct Context {
   std::optional<OwnView> waiting{};
   std::string announced{};
   Instant announced_at{};
+  Instant warn_from{};  ///< of the present wait
 
   /// Opens the waiting ports, or changes what they say.
   void wait_as(OwnView view, const std::string& reason);

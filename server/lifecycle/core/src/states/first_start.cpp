@@ -71,8 +71,7 @@ Step Empty::follow_options(Context& member) {
   // Only its data shows whether the list still describes the cluster.
   const auto starting = std::ranges::find_if(answers_, [](const PeerAnswer& peer) { return peer.report && peer.report->starting; });
   if (starting != answers_.end() && copies_in(answers_).empty()) {
-    if (!std::exchange(has_waited_, true))
-      member.log.warning("waiting to start", {{"why", starting->name + " is loading its data"}});
+    if (!std::exchange(has_waited_, true)) member.log.info("waiting to start", {{"why", starting->name + " is loading its data"}});
     addition_deadline_.reset();
     return action::Pause{addition_retry};
   }
