@@ -234,7 +234,8 @@ def main(directory, page):
         run = "".join(script(name, steps, scratch))
         (scratch / "page.sh").write_text(BEFORE + run, encoding="utf-8")
         installed = "" if "./dev " in run else f"{programs}:"
-        environment = {**os.environ, "PATH": installed + os.environ["PATH"], "HOSTNAME": "here"}
+        # A new password takes a member over half a second of processor time, which beside five other tests can exceed the default timeout.
+        environment = {**os.environ, "PATH": installed + os.environ["PATH"], "HOSTNAME": "here", "CONCLAVECTL_TIMEOUT": "20s"}
         try:
             code = subprocess.run([*ALONE, "bash", "page.sh"], cwd=scratch, env=environment, stdin=subprocess.DEVNULL, timeout=SECONDS, check=False).returncode
         except subprocess.TimeoutExpired:
