@@ -28,7 +28,7 @@ def parts(programs):
     yield "docs/operate/alarms.md", "alarms", monitoring_tables.alarms()
     yield "docs/operate/alarms.md", "alerts", monitoring_tables.alerts()
     yield protocol_tables.PAGE, "version", protocol_tables.version()
-    yield protocol_tables.PAGE, "errors", protocol_tables.errors()
+    yield protocol_tables.ERRORS_PAGE, "errors", protocol_tables.errors()
     yield protocol_tables.PAGE, "access verbs", protocol_tables.access_verbs()
 
 

@@ -3,7 +3,7 @@ import re
 
 from monitoring_tables import read, table
 
-PAGE = "docs/internals/protocol.md"
+PAGE, ERRORS_PAGE = "docs/internals/protocol.md", "docs/reference/errors.md"
 
 
 def version() -> list[str]:
@@ -13,8 +13,8 @@ def version() -> list[str]:
 
 
 def errors() -> list[str]:
-    """The meanings are written by hand in the page. A new error gets the meaning "?", which generate.py reports."""
-    meanings = dict(re.findall(r"^\| \d+ \| `(\w+)` \| \w+ \| (.*) \|$", read(PAGE), re.M))
+    """The last two columns are written by hand in the page. A new error gets "?" there, which generate.py reports."""
+    texts = {name: rest for name, *rest in re.findall(r"^\| \d+ \| `(\w+)` \| \w+ \| (.+) \| (.+) \|$", read(ERRORS_PAGE), re.M)}
     header = read("common/base/include/conclave/base/error.hpp")
     enumerators = header.partition("enum class Errc")[2].partition("};")[0]
     unknown = re.findall(r"case Errc::(\w+):", header.partition("return Certainty::unknown;")[0])
@@ -24,8 +24,8 @@ def errors() -> list[str]:
         found = re.fullmatch(r" *(\w+) = (\d+),(?: *//.*)?", line)
         if not found:
             raise ValueError(f"error.hpp: expected 'NAME = NUMBER,', but found: {line}")
-        rows.append((found[2], f"`{found[1]}`", "unknown" if found[1] in unknown else "definite", meanings.get(found[1], "?")))
-    return table(("number", "name", "outcome", "meaning"), rows)
+        rows.append((found[2], f"`{found[1]}`", "unknown" if found[1] in unknown else "definite", *texts.get(found[1], "??")))
+    return table(("number", "name", "outcome", "meaning", "what to do"), rows)
 
 
 def access_verbs() -> list[str]:
