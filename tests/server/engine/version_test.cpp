@@ -104,6 +104,19 @@ TEST_CASE("the version does not rise at once when the last older member is remov
   CHECK((*bench)[leader].engine->machine().meta().machine_version == mvcc::machine_version_max);
 }
 
+TEST_CASE("a recovered cluster takes no version that could lock out its missing members") {
+  for (const std::uint32_t former_voters : {2U, 3U}) {
+    CAPTURE(former_voters);
+    raft::Timeline timeline;
+    timeline.former_voters = former_voters;
+    Bench bench(2, {}, 0, true, timeline);
+    const std::size_t leader = bench.elect();
+    bench.run(seconds(40));
+    CHECK(bench[leader].engine->machine().meta().machine_version ==
+          (former_voters == 2 ? mvcc::machine_version_max : MachineVersion(6)));
+  }
+}
+
 TEST_CASE("the version rises when the last member has a newer program, and revisions go on") {
   const auto bench = two_of_three();
   const std::size_t leader = bench->elect();

@@ -7,6 +7,13 @@
 #include "mutants.hpp"
 
 namespace conclave::engine {
+namespace {
+
+/// From this version on, members leave the membership and join again by themselves: after a lost disk, and after a recovery.
+/// If such a member runs the last older program, the version must not rise while it is away.
+constexpr MachineVersion rejoins_since{6};
+
+}  // namespace
 
 void VersionRaiser::on_leader_changed() {
   proposed_ = {};
@@ -14,9 +21,6 @@ void VersionRaiser::on_leader_changed() {
 }
 
 void VersionRaiser::raise() {
-  // From version 6 on, a member that has lost its disk removes itself and joins again. If it runs the last older program, the
-  // version must not rise between these two steps.
-  constexpr MachineVersion rejoins_since{6};
   const std::size_t count = context_.core.membership().members.size();
   if (count < std::exchange(member_count_, count) && reached() >= rejoins_since) not_before_ = context_.now + seconds(30);
   if (!may_rise() || context_.now < not_before_) return;
@@ -35,6 +39,7 @@ std::optional<MachineVersion> VersionRaiser::version_of_all() const {
   const bool is_new = is_root_due(context_) || (context_.machine->revision().is_zero() && !context_.timeline.id.is_zero());
   const bool skips_unheard = is_new && context_.machine->meta().applied_term == context_.core.term() && has_waited();
   MachineVersion all = context_.config.machine_version_max;
+  if (context_.core.membership().timeline.former_voters != 0) all = std::min(all, rejoins_since);
   for (const raft::Member& member : context_.core.membership().members) {
     if (member.id == context_.config.self) continue;
     const MachineVersion known = context_.peers[member.id].report.machine_version_max;
