@@ -13,7 +13,7 @@ class Release(TestCase):
         super().setUp()
         shutil.copy(self.programs / "dev", self.folder)
         shutil.copytree(self.programs / "dev.d", self.folder / "dev.d")
-        (self.folder / "dev.d/release_runs.txt").write_text("first cat; echo ran >>build/count\nsecond sh build/second\n")
+        (self.folder / "dev.d/release_runs.txt").write_text("first code cat; echo ran >>build/count\nsecond all sh build/second\n")
         self.shell(f"git init -q; echo build >.gitignore; mkdir build; {COMMIT}")
 
     def shell(self, script, code=0):
@@ -21,12 +21,27 @@ class Release(TestCase):
         self.assertEqual(done.returncode, code, done)
         return done.stdout + done.stderr
 
-    def test_it_resumes_and_a_new_commit_starts_over(self):
+    def test_it_resumes_and_a_change_of_the_code_starts_over(self):
         self.assertRegex(self.shell("./dev release --status", 1), r"first +not run")
-        self.assertRegex(self.shell("./dev release", 1), r"first +passed on \w+\nsecond +failed")
+        self.assertRegex(self.shell("./dev release", 1), r"first +passed +0 min \d\d s  on \w{8}\nsecond +failed")
         self.assertIn("All runs have passed", self.shell("touch build/second; ./dev release"))
-        self.assertIn("1 of the runs", self.shell(f"{COMMIT}; ./dev release second", 1))
+        self.assertRegex(self.shell(f"touch new.cpp; {COMMIT}; ./dev release second", 1), r"(?s)first +outdated.*1 of the runs")
         self.assertEqual(self.shell("cat build/count"), "ran\n")
+
+    def test_a_commit_repeats_only_the_runs_that_read_its_files(self):
+        self.shell("touch build/second; ./dev release")
+        self.assertIn("All runs have passed", self.shell(f"{COMMIT}; ./dev release --status"))
+        self.assertRegex(self.shell(f"touch dev.d/page.md; {COMMIT}; ./dev release --status", 1), r"first +passed.*\nsecond +outdated")
+        self.assertRegex(self.shell(f"./dev release >/dev/null; sed -i 's/cat;//' dev.d/release_runs.txt; {COMMIT}; ./dev release --status", 1),
+                         r"first +outdated.*\nsecond +passed")
+        self.assertIn("uncommitted", self.shell("./dev release; echo >>dev; ./dev release --status", 1))
+
+    def test_the_status_shows_what_a_run_has_skipped(self):
+        (self.folder / "build/second").write_text("printf '..skipped: no root\\nSkipped, wholly or in part:\\n  etcd: too old\\nTo repeat:\\n  other\\n'")
+        status = self.shell("./dev release")
+        self.assertIn("\n  etcd: too old\n", status)
+        self.assertIn("skipped: no root\n", status)
+        self.assertNotIn("other", status)
 
     def test_a_changed_tree_or_a_wrong_name_passes_nothing(self):
         self.assertIn("no run firs", self.shell("./dev release firs", 1))
