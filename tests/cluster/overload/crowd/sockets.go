@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"bytes"
 	"crypto/tls"
 	"encoding/binary"
 	"fmt"
@@ -73,7 +74,9 @@ func (c *httpCall) begin() error {
 		return nil
 	}
 	text, _ := io.ReadAll(c.body)
-	if response.StatusCode == http.StatusTooManyRequests || response.StatusCode == http.StatusServiceUnavailable {
+	// The v2 API has no status for a refusal, so only the cause shows one.
+	refusedByV2 := bytes.Contains(text, []byte(`"cause":"conclave: overloaded: `))
+	if refusedByV2 || response.StatusCode == http.StatusTooManyRequests || response.StatusCode == http.StatusServiceUnavailable {
 		return fmt.Errorf("refused: %s %s", response.Status, text)
 	}
 	return fmt.Errorf("%s %s", response.Status, text)
