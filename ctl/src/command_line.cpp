@@ -19,15 +19,26 @@
 namespace conclave::ctl {
 namespace {
 
-void add_global_flags(CLI::App& app, GlobalFlags& flags) {
+bool has_command(const CLI::App& verb) {
+  const CLI::Option* const command = verb.get_option_no_throw("COMMAND");
+  return (command != nullptr && command->count() != 0) ||
+         std::ranges::any_of(verb.get_subcommands(), [](const CLI::App* inner) { return has_command(*inner); });
+}
+
+void add_global_flags(CLI::App& app, GlobalFlags& flags, bool has_dashes) {
   program::add_connection_flags(app, flags, {.variable_prefix = "CONCLAVECTL_"});
   app.get_option("--password-file")
       ->description("File that contains the user's password; without it or --cert, conclavectl prompts");
   app.add_option("-w,--write-out", flags.format, "Output format; json has keys and values in base64")
       ->transform(CLI::CheckedTransformer(std::map<std::string, Format>{{"simple", Format::simple}, {"json", Format::json}}))
       ->default_str("simple");
-  app.add_flag_callback(
-      "--json", [&flags] { flags.format = Format::json; }, "The same as -w json");
+  const auto use_json = [&app, &flags, has_dashes] {
+    // Many programs have this flag, and a command must not lose it silently.
+    if (!has_dashes && has_command(app))
+      throw CLI::ValidationError("--json may belong to the command to run; put -- before that command");
+    flags.format = Format::json;
+  };
+  app.add_flag_callback("--json", use_json, "The same as -w json");
 }
 
 /// The verbs that one function adds.
@@ -283,7 +294,7 @@ CommandLine::CommandLine(const std::optional<std::vector<std::string>>& words)
   app.require_subcommand(1);
   app.fallthrough();
   app.set_version_flag("--version", "conclavectl " CONCLAVE_VERSION);
-  add_global_flags(app, flags);
+  add_global_flags(app, flags, words && std::ranges::count(*words, "--") != 0);
   for (const VerbFamily& family : verb_families) {
     if (!is_wanted(family, words)) continue;
     const std::size_t before = verbs_of(app).size();

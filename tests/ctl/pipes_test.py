@@ -52,6 +52,13 @@ class Pipes(Bench):
     def test_json_has_the_flag_of_the_other_programs(self):
         self.assertEqual(json.loads(self.ctl("get", "ready", "--json").stdout)["kvs"], json.loads(self.ctl("get", "ready", "-w", "json").stdout)["kvs"])
 
+    def test_a_command_never_loses_its_own_json_flag(self):
+        for verb in (["lock", "flag"], ["queue", "pop", "flag"]):
+            refused = self.ctl(*verb, "echo", "--json")
+            self.assertEqual((refused.returncode, refused.stdout), (2, b""))
+            self.assertIn(b"put -- before that command", refused.stderr)
+        self.assertEqual(self.ctl("lock", "flag", "--json", "--", "echo", "--json").stdout, b"--json\n")
+
     def test_a_key_may_have_the_name_of_a_verb(self):
         self.ctl("put", "lock", "status")
         self.assertEqual(self.ctl("-w", "simple", "get", "lock", "--raw").stdout, b"status")
