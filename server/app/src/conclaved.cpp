@@ -13,18 +13,19 @@
 #include "conclave/app/log.hpp"
 #include "conclave/app/password_worker.hpp"
 #include "conclave/backup/times.hpp"
+#include "conclave/base/duration_text.hpp"
 #include "conclave/codec/batch_codec.hpp"
 #include "conclave/codec/event_codec.hpp"
 #include "conclave/credentials.hpp"
 #include "conclave/gateway/gateway.hpp"
 #include "conclave/lifecycle/driver.hpp"
+#include "conclave/monitoring/pages.hpp"
+#include "conclave/monitoring/read_probe.hpp"
 #include "conclave/posix/queued_output.hpp"
 #include "conclave/protocol/version.hpp"
 #include "conclave/storage/check.hpp"
 #include "conclave/storage/first_state.hpp"
 #include "conclave/storage/storage.hpp"
-#include "conclave/monitoring/pages.hpp"
-#include "conclave/monitoring/read_probe.hpp"
 #include "engine_driver.hpp"
 #include "event_relay.hpp"
 #include "metrics_port.hpp"
@@ -440,7 +441,12 @@ class Process final : public lifecycle::Program {
         zone_(find_zone(options, log)) {}
 
   Result<std::unique_ptr<lifecycle::RunningMember>> open(const lifecycle::Identity& self, const raft::Membership& bootstrap) override {
-    log_.info("starting", {{"version", version_}, {"name", self.name}, {"data", options_.data_dir}, {"cluster", to_string(self.cluster)}});
+    log_.info("starting", {{"version", version_},
+                           {"name", self.name},
+                           {"data", options_.data_dir},
+                           {"cluster", to_string(self.cluster)},
+                           {"heartbeat_interval", duration_text(options_.heartbeat_interval)},
+                           {"election_timeout", duration_text(options_.election_timeout)}});
     auto member = std::make_unique<Member>(options_, self, version_, metrics_port_, reloader_, log_);
     if (auto opened = member->open(bootstrap, zone_); !opened.has_value()) return fail(opened.error());
     return member;
