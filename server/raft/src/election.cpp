@@ -15,14 +15,14 @@ constexpr std::uint32_t last_campaign_timeouts = 3;
 
 /// When a leader goes silent, all its followers have heard it last at about the same moment. So they need no random timeouts to avoid a
 /// split vote: they campaign in the order of their ids, beginning after the leader's. The first waits one tick more than the timeout,
-/// because the others refuse it until their own timeouts have passed. The next follows after a twentieth of the timeout, which is the
-/// one-way delay of the slowest network that the timeout suits.
+/// because the others refuse it until their own timeouts have passed. The next follows after a tenth of the timeout, which is a whole
+/// round trip of the slowest network that the timeout suits. So it hears the first one's request well before its own turn.
 [[nodiscard]] std::uint32_t ordered_timeout(const Parts& p, MemberId leader) {
   const auto distance = [&](MemberId id) { return id.value() - leader.value(); };  // wraps around
   const auto is_ahead = [&](MemberId id) { return id != leader && distance(id) < distance(p.self()); };
   const auto ahead = static_cast<std::uint32_t>(std::ranges::count_if(p.membership().voters, is_ahead));
   const std::uint32_t timeout = p.config.election_timeout_ticks;
-  return std::min(timeout + 1 + ahead * std::max(2U, timeout / 20), 2 * timeout - 1);
+  return std::min(timeout + 1 + ahead * std::max(2U, timeout / 10), 2 * timeout - 1);
 }
 
 /// A member that replaced a lost directory replays memberships in which that directory voted, perhaps as the only voter. Those votes

@@ -55,7 +55,7 @@ TEST_CASE("when the leader goes silent, another leads just after the election ti
     if (seed % 3 == 1) {  // the first in the order cannot win
       network.cut(silent, first);
       network.propose("only the others have this");
-      ticks_max = 106;
+      ticks_max = 111;
     } else if (seed % 3 == 2) {  // a slow network
       network.faults.delay_ticks_max = 2;
       ticks_max = 125;
@@ -68,12 +68,28 @@ TEST_CASE("when the leader goes silent, another leads just after the election ti
   }
 }
 
+TEST_CASE("followers of a silent leader do not split the vote when a round trip takes a tenth of the timeout", "[election]") {
+  for (std::uint64_t seed = 1; seed <= 30; ++seed) {
+    Network network({.voters = {1, 2, 3}, .seed = seed, .configure = [](Config& config) { config.election_timeout_ticks = 100; }});
+    const std::uint64_t silent = network.elect();
+    const Term term = network.core(silent).term();
+    network.faults.distance_ticks = 5;
+    network.faults.delay_ticks_max = seed % 2;
+    network.crash(silent);
+    INFO("seed " << seed);
+    REQUIRE(network.tick_until([&] { return network.leader() != 0; }, 130));
+    CHECK(network.core(network.leader()).term() == term.next());
+  }
+}
+
 TEST_CASE("a follower that can send but not receive puts off an election only once", "[election]") {
   Network network({.voters = {1, 2, 3, 4, 5}, .configure = [](Config& config) { config.election_timeout_ticks = 100; }});
   const std::uint64_t silent = network.elect();
   network.crash(silent);
   for (std::uint64_t id = 1; id <= 5; ++id) network.cut(id, silent % 5 + 1);
-  CHECK(network.tick_until([&] { return network.leader() != 0; }, 160));
+  constexpr int second_turn = 111;
+  constexpr int delay = 50;
+  CHECK(network.tick_until([&] { return network.leader() != 0; }, second_turn + delay));
 }
 
 TEST_CASE("a member whose own link to a living leader closed deposes nobody", "[election]") {

@@ -84,7 +84,7 @@ void Network::post(MemberId from, const Outbound& out) {
   if (prng_.chance(faults.loss, 1000)) return;
   const int copies = prng_.chance(faults.duplicate, 1000) ? 2 : 1;
   for (int i = 0; i < copies; ++i)
-    in_flight_.push_back({earliest + prng_.below(faults.delay_ticks_max + 1), from, out.to, out.message});
+    in_flight_.push_back({earliest + faults.distance_ticks + prng_.below(faults.delay_ticks_max + 1), from, out.to, out.message});
 }
 
 bool Network::deliver_due() {

@@ -26,6 +26,7 @@ struct NetworkOptions {
 struct Faults {
   std::uint64_t loss = 0;       ///< of a thousand messages
   std::uint64_t duplicate = 0;  ///< of a thousand messages
+  std::uint64_t distance_ticks = 0;  ///< every message takes this long, and up to delay_ticks_max more
   std::uint64_t delay_ticks_max = 0;
   std::uint64_t disk_idle = 0;  ///< of a thousand chances a disk has to finish a write
   std::uint64_t apply_idle = 0;
