@@ -11,6 +11,7 @@ import http.client
 import json
 import os
 import signal
+import statistics
 import time
 import urllib.request
 from collections.abc import Callable, Iterator
@@ -22,7 +23,7 @@ from harness import Failure, http_get, processes
 from . import common, systems
 from .common import STEP_SECONDS, Figures
 
-SILENCES = 3
+SILENCES, EMPTY_STARTS = 3, 5
 
 
 def url_of(members: Any, member: Any) -> str:
@@ -52,8 +53,12 @@ def seconds_to_read(members: Any, member: Any) -> float:
 
 
 def empty_start(name: str, options: argparse.Namespace) -> Figures:
-    with systems.cluster(name, options, members=1) as members:
-        return {"start of an empty member, processor time, s": processes.processor_seconds(members["n1"].pid)}
+    def one_start() -> float:
+        with systems.cluster(name, options, members=1) as members:
+            # Linux's clock of that process, as clock_getcpuclockid() names it. /proc counts only in steps of 10 ms.
+            return time.clock_gettime(~members["n1"].pid << 3 | 2)
+
+    return {"start of an empty member, processor time, ms": 1000 * statistics.median(one_start() for _ in range(EMPTY_STARTS))}
 
 
 def after_kill(label: str, keys: int, size: int, name: str, options: argparse.Namespace) -> Figures:
