@@ -35,6 +35,7 @@ struct QueueProgram::Life {
   WorkQueue queue;
   ViewPtr view;
   std::shared_ptr<Registration> registration;
+  bool is_deregistering = false;
   Subscription on_view;
 };
 
@@ -196,8 +197,10 @@ void QueueProgram::check_view(const MirrorChange& change, const Mirror& mirror) 
 /// Whoever was told that it is deregistered is not there, and does not come back.
 Task<Result<bool>> QueueProgram::register_anew(LifePtr life) {
   const auto old = life->registration;
+  life->is_deregistering = true;
   auto ending = Registration::end(old, some_call(life));
   Result<bool> ended = co_await std::move(ending);
+  life->is_deregistering = false;
   if (life != life_) co_return false;
   if (ended) {
     common_->deregistered[old->incarnation()] = newest();
@@ -247,6 +250,12 @@ Detached QueueProgram::look(LifePtr life) {
 Detached QueueProgram::prove(LifePtr life) {
   Call call;
   call.deadline = life->store.now() + seconds(45);
+  while (life->is_deregistering) {
+    require(life->store.now() < call.deadline, [] { return "liveness: a deregistration does not end in a healed cluster"; });
+    Task<Result<bool>> resting = pause(life->store, milliseconds(200), Call{});
+    (void)co_await std::move(resting);
+    if (life != life_) co_return;
+  }
   life->registration->report(true);
   life->registration->set_draining(false);
   auto settling = Registration::settled(life->registration, call);
