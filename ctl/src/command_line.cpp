@@ -25,20 +25,19 @@ bool has_command(const CLI::App& verb) {
          std::ranges::any_of(verb.get_subcommands(), [](const CLI::App* inner) { return has_command(*inner); });
 }
 
-void add_global_flags(CLI::App& app, GlobalFlags& flags, bool has_dashes) {
+void add_global_flags(CLI::App& app, GlobalFlags& flags) {
   program::add_connection_flags(app, flags, {.variable_prefix = "CONCLAVECTL_"});
   app.get_option("--password-file")
       ->description("File that contains the user's password; without it or --cert, conclavectl prompts");
   app.add_option("-w,--write-out", flags.format, "Output format; json has keys and values in base64")
       ->transform(CLI::CheckedTransformer(std::map<std::string, Format>{{"simple", Format::simple}, {"json", Format::json}}))
       ->default_str("simple");
-  const auto use_json = [&app, &flags, has_dashes] {
-    // Many programs have this flag, and a command must not lose it silently.
-    if (!has_dashes && has_command(app))
-      throw CLI::ValidationError("--json may belong to the command to run; put -- before that command");
+  const auto use_json = [&app, &flags] {
+    // Many programs have this flag, and a command must not lose it silently. This runs when the parser reaches the flag.
+    if (has_command(app)) throw CLI::ValidationError("--json may belong to the command to run; put -- before that command");
     flags.format = Format::json;
   };
-  app.add_flag_callback("--json", use_json, "The same as -w json");
+  app.add_flag_callback("--json", use_json, "The same as -w json")->trigger_on_parse();
 }
 
 /// The verbs that one function adds.
@@ -294,7 +293,7 @@ CommandLine::CommandLine(const std::optional<std::vector<std::string>>& words)
   app.require_subcommand(1);
   app.fallthrough();
   app.set_version_flag("--version", "conclavectl " CONCLAVE_VERSION);
-  add_global_flags(app, flags, words && std::ranges::count(*words, "--") != 0);
+  add_global_flags(app, flags);
   for (const VerbFamily& family : verb_families) {
     if (!is_wanted(family, words)) continue;
     const std::size_t before = verbs_of(app).size();

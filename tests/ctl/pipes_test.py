@@ -53,8 +53,8 @@ class Pipes(Bench):
         self.assertEqual(json.loads(self.ctl("get", "ready", "--json").stdout)["kvs"], json.loads(self.ctl("get", "ready", "-w", "json").stdout)["kvs"])
 
     def test_a_command_never_loses_its_own_json_flag(self):
-        for verb in (["lock", "flag"], ["queue", "pop", "flag"]):
-            refused = self.ctl(*verb, "echo", "--json")
+        for words in (["lock", "flag", "echo", "--json"], ["queue", "pop", "flag", "echo", "--json"], ["lock", "flag", "echo", "--json", "--", "file"]):
+            refused = self.ctl(*words)
             self.assertEqual((refused.returncode, refused.stdout), (2, b""))
             self.assertIn(b"put -- before that command", refused.stderr)
         self.assertEqual(self.ctl("lock", "flag", "--json", "--", "echo", "--json").stdout, b"--json\n")
