@@ -89,7 +89,7 @@ std::string Empty::obstacle(const Context& member) const {
   }
   if (member.set_aside)
     return member.config.data_dir + "/set-aside holds data of a cluster: run `conclavectl doctor`, or move it away";
-  if (!backup_) return "its backup location has not been checked yet";
+  if (!backup_) return "it is still looking for an existing cluster";
   // With a short --members, only their calls show that other members have newer data.
   const bool has_listened = member.now - began_ >= callers_remembered || member.config.restore_from.empty();
   return backup_->obstacle.empty() && !has_listened ? "listening for running members before it restores" : backup_->obstacle;
