@@ -155,6 +155,9 @@ class Doctor:
         return True
 
     def _start(self, machine: Machine, if_emptied: list[dict[str, str]]) -> None:
+        if machine.programs == self.world.programs.old and "upgrade conclaved" in machine.output():
+            self.journal.note(f"upgrading {machine.name}, as its log demands")
+            machine.programs = self.world.programs.new
         self.journal.note(f"starting {machine.name}")
         if if_emptied:
             machine.wipe()

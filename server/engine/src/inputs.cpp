@@ -1,6 +1,7 @@
 #include <utility>
 
 #include "conclave/base/overload.hpp"
+#include "conclave/raft/membership_change.hpp"
 #include "parts.hpp"
 #include "maintenance/repairs.hpp"
 
@@ -305,6 +306,11 @@ void Engine::Parts::handle_peer(PeerSaid& said) {
                      latency.on_pre_vote(said.from, vote->term);
                    const auto* append = std::get_if<raft::AppendRequest>(&message);
                    if (append != nullptr && !append->entries.empty() && !has_room_for_entries()) return;
+                   // Such a learner stops when it applies the entries. If it counted as caught up, it would be a voter by then.
+                   const auto* reply = std::get_if<raft::AppendReply>(&message);
+                   if (reply != nullptr && reply->accepted && is_too_old(context, said.from) &&
+                       raft::is_learner(context.core.membership(), said.from))
+                     return;
                    const bool from_leader = append != nullptr || std::holds_alternative<raft::Heartbeat>(message);
                    context.core.step(said.from, std::move(message));
                    if (from_leader && context.core.leader() == said.from && !throttled) reads.on_leader_heard();

@@ -104,6 +104,36 @@ TEST_CASE("the version does not rise at once when the last older member is remov
   CHECK((*bench)[leader].engine->machine().meta().machine_version == mvcc::machine_version_max);
 }
 
+TEST_CASE("a learner whose program is too old gets no vote until it is upgraded") {
+  const auto bench = Bench::of_newest_version(1);
+  Engine& leader = *(*bench)[bench->elect()].engine;
+  bench->run(seconds(2));
+  bench->ask(0, MemberAddRequest{"late", "10.0.0.9:7401"});
+  bench->run(milliseconds(100));
+  REQUIRE(leader.core().membership().learners.size() == 1);
+  const MemberId late = leader.core().membership().learners.front();
+  const auto stores_all_with = [&](MachineVersion knows) {
+    leader.deliver(PeerConnected{late, Incarnation(109)});
+    leader.deliver(PeerSaid{late, MemberNews{knows, false, "", false, {}, "", true, false}});
+    for (int round = 0; round < 20; ++round) {
+      raft::AppendReply stored;
+      stored.term = leader.core().term();
+      stored.accepted = true;
+      stored.last = leader.core().status().last;
+      leader.deliver(PeerSaid{late, raft::Message(stored)});
+      bench->run(milliseconds(50));
+    }
+  };
+  stores_all_with(MachineVersion(6));
+  CHECK(leader.core().membership().voters.size() == 1);
+  const RequestId status = bench->ask(0, StatusRequest{});
+  bench->settle();
+  CHECK(std::get<StatusReply>(*bench->reply(0, status)).step ==
+        "late runs a conclaved that is too old for the cluster's machine version; upgrade it");
+  stores_all_with(mvcc::machine_version_max);
+  CHECK(leader.core().membership().voters.size() == 2);
+}
+
 TEST_CASE("a recovered cluster takes no version that could lock out its missing members") {
   for (const std::uint32_t former_voters : {2U, 3U}) {
     CAPTURE(former_voters);

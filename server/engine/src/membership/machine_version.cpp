@@ -49,6 +49,18 @@ std::optional<MachineVersion> VersionRaiser::version_of_all() const {
   return all;
 }
 
+bool is_too_old(const Context& context, MemberId member) {
+  const MachineVersion known = context.peers[member].report.machine_version_max;
+  return !known.is_zero() && known < context.machine->meta().machine_version;
+}
+
+std::string too_old_notice(const Context& context) {
+  for (const raft::Member& member : context.core.membership().members)
+    if (is_too_old(context, member.id))
+      return member.name + " runs a conclaved that is too old for the cluster's machine version; upgrade it";
+  return {};
+}
+
 std::string members_of_unknown_version(const Context& context) {
   std::string names;
   for (const raft::Member& member : context.core.membership().members) {

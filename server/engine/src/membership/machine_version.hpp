@@ -35,6 +35,11 @@ class VersionRaiser {
   Instant not_before_{};
 };
 
+/// Whether this member has reported a program that cannot follow the machine version in force.
+[[nodiscard]] bool is_too_old(const Context& context, MemberId member);
+/// For the operator, about the first such member; empty if there is none.
+[[nodiscard]] std::string too_old_notice(const Context& context);
+
 /// The names of the members that have not reported their version, with commas. The version does not rise while there is one.
 [[nodiscard]] std::string members_of_unknown_version(const Context& context);
 

@@ -5,6 +5,7 @@
 
 #include "conclave/engine/declaration.hpp"
 #include "conclave/raft/membership_change.hpp"
+#include "machine_version.hpp"
 #include "mutants.hpp"
 
 namespace conclave::engine {
@@ -71,6 +72,7 @@ void MembershipReconciler::tick() {
   note_alarms(cluster);
   const NextStep step = next_step(cluster);
   step_ = !step.text.empty() ? step.text : !leadership_.note().empty() ? leadership_.note() : remark(cluster);
+  if (std::string notice = too_old_notice(context_); !notice.empty()) step_ = std::move(notice);
   execute(step);
 }
 
