@@ -4,14 +4,17 @@ import time
 from clients import QUIET, SHARED, Client
 from drivers import Call
 from liveness import Liveness
+from machines import VOLUME_BYTES
 from world import NotPossible, World
 
 LARGE_KEYS = 4
+HISTORY_BYTES = VOLUME_BYTES // 8  # the default
 
 
 class Loads:
     def __init__(self, world: World, liveness: Liveness) -> None:
         self.world, self.journal, self._liveness = world, world.journal, liveness
+        self._history_bytes = 0
 
     def wait(self, seconds: str) -> None:
         self._liveness.wait(int(seconds))
@@ -21,6 +24,10 @@ class Loads:
         prefix = client.unique("large/") if op == "get" else "large/any"
         value = client.unique().ljust(1000 * int(kilobytes))
         keys = [f"{prefix}/{number % LARGE_KEYS}" for number in range(int(count))]
+        if op == "put":
+            self._history_bytes += 2 * len(value) * len(keys)  # an overwrite records the old value too
+            if self._history_bytes > HISTORY_BYTES:
+                self.journal.begin("history-full")
         with self.journal.period("burst", name):
             puts = self._await([client.driver.send("put", key=key, value=value) for key in (keys if op == "put" else set(keys))])
             if op == "get" and not any(put.error for put in puts):

@@ -114,9 +114,10 @@ class Excuses(TestCase):
         self.assertEqual(verdicts.judge(finding._replace(facts={"after:replacing"}))[0], "failed")
         self.assertEqual(verdicts.judge(finding._replace(text="another error"))[0], "failed")
 
-    def test_only_a_given_retention_excuses_the_end_of_a_quiet_watch(self):
+    def test_only_a_short_or_full_history_excuses_the_end_of_a_quiet_watch(self):
         finding = verdicts.Finding("ended-watch", "etcd", "follow k/quiet: compacted", 0, frozenset({"history=short"}))
         self.assertIsNotNone(verdicts.excuse_for(finding))
+        self.assertIsNotNone(verdicts.excuse_for(finding._replace(facts={"history=default", "history-full"})))
         self.assertIsNone(verdicts.excuse_for(finding._replace(who="cpp")))
         self.assertIsNone(verdicts.excuse_for(finding._replace(facts={"history=default", "disturbed", "own:unserved"})))
 
