@@ -41,7 +41,7 @@ class Journal:
         self.steps: list[tuple[float, str]] = []
         self.losses: list[Loss] = []
         self.healthy: list[float] = []  # when each examination began that ended with "Healthy"
-        self.findings: list[Finding] = []
+        self._found: list[tuple[Finding, float]] = []  # each with its lookback
         self._reported: set[tuple[str, str, str, float | None]] = set()
 
     def note(self, text: str) -> None:
@@ -87,6 +87,12 @@ class Journal:
         if (rule, who, text, at) in self._reported:
             return
         self._reported.add((rule, who, text, at))
-        self.findings.append(self.finding(rule, who, text, at, lookback))
-        if sum((old.rule, old.who) == (rule, who) for old in self.findings) <= NOTES_MAX:
-            self.note(f"{': '.join(judge(self.findings[-1]))} at {self.findings[-1].at - self.began:.1f} s: {who}: {text}")
+        finding = self.finding(rule, who, text, at, lookback)
+        self._found.append((finding, lookback))
+        if sum((old.rule, old.who) == (rule, who) for old, _ in self._found) <= NOTES_MAX:
+            self.note(f"{': '.join(judge(finding))} at {finding.at - self.began:.1f} s: {who}: {text}")
+
+    @property
+    def findings(self) -> list[Finding]:
+        """With the facts as they are known now. The observer learns only afterwards that a machine has forgotten a write."""
+        return [self.finding(one.rule, one.who, one.text, one.at, lookback) for one, lookback in self._found]

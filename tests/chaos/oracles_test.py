@@ -8,7 +8,7 @@ from draw import Draw
 from drivers import UNKNOWN
 from harness import TestCase, main
 from history import History, Operation, Watch
-from journal import Loss
+from journal import FORGOT, Journal, Loss, Period
 from observer import Row
 from safety import Hold, check_holds, check_items
 from script import VERBS, Script, ScriptError
@@ -113,6 +113,16 @@ class Excuses(TestCase):
         self.assertEqual(verdicts.judge(finding)[0], "excused")
         self.assertEqual(verdicts.judge(finding._replace(facts={"after:replacing"}))[0], "failed")
         self.assertEqual(verdicts.judge(finding._replace(text="another error"))[0], "failed")
+
+    def test_a_finding_is_judged_with_what_the_observer_learns_later_about_its_time(self):
+        for began, verdict in (-1, "excused"), (1, "failed"):
+            journal = Journal(Script.parse("site members=1\n").site)
+            journal.begin("rollback")
+            journal.report("ended-watch", "cpp", "compacted: rolled back")
+            (finding,) = journal.findings
+            self.assertEqual(verdicts.judge(finding)[0], "failed")
+            journal.periods.append(Period(FORGOT, "n1", finding.at + began, finding.at + 2))
+            self.assertEqual(verdicts.judge(journal.findings[0])[0], verdict)
 
     def test_only_a_short_or_full_history_excuses_the_end_of_a_quiet_watch(self):
         finding = verdicts.Finding("ended-watch", "etcd", "follow k/quiet: compacted", 0, frozenset({"history=short"}))
