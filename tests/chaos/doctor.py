@@ -142,6 +142,12 @@ class Doctor:
         if commands := re.findall(r"run `(conclavectl setup (?:renew|user|add) [^`]+)`", problems):
             self.cluster.run("sh", "-ec", "; ".join(commands))
             self.cluster.distribute()
+        elif gone := [machine for name in re.findall(r"gone for good, run `conclavectl setup revoke \S+ (n\d+)`", problems)
+                      if self.world.has(machine := self.cluster[name], "lose")]:
+            self.cluster.members = [machine for machine in self.cluster.members if machine not in gone]
+            for machine in gone:
+                self.cluster.retire(machine)
+            self.cluster.distribute()
         elif "bundle" in problems:
             self.cluster.distribute()
         elif "rollback" in problems:
