@@ -71,6 +71,7 @@ class Link : public std::enable_shared_from_this<Link> {
   /// From now on the traffic of this link is counted for that member.
   void count_for(MemberId peer) { counted_peer_ = peer; }
   [[nodiscard]] SSL* ssl() const { return stream_.ssl(); }
+  [[nodiscard]] bool is_revoked_by_peer() const { return stream_.is_revoked_by_peer(); }
 
   Hub& hub_;
 

@@ -55,7 +55,7 @@ class ProbeLink final : public Link {
   }
 
   void on_closed(bool, const std::string& why) override {
-    if (const auto probe = probe_.lock()) probe->failed(why);
+    if (const auto probe = probe_.lock()) probe->failed(why, is_revoked_by_peer());
   }
 
   std::weak_ptr<PeerProbe> probe_;
@@ -71,8 +71,10 @@ void PeerProbe::answered(const protocol::PeerWelcome& welcome) {
   answer_ = peering::answer_in(target_.name, welcome);
 }
 
-void PeerProbe::failed(const std::string& why) {
-  if (!std::exchange(ended_, true)) answer_.failure = target_.peer_address + ": " + why;
+void PeerProbe::failed(const std::string& why, bool refuses_key) {
+  if (std::exchange(ended_, true)) return;
+  answer_.failure = target_.peer_address + ": " + why;
+  answer_.refuses_key = refuses_key;
 }
 
 void PeerProbe::rejected(const Error& why) {

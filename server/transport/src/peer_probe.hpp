@@ -23,7 +23,7 @@ class PeerProbe : public std::enable_shared_from_this<PeerProbe> {
   void answered(const protocol::PeerWelcome& welcome);
   /// Only the first answer or failure counts.
   void rejected(const Error& why);
-  void failed(const std::string& why);
+  void failed(const std::string& why, bool refuses_key = false);
 
  private:
   void connect(const std::string& host, const net::Lookups::Endpoints& found);

@@ -63,6 +63,7 @@ IoResult Stream::tls_result(int result) {
   }
   const unsigned long code = ERR_get_error();
   ERR_clear_error();
+  is_revoked_by_peer_ = ERR_GET_LIB(code) == ERR_LIB_SSL && ERR_GET_REASON(code) == SSL_R_SSLV3_ALERT_CERTIFICATE_REVOKED;
   return {IoState::failed, 0, net::tls_failure(ssl_.get(), code)};
 }
 

@@ -46,6 +46,8 @@ class Stream {
   [[nodiscard]] bool needs_handshake() const { return ssl_ != nullptr && SSL_in_before(ssl_.get()) == 1; }
   [[nodiscard]] SSL* ssl() const { return ssl_.get(); }
   [[nodiscard]] const std::string& remote() const { return remote_; }  ///< ADDRESS:PORT, for logs
+  /// Whether TLS has failed because the other side says that this side's certificate is revoked.
+  [[nodiscard]] bool is_revoked_by_peer() const { return is_revoked_by_peer_; }
 
  private:
   [[nodiscard]] IoResult tls_result(int result);
@@ -57,6 +59,7 @@ class Stream {
   std::string input_;
   net::SendWindow window_;
   bool tls_broken_ = false;
+  bool is_revoked_by_peer_ = false;
 };
 
 }  // namespace conclave::transport

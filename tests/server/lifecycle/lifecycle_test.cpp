@@ -78,6 +78,36 @@ TEST_CASE("a member with data asks its stored peers, however it was started") {
   }
 }
 
+TEST_CASE("a member with a leader looks into the backup only while a peer refuses its key") {
+  GrownMember member(StartMode::members);
+  const raft::Membership membership = engine::founding_membership("conclave", only_n2()).value();
+  member.finish<action::Inspect>(data_of_n1());
+  member.finish<action::Load>(membership);
+  member.finish<action::Probe>(silence_of_n2());
+  member.finish<action::FindSuccessors>({});
+  member.finish<action::Serve>(Incarnation(2));
+  const OwnView view{member.lifecycle().identity(), {.copies = {{.cluster = ClusterId(1), .serves = true}}}, membership};
+  member.finish<action::Observe>({.view = view});
+  member.finish<action::RecordPeers>({});
+  member.finish<action::Pause>({});
+  const bool refuses_key = GENERATE(false, true);
+  const std::vector answers{PeerAnswer{.name = "n2", .failure = "TLS failed", .may_run = true, .refuses_key = refuses_key}};
+  member.finish<action::Probe>(answers);
+  member.finish<action::Observe>({.view = view});
+  member.finish<action::Pause>({});
+  if (!refuses_key) {
+    CHECK(member.wants<action::Probe>().peers == only_n2());
+    return;
+  }
+  const StateCopy successor{.kind = StateCopy::Kind::backup, .cluster = ClusterId(2), .parent_cluster = ClusterId(1)};
+  member.finish<action::FindSuccessors>(std::vector{successor});
+  member.finish<action::Probe>(answers);
+  member.finish<action::Observe>({.view = view});
+  const Rival noted = decode_rival(member.wants<action::Remember>().rival_note).value().value();
+  CHECK(noted.replaces());
+  CHECK_FALSE(noted.is_unconfirmed);
+}
+
 TEST_CASE("a member that began alone founds no cluster after it has given up its data, even if its note is damaged") {
   GrownMember member(StartMode::alone);
   const bool is_sound = GENERATE(true, false);

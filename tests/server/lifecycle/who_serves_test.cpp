@@ -188,9 +188,14 @@ TEST_CASE("what only a backup has shown does not count beside a leader, and any 
   CHECK(fate_by(leaderless(own), {.backup = backup}) == Fate::serves);
   std::vector silent{PeerAnswer{.name = "n3", .failure = "no response"}};
   CHECK(fate_by(leaderless(own), {silent, backup}) == Fate::serves);
-  silent.front().may_run = true;  // as when the restored cluster has revoked this member's key
+  silent.front().may_run = true;
   CHECK(fate_by(leaderless(own), {silent, backup}) == Fate::waits);
   CHECK(fate_by(leaderless(own), {silent}) == Fate::serves);
+  CHECK(fate_by(own, {silent, backup}) == Fate::serves);
+  silent.front().refuses_key = true;
+  CHECK(fate_by(own, {silent, backup}) == Fate::stops);
+  CHECK(fate_by(own, {silent}) == Fate::serves);
+  silent.front().name = "n4";  // a machine that the cluster has retired
   CHECK(fate_by(own, {silent, backup}) == Fate::serves);
 
   peer = leaderless(peer);

@@ -64,13 +64,17 @@ std::optional<Rival> restored_successor_in(const PeerAnswer& answer, const OwnVi
 }
 
 /// A restored cluster that has revoked this machine's key tells it nothing. Then only the backup explains that refusal.
+/// A peer that fails in another way may merely hang, while the backup shows a drill.
 std::optional<Rival> hidden_successor_in(const PeerAnswer& answer, const OwnView& own, std::span<const StateCopy> backup) {
   const bool is_member = std::ranges::count(own.membership.members, answer.name, &raft::Member::name) != 0;
   if (answer.failure.empty() || !answer.may_run || !is_member) return std::nullopt;
-  for (const StateCopy& copy : backup)
-    if (is_child_of(copy, own.report.copies.front()))
-      return Rival{name_of(copy), revision_for_note(copy), true,
-                   "the backup shows a successor, and " + answer.name + " runs but cannot be queried"};
+  for (const StateCopy& copy : backup) {
+    if (!is_child_of(copy, own.report.copies.front())) continue;
+    const std::string reason = "the backup shows a successor, and " + answer.name;
+    if (answer.refuses_key)
+      return Rival{answer.name, revision_for_note(copy), false, reason + " says that this member's certificate is revoked"};
+    return Rival{name_of(copy), revision_for_note(copy), true, reason + " runs but cannot be queried"};
+  }
   return std::nullopt;
 }
 

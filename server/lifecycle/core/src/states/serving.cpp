@@ -113,6 +113,8 @@ Step Serving::judge(Context& member) {
   } else if (!backup_due_) {
     backup_due_ = member.now + successor_search_interval;
   }
+  // The peer may belong to a successor, of which it tells a revoked machine nothing.
+  if (std::ranges::any_of(answers_, &PeerAnswer::refuses_key)) backup_due_ = member.now;
   return action::Pause{member.config.election_timeout};
 }
 
@@ -140,8 +142,8 @@ Step Serving::on(Context& member, const Done<action::InspectDamage>& event) {
 
 Step Serving::probe(const Context& member) {
   const OwnDirectory own = directory_in(view_);
-  if (own.copy.serves && !damaged_) return probe_with_visitors(member, unheard_peers(member));
   if (backup_due_ && member.now >= *backup_due_) return action::FindSuccessors{view_.membership};
+  if (own.copy.serves && !damaged_) return probe_with_visitors(member, unheard_peers(member));
   if (!own.copy.serves && timer_.wants_survey(member)) return member.survey(view_);
   std::vector<ListedMember> peers = member.contacts(answers_);
   // After a rollback, only their calls have shown the members that joined later.

@@ -27,6 +27,7 @@ struct PeerAnswer {
   std::string known_address{};  ///< the prober's peer address in a member list; a probe does not return it
   bool refuses_token = false;   ///< with `failure`: a member responded, but it has another cluster token
   std::string token{};          ///< the token that it has accepted, if that is not the prober's own
+  bool refuses_key = false;     ///< with `failure`: the peer says that the prober's certificate is revoked
 };
 
 [[nodiscard]] PeerAnswer answer_in(const std::string& name, const protocol::PeerWelcome& welcome);
