@@ -14,6 +14,12 @@ const SlotView* SlotOwnership::own_slot(const GroupView& view, Revision noted) c
   return left_behind_ ? &left_behind_->slot : nullptr;
 }
 
+bool SlotOwnership::may_be_auto_released(const SlotView& slot, const GroupView& view) const {
+  const MachineView* const own = machine_of(view, slot.claim.machine);
+  // A slot that was left behind has no registration that could be renewed.
+  return slot.claim.auto_release && left_behind(slot.token) == nullptr && (own == nullptr || !own->presence);
+}
+
 std::optional<Event> SlotOwnership::read(const GroupView& view, const Life& life) {
   const SlotView* const own = own_slot(view, life.journal().token);
   const SlotView* const any = slot_of(view, machine_.machine);

@@ -120,10 +120,8 @@ Detached Agent::look(Self self, bool goes_down, MachineChecks machine, MemberChe
   self->needs_.read_wish(*view, self->options_.machine.machine);
   happened::Looked looked{self->needs_.whole(), {}, goes_down};
   if (const SlotView* const slot = self->slots_.own_slot(*view, self->life_.journal().token)) {
-    // The registration may have expired during the read. The next machine can then take this slot away at any moment.
-    const MachineView* const own = machine_of(*view, slot->claim.machine);
-    const bool is_unheard = self->slots_.left_behind(slot->token) == nullptr && (own == nullptr || !own->presence);
-    if (slot->claim.auto_release && is_unheard)
+    // The registration may have expired during the read.
+    if (self->slots_.may_be_auto_released(*slot, *view))
       co_return self->handle(happened::LookFailed{"the machine's registration has expired"});
     looked.token = slot->token;
     looked.moved = self->slots_.left_behind(slot->token) != nullptr;

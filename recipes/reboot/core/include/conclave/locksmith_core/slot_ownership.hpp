@@ -24,6 +24,8 @@ class SlotOwnership {
   [[nodiscard]] bool is_own(const SlotView& slot, Revision noted) const;
   /// The machine's slot, in its group or left behind; null if it has none.
   [[nodiscard]] const SlotView* own_slot(const GroupView& view, Revision noted) const;
+  /// Whether the next machine may take this slot of the machine away at any moment, because its registration has expired.
+  [[nodiscard]] bool may_be_auto_released(const SlotView& slot, const GroupView& view) const;
   /// What the group tells `life` about its slot, if anything.
   [[nodiscard]] std::optional<Event> read(const GroupView& view, const Life& life);
   /// The machine's slot at the last read(); its token is zero if there was none.
