@@ -3,7 +3,7 @@
 verb_sim() {
   if [ "${1:-}" = --mutants ]; then
     build_quietly conclave-sim-mutants
-    exec tests/simulation/find_mutants.sh build/bin/conclave-sim-mutants 200 "${@:2}"
+    exec tests/simulation/find_mutants.sh build/bin/conclave-sim-mutants 1000 "${@:2}"
   fi
   if [ "${1:-}" = --orders ]; then
     build_quietly conclave-sim-orders
