@@ -5,7 +5,7 @@ readonly RELEASE_DIR=build/release-runs
 # The files that a run with these inputs does not read. They are given as exceptions, so that a new folder counts for every run.
 declare -grA RELEASE_IGNORES=(
   [all]=""
-  [code]="*.md docs"
+  [programs]="*.md docs tests/arm64 tests/bench tests/chaos tests/fuzz tests/kubernetes tests/machines tests/project tests/simulation"
   [simulation]="*.md docs clients/go clients/js clients/python deploy tests/*.py"
 )
 
@@ -15,12 +15,15 @@ release_runs() { grep '^[^#]' dev.d/release_runs.txt; }
 is_checked_out() { [ "$(git rev-parse HEAD)" = "$1" ] && [ -z "$(git status --porcelain)" ]; }
 
 # key_of INPUTS COMMAND: a digest of the command, the committed files that it reads, and the versions of the compiler and libraries.
+# The inputs are KIND[+FOLDER...], with the folders that the run reads although its kind ignores them.
 key_of() {
-  local ignored
-  read -ra ignored <<<"dev.d/release_runs.txt ${RELEASE_IGNORES[$1]}"
+  local ignored inputs
+  IFS=+ read -ra inputs <<<"$1"
+  read -ra ignored <<<"dev.d/release_runs.txt ${RELEASE_IGNORES[${inputs[0]}]}"
   {
     say "$2"
     git ls-files --stage -- . "${ignored[@]/#/:!}"
+    [ ${#inputs[@]} = 1 ] || git ls-files --stage --error-unmatch -- "${inputs[@]:1}"
     dpkg-query --show "${BUILD_PACKAGES[@]}" 2>/dev/null || true
   } | sha256sum | cut -d' ' -f1
 }
@@ -71,7 +74,7 @@ verb_release() {
   done
   mkdir -p "$RELEASE_DIR"
   while read -r name inputs command; do
-    [ -v "RELEASE_IGNORES[$inputs]" ] || die "dev.d/release_runs.txt gives $name the inputs '$inputs'; there are: ${!RELEASE_IGNORES[*]}"
+    [ -v "RELEASE_IGNORES[${inputs%%+*}]" ] || die "dev.d/release_runs.txt gives $name the inputs '$inputs'; there are: ${!RELEASE_IGNORES[*]}"
     if [[ " $* " = *" $name "* ]] || { [ $# = 0 ] && ! has_passed "$name" "$inputs" "$command"; }; then make_run "$name" "$inputs" "$command"; fi
   done < <(release_runs)
   print_release_status

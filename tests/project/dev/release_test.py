@@ -13,8 +13,8 @@ class Release(TestCase):
         super().setUp()
         shutil.copy(self.programs / "dev", self.folder)
         shutil.copytree(self.programs / "dev.d", self.folder / "dev.d")
-        (self.folder / "dev.d/release_runs.txt").write_text("first code cat; echo ran >>build/count\nsecond all sh build/second\n")
-        self.shell(f"git init -q; echo build >.gitignore; mkdir build; {COMMIT}")
+        (self.folder / "dev.d/release_runs.txt").write_text("first programs+tests/fuzz cat; echo ran >>build/count\nsecond all sh build/second\n")
+        self.shell(f"git init -q; echo build >.gitignore; mkdir -p build tests/fuzz tests/bench; touch tests/fuzz/a; {COMMIT}")
 
     def shell(self, script, code=0):
         done = subprocess.run(["bash", "-ec", script], cwd=self.folder, capture_output=True, text=True, timeout=TIMEOUT, check=False)
@@ -32,6 +32,8 @@ class Release(TestCase):
         self.shell("touch build/second; ./dev release")
         self.assertIn("All runs have passed", self.shell(f"{COMMIT}; ./dev release --status"))
         self.assertRegex(self.shell(f"touch dev.d/page.md; {COMMIT}; ./dev release --status", 1), r"first +passed.*\nsecond +outdated")
+        self.assertRegex(self.shell(f"touch tests/bench/a; {COMMIT}; ./dev release --status", 1), r"first +passed")
+        self.assertRegex(self.shell(f"touch tests/fuzz/b; {COMMIT}; ./dev release --status", 1), r"first +outdated")
         self.assertRegex(self.shell(f"./dev release >/dev/null; sed -i 's/cat;//' dev.d/release_runs.txt; {COMMIT}; ./dev release --status", 1),
                          r"first +outdated.*\nsecond +passed")
         self.assertIn("uncommitted", self.shell("./dev release; echo >>dev; ./dev release --status", 1))
