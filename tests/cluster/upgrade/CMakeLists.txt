@@ -21,7 +21,7 @@ conclave_script_test(upgrade_rolling rolling.py TIMEOUT 600 DISK ARGS "${old_bin
 conclave_script_test(upgrade_released released.py TIMEOUT 600 DISK IMPORTS cluster/recovery/disaster ARGS "${old_bin}" "${bin}")
 set_tests_properties(upgrade_rolling upgrade_released PROPERTIES FIXTURES_REQUIRED upgrade_programs)
 
-# The latest release. Those in between are only recorded, because each build takes minutes.
+# The latest release before this build. Those in between are only recorded, because each build takes minutes.
 set(latest_version 0.5.0)
 set(latest_commit c11ee97a)
 conclave_release_programs(upgrade_latest_programs ${latest_commit} conclaved conclavectl)

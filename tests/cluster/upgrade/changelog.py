@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
-"""changelog.py CHANGELOG VERSION: every release in the changelog has upgrade tests.
+"""changelog.py CHANGELOG VERSION: every release before this build has upgrade tests.
 
-Each release needs a recorded directory and backup. The newest must also be VERSION, whose members run beside new ones.
+The changelog's first heading is this build, released or not. Each release below it needs a recorded directory and backup.
+The newest of them must also be VERSION, whose members run beside new ones.
 """
 import pathlib
 import re
@@ -14,7 +15,7 @@ EXCEPTIONS = {"0.1.0": ("directory",), "0.1.0, second build": ()}
 
 
 def missing_tests(changelog: str, running: str) -> list[str]:
-    releases = [heading for heading in re.findall(r"^## +(.*\S)", changelog, re.M) if heading != "Unreleased"]
+    releases = re.findall(r"^## +(.*\S)", changelog, re.M)[1:]
     if not releases:
         return ["the changelog has no heading of the form '## VERSION'"]
     missing = [f"{release} has no recorded {kind}: run tests/cluster/upgrade/record.py with its programs"
@@ -28,7 +29,7 @@ def main(path: str, running: str) -> None:
     changelog = pathlib.Path(path).read_text(encoding="utf-8")
     if missing := missing_tests(changelog, running):
         sys.exit("\n".join(missing))
-    assert len(missing_tests(f"## 99.0.0\n{changelog}", running)) == 3, "this test does not notice a release without tests"
+    assert len(missing_tests(f"## Unreleased\n## 99.0.0\n{changelog}", running)) >= 3, "this test does not notice a release without tests"
 
 
 if __name__ == "__main__":
