@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.24)
-project(conclave VERSION 0.5.0 LANGUAGES CXX C)
+project(conclave VERSION 0.6.0 LANGUAGES CXX C)
 
 # In a build of one's own (FetchContent, add_subdirectory) only the client and the recipes are built, with the targets that
 # find_package gives: conclave::client, conclave::client_asio and conclave::c. Nothing is set outside of this folder.

@@ -6,7 +6,7 @@
 name: conclave
 
 x-member: &member
-  image: localhost/conclave:0.5.0
+  image: localhost/conclave:0.6.0
   restart: unless-stopped
   read_only: true
   cap_drop: [ALL]
