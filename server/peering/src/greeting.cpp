@@ -66,13 +66,12 @@ Greeting Peers::turn_away(const protocol::PeerHello& hello) const {
 Greeting Peers::answer_member(const protocol::PeerHello& hello, const Reception& reception, const MemberNow& now) {
   Greeting greeting;
   // Only a caller with the certificate of a founder may stop this member.
-  if (check_caller(hello.member, reception)) greeting.rejection = rejection_in(hello, now);
+  if (check_caller(hello, reception)) greeting.rejection = rejection_in(hello, now);
   if (!hello.address.empty() && reception.is_certified_for(hello.address)) note_announcement(hello, now);
   greeting.welcome = welcome_for(hello, now);
   const Incarnation recorded = greeting.welcome->known_incarnation;
-  const auto verdict = protocol::judge(hello, identity(now), recorded).and_then([&](std::uint16_t) {
-    return check_caller(hello.member, reception);
-  });
+  const auto verdict =
+      protocol::judge(hello, identity(now), recorded).and_then([&](std::uint16_t) { return check_caller(hello, reception); });
   if (verdict) {
     greeting.kind = hello.probe ? Greeting::Kind::probe : Greeting::Kind::link;
     return greeting;
@@ -86,9 +85,9 @@ Greeting Peers::answer_member(const protocol::PeerHello& hello, const Reception&
   return greeting;
 }
 
-Result<void> Peers::check_caller(MemberId caller, const Reception& reception) const {
-  const raft::Member* record = record_of(caller);
-  if (record == nullptr) return fail(Errc::wrong_member, "member " + to_string(caller) + " is not in the membership");
+Result<void> Peers::check_caller(const protocol::PeerHello& hello, const Reception& reception) const {
+  const raft::Member* record = record_of(hello.member);
+  if (record == nullptr) return fail(Errc::wrong_member, describe_stranger(hello.member, hello.name) + " is not in the membership");
   if (std::ranges::any_of(addresses_of(*record), reception.is_certified_for)) return {};
   return fail(wrong_certificate(record->name, record->peer_address));
 }

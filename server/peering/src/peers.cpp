@@ -31,9 +31,17 @@ void Peers::update_records() {
     if (record != nullptr && names_directory(*record, announcement.record.incarnation)) announcement.is_recorded = true;
     if (!announcement.is_recorded) records_[id] = announcement.record;
   }
+  for (const auto& [id, member] : before)
+    if (!records_.contains(id)) former_names_[id] = member.name;
   std::erase_if(found_as_listed_,
                 [&](MemberId id) { return !records_.contains(id) || records_.at(id).peer_address != before.at(id).peer_address; });
   CONCLAVE_ASSERT(!records_.contains(self_.id));
+}
+
+std::string Peers::describe_stranger(MemberId id, const std::string& claimed_name) const {
+  const auto former = former_names_.find(id);
+  const std::string& name = former == former_names_.end() ? claimed_name : former->second;
+  return "member " + to_string(id) + (name.empty() ? "" : " (" + name + ")");
 }
 
 const raft::Member* Peers::record_of(MemberId peer) const {
@@ -114,9 +122,9 @@ Welcomed Peers::welcomed(const std::string& address, const protocol::PeerHello& 
 
 Result<void> Peers::check_link(MemberId peer, Incarnation incarnation) const {
   const raft::Member* record = record_of(peer);
-  if (record == nullptr) return fail(Errc::wrong_member, "the member was removed");
+  if (record == nullptr) return fail(Errc::wrong_member, describe_stranger(peer) + " was removed");
   if (!names_directory(*record, incarnation))
-    return fail(Errc::wrong_member, "the member is registered with another data directory");
+    return fail(Errc::wrong_member, "member " + record->name + " is registered with another data directory");
   return {};
 }
 

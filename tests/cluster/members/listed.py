@@ -66,6 +66,9 @@ class ListedTest(TestCase):
         first.await_output("warning n1: cannot connect to peer, trying on peer=n2")
         self.assertRegex(first.log()[offset:], "(?s)info n1: cannot connect to peer, trying on peer=n2.*warning n1: cannot connect")
         self.assertNotIn("warning n1: connection to peer lost", first.log())
+        self.assertNotIn("n1: no leader", first.log()[offset:])
+        others[1].stop()
+        first.await_output("warning n1: no leader")
 
     def identity(self, node):
         self.value(node)  # a linearizable read, after which the member has applied its timeline

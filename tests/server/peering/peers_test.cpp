@@ -101,4 +101,16 @@ TEST_CASE_METHOD(Laggard, "an earlier hello does not keep a removed member linke
   CHECK_FALSE(peers.check_link(other, hello.incarnation).has_value());
 }
 
+TEST_CASE_METHOD(Laggard, "a refusal names a member that was removed or is unknown") {
+  membership.voters.pop_back();
+  membership.members.pop_back();
+  peers.set_members(membership);
+  CHECK(peers.check_link(other, hello.incarnation).error().context == "member 2 (n2) was removed");
+  hello.name = hello.address = "";  // it has applied its own removal
+  CHECK(peers.greet(hello, {}, now).refusal.context == "member 2 (n2) is not in the membership");
+  hello.member = MemberId(9);
+  hello.name = "n9";
+  CHECK(peers.greet(hello, {}, now).refusal.context == "member 9 (n9) is not in the membership");
+}
+
 }  // namespace conclave::peering

@@ -47,7 +47,11 @@ void HealthMonitor::on_snapshot_chunk(Index last) {
 bool HealthMonitor::count_time_without_leader() {
   // "No leader" ends the watches and renewals of etcd's clients for good, whereas they resume those of a member that stops.
   if (known_.shutting_down) return false;
+  const Duration before = without_leader_;
   without_leader_ = context_.core.leader() ? Duration{} : without_leader_ + context_.config.tick;
+  const Duration warn_after = std::max<Duration>(seconds(10), 3 * context_.config.election_timeout);
+  if (before < warn_after && without_leader_ >= warn_after)
+    context_.log.warning("no leader", {{"why", "no quorum has elected one; run `conclavectl doctor`"}});
   const bool leaderless = without_leader_ >= context_.config.election_timeout;
   return std::exchange(known_.leaderless, leaderless) != leaderless;
 }

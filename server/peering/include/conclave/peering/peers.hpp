@@ -116,7 +116,9 @@ class Peers {
   [[nodiscard]] Greeting turn_away(const protocol::PeerHello& hello) const;
   [[nodiscard]] Greeting answer_member(const protocol::PeerHello& hello, const Reception& reception, const MemberNow& now);
   void note_announcement(const protocol::PeerHello& hello, const MemberNow& now);
-  [[nodiscard]] Result<void> check_caller(MemberId caller, const Reception& reception) const;
+  [[nodiscard]] Result<void> check_caller(const protocol::PeerHello& hello, const Reception& reception) const;
+  /// For the log: a member that has no record, by the name that it had or that it claims.
+  [[nodiscard]] std::string describe_stranger(MemberId id, const std::string& claimed_name = {}) const;
   [[nodiscard]] MemberId id_of_inquirer(const protocol::PeerHello& hello, const MemberNow& now) const;
   [[nodiscard]] protocol::PeerWelcome welcome_for(const protocol::PeerHello& hello, const MemberNow& now) const;
 
@@ -131,7 +133,8 @@ class Peers {
   raft::Membership membership_;
   std::map<MemberId, Announcement> announced_;
   std::map<MemberId, raft::Member> records_;
-  std::set<MemberId> found_as_listed_;  // last reached at their address in --members, which is not the recorded one
+  std::map<MemberId, std::string> former_names_;  // of the members whose records have gone since the start
+  std::set<MemberId> found_as_listed_;            // last reached at their address in --members, which is not the recorded one
 };
 
 }  // namespace conclave::peering
