@@ -80,6 +80,7 @@ class Faults:
             raise NotPossible("no machine would be left")
         self._require_a_copy_without(members)
         for machine in self._strike("lose", members):
+            machine.members_at_loss = list(self.cluster.members)
             self._cut_power(machine)
 
     def return_(self) -> None:

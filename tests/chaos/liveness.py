@@ -5,6 +5,7 @@ from collections.abc import Callable
 import verdicts
 from clients import SHARED_ACTIVITIES, Client
 from journal import DISTURBED, UNSERVED
+from machines import Machine
 from world import World
 
 SPLIT_SECONDS = 10
@@ -41,8 +42,14 @@ class Liveness:
         sides = self.world.observer.split()
         self._split_since = (self._split_since or time.monotonic()) if sides else None
         if self._split_since and time.monotonic() > self._split_since + SPLIT_SECONDS:
+            if all(self._never_knew(one, other) or self._never_knew(other, one) for one, other in sides):
+                self.journal.begin("no-witness")
             self.journal.report("two-sides", "cluster", f"{sides[0][0].name} and {sides[0][1].name} reach each other, but have served different data for {SPLIT_SECONDS} s")
             raise CannotGoOn
+
+    def _never_knew(self, old: Machine, new: Machine) -> bool:
+        """Whether the cluster has left `old` behind, and `new` has joined it since."""
+        return bool(old.members_at_loss) and old not in self.world.cluster.members and new not in old.members_at_loss
 
     def wait(self, seconds: float, until: Callable[[], object] = bool) -> bool:
         """Returns whether the condition came true in that time."""

@@ -35,6 +35,7 @@ class Machine(Process):
         self.data = self.volume / "data"
         self.options: dict[str, object] = {}
         self.should_run = False
+        self.members_at_loss: list[Machine] = []  # the peers that it asks when it returns
         self._limit: list[object] = []
         self.volume.mkdir(parents=True)
         self.disk.delay(FLUSH_SECONDS)
