@@ -165,6 +165,9 @@ func (a *attempt) takeTurn(ctx context.Context, cancel func()) {
 func (a *attempt) noteResponse(reply *http.Response) {
 	t, isHTTP1 := a.transport, reply.ProtoMajor == 1
 	t.http1.Store(isHTTP1)
+	if !a.lasts() {
+		t.earlyLimit.note(reply.Header.Get(electionTimeoutHeader), time.Since(a.sentAt))
+	}
 	switch {
 	case reply.Header.Get("Server")+reply.Header.Get("Via") != "": // no member sends these
 		t.openMax.Store(openBehindProxy)

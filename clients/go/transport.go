@@ -57,6 +57,7 @@ type transport struct {
 	credentials *credentials
 	life        *scope
 	silentAfter time.Duration          // limits the first attempt at each endpoint
+	earlyLimit  earlyLimit             // may shorten that
 	connected   atomic.Bool            // a member has answered, so the endpoints are right
 	token       chan string            // holds the login token, or ""; empty during a login
 	silences    atomic.Int64           // how often a response was late
@@ -202,6 +203,7 @@ func (t *transport) call(ctx context.Context, r *request, response any) error {
 
 func (t *transport) repeat(ctx context.Context, r *request, response any) *failure {
 	began, backoff, limit := time.Now(), backoffMin, t.silentAfter
+	mayLeaveEarly := r.path != loginPath
 	if r.path == loginPath && limit < attemptMax {
 		limit = attemptMax // a password's hash is slow on purpose
 	}
@@ -215,6 +217,9 @@ func (t *transport) repeat(ctx context.Context, r *request, response any) *failu
 		t.listMembersIfDue()
 		a := t.begin(ctx, r, attempts == 1)
 		a.token, a.limit = token, limit
+		if mayLeaveEarly {
+			a.limit = t.earlyLimit.shorten(limit)
+		}
 		if ctx.Err() != nil { // while it queued, which is no member's fault
 			a.makeRoom()
 			break
@@ -228,6 +233,7 @@ func (t *transport) repeat(ctx context.Context, r *request, response any) *failu
 			return nil
 		}
 		r.uncertain, slow = r.uncertain || f.uncertain, slow || time.Since(r.sentAt) >= limit
+		mayLeaveEarly = mayLeaveEarly && time.Since(r.sentAt) < a.limit
 		switch {
 		case r.probe != nil && f.uncertain, f.cause == "session_expired", f.cause == "unsupported" && r.canDoWithout():
 			return f

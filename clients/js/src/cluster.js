@@ -36,6 +36,10 @@ const FAILED_PRECONDITION = 9;
 // For so many limits a request may be overtaken on a connection that delivers. A member may serve reads and no writes, and a proxy
 // sends the requests of one connection to several members.
 const OVERTAKEN_LIMITS = 3;
+// By then a silent leader has been replaced.
+const ELECTIONS_AWAITED = 2;
+// A distant or busy client needs more time. An attempt on a new connection takes up to five round trips.
+const RESPONSE_TIMES_AWAITED = 8;
 
 /** Retries calls across the members, and logs in. */
 class Cluster {
@@ -46,6 +50,11 @@ class Cluster {
   #writes = new Writes(this);
   #rollbacks = new RollbackDetector(this);
   #admission = new Admission();
+  /**
+   * Lets calls leave a silent member sooner if the cluster has a short election timeout. A slow request also looks like silence, so a
+   * call uses this limit only until an attempt is late.
+   */
+  #earlyLimitMs = Infinity;
   /** How often a response was late. Such a member may still have requests that it applies much later. */
   silences = 0;
 
@@ -109,7 +118,8 @@ class Cluster {
         call.onAttempt?.();
         // When all members are slow, only a longer limit lets an attempt finish.
         const rounds = Math.floor(Math.min(failures, this.silences - silences) / endpoints.configured.length);
-        const limitMs = this.settings.attemptMs * 2 ** rounds;
+        const mayLeaveEarly = this.silences === silences && path !== LOGIN; // A password's hash is slow on purpose.
+        const limitMs = Math.min(this.settings.attemptMs * 2 ** rounds, mayLeaveEarly ? this.#earlyLimitMs : Infinity);
         const json = typeof body === "function" ? toJson(body()) : fixedJson;
         /** @type {Attempt} */
         const attempt = { member, link: linkFor(member, ticket), path, json, ticket, place, limitMs, isFirst };
@@ -198,7 +208,8 @@ class Cluster {
     const lasts = ticket.kind === "wait" || ticket.kind === "stream";
     const scope = lasts ? new Scope(ticket.scope, link.scope, member.waits) : new Scope(ticket.scope);
     const unanswered = ticket.kind === "stream" ? new Scope(scope) : scope;
-    const progress = { at: performance.now() };
+    const sentAt = performance.now();
+    const progress = { at: sentAt };
     // A renewal has no time to wait for others.
     if (ticket.kind !== "wait")
       whenSilent(unanswered, limitMs, progress, onSlow ? undefined : link, () => {
@@ -235,6 +246,10 @@ class Cluster {
       const noteRevision = this.#rollbacks.beforeRequest(path);
       const response = await member.send(link, { path, json, headers, scope, onSent, onMoved }, onResult && onLine);
       this.#endpoints.noteSuccess(member);
+      if (!lasts) {
+        const tookMs = performance.now() - sentAt;
+        this.#earlyLimitMs = Math.max(ELECTIONS_AWAITED * member.electionTimeoutMs, RESPONSE_TIMES_AWAITED * tookMs);
+      }
       noteRevision(response);
       return response;
     } finally {

@@ -50,6 +50,8 @@ class Member {
   /** The last response named the client's timeline. */
   isOwnCluster = false;
   isProbed = false;
+  /** As its last response said. Members up to version 0.5 name none. */
+  electionTimeoutMs = Infinity;
   /** Ends when the waits and streams are to start again, on the same links. */
   waits = new Scope();
 
@@ -144,6 +146,8 @@ class Member {
     const { status } = response;
     let text = "";
     this.isBehindProxy = Boolean(response.headers.server ?? response.headers.via); // No member sends these.
+    const electionTimeoutMs = Number(response.headers["conclave-election-timeout"]);
+    this.electionTimeoutMs = electionTimeoutMs > 0 ? electionTimeoutMs : Infinity;
     const lineage = response.headers["conclave-timeline"];
     response.body.setEncoding("utf8");
     if (onLine && status === 200) {

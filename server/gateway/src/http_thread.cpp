@@ -130,6 +130,7 @@ void HttpThread::handle(const http::ExchangePtr& exchange) {
   // A member that has yet to learn its timeline may belong to a replaced one, so its refusal must not move the client.
   const bool awaits_timeline = mismatch && mismatch->code == Code::unavailable;
   if (expected != nullptr && !awaits_timeline) fields.add(timeline_header, timeline_header_value(lineage));
+  if (expected != nullptr) fields.add(election_timeout_header, std::to_string(config_.election_timeout / milliseconds(1)));
   exchange->add_fields(std::move(fields));
   if (listed && !of_dashboard && head.method == "OPTIONS") return exchange->reply({200, "", "", {}});
   // The browser asks nobody before it sends a simple request for a page of whoever: without this it could write.

@@ -12,6 +12,8 @@ namespace conclave::gateway {
 
 /// HTTP has no handshake, so each request may name the cluster and timeline that it is meant for (docs/use/served-recipes.md).
 inline constexpr const char* timeline_header = "Conclave-Timeline";
+/// The response to such a request also tells the client, in milliseconds, how soon a silent leader is replaced.
+inline constexpr const char* election_timeout_header = "Conclave-Election-Timeout";
 
 /// No client of etcd sends that header, or calls a recipe.
 [[nodiscard]] inline ErrorFields error_fields_for(const http::RequestHead& head) {

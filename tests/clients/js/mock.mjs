@@ -129,6 +129,12 @@ export class Clock {
     };
   }
 
+  /** From now on only the offset moves the monotonic clock. */
+  stopMonotonic() {
+    const stoppedAt = Math.ceil(performance.now()) - this.monotonicOffsetMs;
+    Object.defineProperty(performance, "now", { value: () => stoppedAt + this.monotonicOffsetMs, configurable: true });
+  }
+
   /** Waits for a timer that was set to a time in this range, and fires it. */
   async fire(minMs, maxMs = minMs) {
     (await waitFor(() => [...this.timers.values()].find(({ ms }) => minMs <= ms && ms <= maxMs))).fire();

@@ -278,3 +278,29 @@ scenario("require gives the same client and the same class of errors", async ({ 
   assert.equal(required.ConclaveError, ConclaveError);
   await (await required.connect(mock.endpoints)).close();
 });
+
+for (const [header, tookMs, limitMs] of [
+  ["600", 0, 1200],
+  ["10", 175, 1400],
+  ["1000", 0, ATTEMPT_MS],
+  ["-1", 0, ATTEMPT_MS],
+  ["soon", 0, ATTEMPT_MS],
+]) {
+  const name = `with an election timeout of ${header} and responses in ${tookMs} ms, only the first limit is ${limitMs} ms`;
+  scenario(name, async ({ mock, clock, client }) => {
+    clock.stopMonotonic();
+    const tell = (call) => {
+      clock.monotonicOffsetMs += tookMs;
+      call.response.setHeader("Conclave-Election-Timeout", header);
+      call.reply({});
+    };
+    mock.first("range", tell, hang, hang);
+    await client.get("k");
+    const read = client.get("k");
+    await waitFor(() => mock.calls("range").length === 2);
+    await clock.fire(limitMs);
+    await mock.seen("range", (call) => call.member === 1);
+    await clock.fire(ATTEMPT_MS);
+    await read;
+  });
+}

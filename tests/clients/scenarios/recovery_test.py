@@ -126,7 +126,7 @@ class Recoveries(Scenario):
                      details=process.log)
 
     def test_a_member_applies_no_request_that_is_meant_for_another_timeline(self) -> None:
-        self.start_cluster(FAST)
+        self.start_cluster([*FAST, "--election-timeout", "1200ms"])
         self.cluster.call(0, "/v3/kv/put", {"key": encode("first")})
         for expected, status in ("1 0", 412), ("0 1", 412), ("0", 400), ("0 x", 400), ("0 0 0", 400), (f"{2**64} 0", 400):
             self.cluster.headers = {"Conclave-Timeline": expected}
@@ -136,6 +136,7 @@ class Recoveries(Scenario):
                 self.assertEqual(response.code, status, expected)
                 lineage = response.headers["Conclave-Timeline"].split()
                 self.assertEqual(lineage[2:], ["0", "0", "1"])
+                self.assertEqual(response.headers["Conclave-Election-Timeout"], "1200")
         self.cluster.headers = {"Conclave-Timeline": " ".join(lineage[:2])}
         self.assertEqual(self.cluster.read("late"), {})
 

@@ -8,6 +8,7 @@
 
 #include "conclave/base/log_sink.hpp"
 #include "conclave/base/result.hpp"
+#include "conclave/base/time.hpp"
 #include "conclave/engine/event.hpp"
 #include "conclave/engine/ports.hpp"
 #include "conclave/engine/request_limits.hpp"
@@ -30,6 +31,7 @@ struct Config {
   std::string version;            ///< of the program
   bool peer_tls = false;          ///< members reach each other with TLS: how their URLs begin
   std::vector<std::string> cors;  ///< origins of pages that may ask; "*": all
+  Duration election_timeout{};    ///< which conclave's clients are told
   std::size_t threads = 1;              ///< that share the connections; at most 128
   std::function<double()> memory_share = [] { return 0.0; };  ///< how much of its limit the process uses; any thread
 };
