@@ -36,7 +36,7 @@ void Bench::restart(std::size_t number, Recovered recovered) {
   Ports ports{node.log, node.state, node.snapshots, node.peers, node.clients, codec_, encoder_, node.passwords};
   ports.worker = &node.worker;
   ports.wall_clock = [this, &node] { return (std::chrono::floor<milliseconds>(now.time_since_epoch()) + node.clock_error).count(); };
-  node.engine = std::make_unique<Engine>(node.config, std::move(recovered), ports, sink_, Prng(7 + number), now);
+  node.engine = std::make_unique<Engine>(node.config, std::move(recovered), ports, log, Prng(7 + number), now);
   node.engine->deliver(ClientConnected{connection, {}});
 }
 

@@ -9,6 +9,13 @@
 
 namespace conclave::engine::test {
 
+struct WarningLog final : LogSink {
+  [[nodiscard]] bool enabled(LogLevel level) const override { return level >= LogLevel::warning; }
+  void write(LogLevel, std::string_view event, std::initializer_list<LogField>) override { events.emplace(event); }
+
+  std::multiset<std::string> events;
+};
+
 /// Some engines over fakes, with a clock that the test moves. Disks finish and links deliver only when step() is called, and not at
 /// all for what is stopped.
 class Bench {
@@ -69,13 +76,13 @@ class Bench {
 
   Node& operator[](std::size_t node) { return *nodes_[node]; }
   Instant now{seconds(1000)};
+  WarningLog log;  ///< of all members
   static constexpr ConnectionId connection{1};
 
  private:
   std::vector<std::unique_ptr<Node>> nodes_;
   WordCodec codec_;
   WordEncoder encoder_;
-  NullLogSink sink_;
   std::uint64_t next_request_ = 1;
 };
 

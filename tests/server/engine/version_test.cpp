@@ -144,6 +144,7 @@ TEST_CASE("a recovered cluster takes no version that could lock out its missing 
     bench.run(seconds(40));
     CHECK(bench[leader].engine->machine().meta().machine_version ==
           (former_voters == 2 ? mvcc::machine_version_max : MachineVersion(6)));
+    CHECK(bench.log.events.count("the machine version waits") == (former_voters == 2 ? 0U : 1U));
   }
 }
 

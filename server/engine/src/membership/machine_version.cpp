@@ -18,6 +18,7 @@ constexpr MachineVersion rejoins_since{6};
 void VersionRaiser::on_leader_changed() {
   proposed_ = {};
   leader_since_ = context_.now;
+  has_explained_wait_ = false;
 }
 
 void VersionRaiser::raise() {
@@ -26,6 +27,16 @@ void VersionRaiser::raise() {
   if (!may_rise() || context_.now < not_before_) return;
   const auto all = version_of_all();
   if (all && *all > reached() && proposals_.propose_ahead({context_.ports.batches.set_machine_version(*all)})) proposed_ = *all;
+  explain_wait_for_voters();
+}
+
+void VersionRaiser::explain_wait_for_voters() {
+  const std::uint32_t former_voters = context_.core.membership().timeline.former_voters;
+  if (former_voters == 0 || reached() < rejoins_since || context_.now - leader_since_ < seconds(30)) return;
+  if (std::exchange(has_explained_wait_, true)) return;
+  context_.log.warning("the machine version waits",
+                       {{"why", "the cluster has fewer than the " + std::to_string(former_voters) +
+                                    " voters that it had before its recovery, and the missing ones may run an older program"}});
 }
 
 bool VersionRaiser::first_write_waits() const {

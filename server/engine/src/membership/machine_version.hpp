@@ -26,6 +26,8 @@ class VersionRaiser {
   [[nodiscard]] bool has_waited() const { return context_.now - leader_since_ >= 3 * context_.config.election_timeout / 2; }
   /// The newest version that every member knows; nothing: one has not reported yet.
   [[nodiscard]] std::optional<MachineVersion> version_of_all() const;
+  /// A recovered cluster that stays smaller waits for ever, and no member's status shows why.
+  void explain_wait_for_voters();
 
   Context& context_;
   Proposals& proposals_;
@@ -33,6 +35,7 @@ class VersionRaiser {
   Instant leader_since_{};
   std::size_t member_count_ = 0;  // in the last pass
   Instant not_before_{};
+  bool has_explained_wait_ = false;  // in this leadership
 };
 
 /// Whether this member has reported a program that cannot follow the machine version in force.
