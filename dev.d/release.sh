@@ -1,7 +1,8 @@
 # ./dev release: makes the runs of release_runs.txt that have not passed with their present inputs, so that a release can be resumed,
 # and so that a commit repeats only the runs that it can affect.
 
-readonly RELEASE_DIR=build/release-runs
+# The results are in the repository, so that a release can go on in another clone, and its tag shows what it has passed.
+readonly RELEASE_LOGS=build/release-runs RELEASE_RESULTS=dev.d/release_results
 # The files that a run with these inputs does not read. They are given as exceptions, so that a new folder counts for every run.
 declare -grA RELEASE_IGNORES=(
   [all]=""
@@ -12,14 +13,14 @@ declare -grA RELEASE_IGNORES=(
 release_runs() { grep '^[^#]' dev.d/release_runs.txt; }
 
 # A result counts only for exactly what a commit has.
-is_checked_out() { [ "$(git rev-parse HEAD)" = "$1" ] && [ -z "$(git status --porcelain)" ]; }
+is_checked_out() { [ "$(git rev-parse HEAD)" = "$1" ] && [ -z "$(git status --porcelain -- . ":!$RELEASE_RESULTS")" ]; }
 
 # key_of INPUTS COMMAND: a digest of the command, the committed files that it reads, and the versions of the compiler and libraries.
 # The inputs are KIND[+FOLDER...], with the folders that the run reads although its kind ignores them.
 key_of() {
   local ignored inputs
   IFS=+ read -ra inputs <<<"$1"
-  read -ra ignored <<<"dev.d/release_runs.txt ${RELEASE_IGNORES[${inputs[0]}]}"
+  read -ra ignored <<<"dev.d/release_runs.txt $RELEASE_RESULTS ${RELEASE_IGNORES[${inputs[0]}]}"
   {
     say "$2"
     git ls-files --stage -- . "${ignored[@]/#/:!}"
@@ -29,20 +30,21 @@ key_of() {
 }
 
 # has_passed NAME INPUTS COMMAND
-has_passed() { [[ $(cat "$RELEASE_DIR/$1.result" 2>/dev/null) = "passed $(key_of "$2" "$3") "* ]]; }
+has_passed() { [[ $(cat "$RELEASE_RESULTS/$1.txt" 2>/dev/null) = "passed $(key_of "$2" "$3") "* ]]; }
 
-# make_run NAME INPUTS COMMAND: records the outcome, the key, the commit and the seconds.
+# make_run NAME INPUTS COMMAND: records the outcome, the key, the commit and the seconds, and below them what the run skipped.
 make_run() {
   local outcome=passed began=$SECONDS commit
   commit=$(git rev-parse HEAD)
   is_checked_out "$commit" || die "the tree has uncommitted changes; commit them first"
-  say "running $1: $3 (its output is in $RELEASE_DIR/$1.log)"
-  say "interrupted - $commit 0" >"$RELEASE_DIR/$1.result"
+  say "running $1: $3 (its output is in $RELEASE_LOGS/$1.log)"
+  say "interrupted - $commit 0" >"$RELEASE_RESULTS/$1.txt"
   # With CI=true, the tests that need a real MinIO or Kubernetes fail where they would be skipped.
-  CI=true bash -ec "$3" </dev/null >"$RELEASE_DIR/$1.log" 2>&1 || outcome=failed
+  CI=true bash -ec "$3" </dev/null >"$RELEASE_LOGS/$1.log" 2>&1 || outcome=failed
   is_checked_out "$commit" || die "the tree has changed during $1, so its result does not count"
   # The run may have installed packages, so the key is taken after it.
-  say "$outcome $(key_of "$2" "$3") $commit $((SECONDS - began))" >"$RELEASE_DIR/$1.result"
+  say "$outcome $(key_of "$2" "$3") $commit $((SECONDS - began))" >"$RELEASE_RESULTS/$1.txt"
+  skips_in "$RELEASE_LOGS/$1.log" >>"$RELEASE_RESULTS/$1.txt"
 }
 
 # skips_in LOG: the list of summary.py, and the lines of tests that ran outside ctest.
@@ -54,15 +56,15 @@ print_release_status() {
   local name inputs command outcome commit seconds missing=0 total=0
   while read -r name inputs command; do
     has_passed "$name" "$inputs" "$command" || missing=$((missing + 1))
-    [ -f "$RELEASE_DIR/$name.result" ] || { printf '%-14s not run\n' "$name"; continue; }
-    read -r outcome _ commit seconds <"$RELEASE_DIR/$name.result"
+    [ -f "$RELEASE_RESULTS/$name.txt" ] || { printf '%-14s not run\n' "$name"; continue; }
+    read -r outcome _ commit seconds <"$RELEASE_RESULTS/$name.txt"
     [ "$outcome" != passed ] || has_passed "$name" "$inputs" "$command" || outcome=outdated
     printf '%-14s %-11s %12s  on %.8s\n' "$name" "$outcome" "$(duration_of "$seconds")" "$commit"
-    skips_in "$RELEASE_DIR/$name.log"
+    tail -n +2 "$RELEASE_RESULTS/$name.txt"
     total=$((total + seconds))
   done < <(release_runs)
   say "These runs took $(duration_of "$total"). The indented lines, if any, are what they skipped."
-  [ -z "$(git status --porcelain)" ] || die "the tree has uncommitted changes, which no run has seen"
+  is_checked_out "$(git rev-parse HEAD)" || die "the tree has uncommitted changes, which no run has seen"
   [ "$missing" = 0 ] || die "$missing of the runs have not passed with their present inputs"
   say "All runs have passed for $(git rev-parse HEAD)."
 }
@@ -72,7 +74,7 @@ verb_release() {
   for name; do
     [ "$*" = --status ] || grep -qxF -e "$name" <(release_runs | cut -d' ' -f1) || die "there is no run $name; ./dev release --status lists the runs"
   done
-  mkdir -p "$RELEASE_DIR"
+  mkdir -p "$RELEASE_LOGS" "$RELEASE_RESULTS"
   while read -r name inputs command; do
     [ -v "RELEASE_IGNORES[${inputs%%+*}]" ] || die "dev.d/release_runs.txt gives $name the inputs '$inputs'; there are: ${!RELEASE_IGNORES[*]}"
     if [[ " $* " = *" $name "* ]] || { [ $# = 0 ] && ! has_passed "$name" "$inputs" "$command"; }; then make_run "$name" "$inputs" "$command"; fi

@@ -38,6 +38,12 @@ class Release(TestCase):
                          r"first +outdated.*\nsecond +passed")
         self.assertIn("uncommitted", self.shell("./dev release; echo >>dev; ./dev release --status", 1))
 
+    def test_a_release_goes_on_in_another_clone(self):
+        self.shell(f"./dev release first || true; {COMMIT}; git clone -q . build/clone")
+        self.assertIn("All runs have passed", self.shell("cd build/clone; mkdir build; touch build/second; ./dev release"))
+        self.assertFalse((self.folder / "build/clone/build/count").exists())
+        self.assertIn("All runs have passed", self.shell(f"cd build/clone; {COMMIT}; ./dev release --status"))
+
     def test_the_status_shows_what_a_run_has_skipped(self):
         (self.folder / "build/second").write_text("printf '..skipped: no root\\nSkipped, wholly or in part:\\n  etcd: too old\\nTo repeat:\\n  other\\n'")
         status = self.shell("./dev release")
