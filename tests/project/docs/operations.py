@@ -141,6 +141,7 @@ def run_page(site):
     assert site.run("conclavectl upgrade check").startswith("yes")
     assert '"machine_version"' in site.run("conclavectl -w json status")
     assert site.run("conclavectl -w json status --cluster").count('"version"') >= 3
+    assert "leader" in site.run("conclavectl status --cluster")
     site.shut_down("s1")
     assert site.run("conclavectl check", DIR=str(site.data("s1"))).endswith("whole\n")
     site.take("conclaved --check")
