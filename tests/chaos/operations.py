@@ -3,7 +3,7 @@ import itertools
 import time
 
 from doctor import Doctor
-from harness import retry, wait_for
+from harness import CommandFailed, retry, wait_for
 from harness.refusals import TRANSFER_ABORTED
 from journal import DISTURBED, REPLACING
 from liveness import Liveness
@@ -41,7 +41,13 @@ class Operations:
             self._liveness.await_progress()
 
     def renew(self) -> None:
-        self.cluster.renew()
+        try:
+            self.cluster.renew()
+        except CommandFailed as error:
+            if "repeat the command" not in str(error) or DISTURBED not in self.journal.current():
+                raise
+            self._doctor.doctor()
+            self.cluster.renew()
 
     def revoke(self) -> None:
         assert isinstance(self.cluster, FromSetup)
