@@ -27,6 +27,8 @@ type attempt struct {
 	seen      uint64        // the highest revision that the client knew before this attempt
 	seenIn    *scope        // the timeline of that revision
 
+	mayLeaveEarly bool // the transport's earlyLimit applies
+
 	moved        moment      // the last bytes of its own request or response
 	isReceiving  atomic.Bool // the program is busy with a message, which is not the member's silence
 	streamed     atomic.Bool
@@ -60,6 +62,11 @@ func (a *attempt) run(ctx context.Context, response any) *failure {
 	post, err := a.encode(ctx)
 	if err != nil {
 		return &failure{kind: ErrInvalid, code: codeInvalid, text: err.Error()}
+	}
+	if post.ContentLength > frameBytes {
+		t.earlyLimit.forget()
+	} else if a.mayLeaveEarly {
+		a.limit = t.earlyLimit.shorten(a.limit)
 	}
 	if a.lasts() {
 		defer a.link.onEnd(func(error) { cancel() })()

@@ -16,7 +16,7 @@ const (
 
 // An earlyLimit lets calls leave a silent member sooner if the cluster has a short election timeout. A slow request also looks like
 // silence, so a call uses this limit only until one of its attempts is late.
-type earlyLimit struct{ limit atomic.Int64 } // zero: the last response named no timeout
+type earlyLimit struct{ limit atomic.Int64 } // zero: none
 
 // note takes the header and the duration of a response that needed no wait.
 func (e *earlyLimit) note(header string, took time.Duration) {
@@ -29,6 +29,9 @@ func (e *earlyLimit) note(header string, took time.Duration) {
 	}
 	e.limit.Store(int64(limit))
 }
+
+// forget lasts until the next response. Earlier responses say nothing about the time of a large request, or of those behind it.
+func (e *earlyLimit) forget() { e.limit.Store(0) }
 
 func (e *earlyLimit) shorten(usual time.Duration) time.Duration {
 	if limit := time.Duration(e.limit.Load()); limit != 0 {

@@ -24,6 +24,20 @@ func TestOnlyAShortElectionTimeoutShortensTheLimitOfANearClient(t *testing.T) {
 	}
 }
 
+func TestALargeRequestGetsTheUsualLimit(t *testing.T) {
+	m := newMock(t)
+	c, writes := m.connect(Config{}), m.intercept("kv/txn")
+	c.transport.earlyLimit.note("1", 0)
+	written := start(func() error {
+		return c.transport.call(background, &request{path: "/v3/kv/txn", body: object{"value": make([]byte, frameBytes)}}, nil)
+	})
+	write := next(writes)
+	m.equal(c.transport.earlyLimit.shorten(time.Hour), time.Hour)
+	m.equal("http://"+write.Host, m.members[0].URL)
+	write.reply(200, "{}")
+	m.is(next(written), nil)
+}
+
 func TestACallLeavesASilentMemberEarlyButItsRepeatMayBeSlow(t *testing.T) {
 	m := newMock(t)
 	c, reads := m.connect(Config{}), m.intercept("kv/range")

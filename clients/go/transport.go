@@ -216,10 +216,7 @@ func (t *transport) repeat(ctx context.Context, r *request, response any) *failu
 		}
 		t.listMembersIfDue()
 		a := t.begin(ctx, r, attempts == 1)
-		a.token, a.limit = token, limit
-		if mayLeaveEarly {
-			a.limit = t.earlyLimit.shorten(limit)
-		}
+		a.token, a.limit, a.mayLeaveEarly = token, limit, mayLeaveEarly
 		if ctx.Err() != nil { // while it queued, which is no member's fault
 			a.makeRoom()
 			break

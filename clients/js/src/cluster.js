@@ -7,6 +7,7 @@ const { Admission, kindOf } = require("./admission.js");
 const { toJson } = require("./arguments.js");
 const { Endpoints } = require("./endpoints.js");
 const { AttemptError, ConclaveError, hasCode, hasFault, messageOf } = require("./errors.js");
+const { FRAME_BYTES } = require("./link.js");
 const { RollbackDetector } = require("./rollback.js");
 const { Scope } = require("./scope.js");
 const { Writes } = require("./writes.js");
@@ -118,9 +119,11 @@ class Cluster {
         call.onAttempt?.();
         // When all members are slow, only a longer limit lets an attempt finish.
         const rounds = Math.floor(Math.min(failures, this.silences - silences) / endpoints.configured.length);
+        const json = typeof body === "function" ? toJson(body()) : fixedJson;
+        // Earlier responses say nothing about the time of a large request, or of those behind it.
+        if (json.length > FRAME_BYTES) this.#earlyLimitMs = Infinity;
         const mayLeaveEarly = this.silences === silences && path !== LOGIN; // A password's hash is slow on purpose.
         const limitMs = Math.min(this.settings.attemptMs * 2 ** rounds, mayLeaveEarly ? this.#earlyLimitMs : Infinity);
-        const json = typeof body === "function" ? toJson(body()) : fixedJson;
         /** @type {Attempt} */
         const attempt = { member, link: linkFor(member, ticket), path, json, ticket, place, limitMs, isFirst };
         try {

@@ -182,4 +182,4 @@ function eventOf(source, event) {
   });
 }
 
-module.exports = { Link, eventOf };
+module.exports = { FRAME_BYTES, Link, eventOf };

@@ -304,3 +304,20 @@ for (const [header, tookMs, limitMs] of [
     await read;
   });
 }
+
+scenario("a large request gets the usual limit, whatever the election timeout", async ({ mock, clock, client }) => {
+  mock.first("range", (call) => {
+    call.response.setHeader("Conclave-Election-Timeout", "600");
+    call.reply({});
+  });
+  await client.get("k");
+  mock.first("range", hang);
+  const read = client.get("k".repeat(20_000));
+  await waitFor(() => mock.calls("range").length === 2);
+  assert.deepEqual(
+    [...clock.timers.values()].map(({ ms }) => ms).filter((ms) => ms <= ATTEMPT_MS),
+    [ATTEMPT_MS],
+  );
+  mock.calls("range")[1].reply({});
+  await read;
+});
