@@ -1,5 +1,6 @@
 """The steps that happen to a site. Each public method is a verb of a script, and returns at once."""
 import shutil
+import signal
 import time
 
 from clients import Client
@@ -29,7 +30,10 @@ class Faults:
             process = target.driver if isinstance(target, Client) else target
             if process.runs():
                 self.journal.begin("pause", target.name)
-                process.pause()
+                if self.world.has(target, "hang"):  # a thread that waits for its flush stops only after that
+                    process.process.send_signal(signal.SIGSTOP)
+                else:
+                    process.pause()
 
     def cut(self, hosts: str, others: str) -> None:
         """A client that knows only the balancer loses its link to that, and so to all members."""
