@@ -131,7 +131,8 @@ flatbuffers::Offset<wire::PeerReport> write_report(flatbuffers::FlatBufferBuilde
                                 report.asker_id.value(), report.asker_replica, declared, client_address, copies, waits_for, report.recovering,
                                 static_cast<std::uint8_t>(report.state),
                                 report.stored ? flatbuffers::Optional<std::uint64_t>(report.stored->value()) : flatbuffers::nullopt, lineages,
-                                name, report.starting, std::ranges::any_of(report.copies, &StateCopy::successor_is_unconfirmed));
+                                name, report.starting, std::ranges::any_of(report.copies, &StateCopy::successor_is_unconfirmed),
+                                report.log_lost);
 }
 
 PeerReport read_report(const wire::PeerReport& wire) {
@@ -148,6 +149,7 @@ PeerReport read_report(const wire::PeerReport& wire) {
   report.recovering = wire.recovering();
   report.name = GetString(wire.name());
   report.starting = wire.starting();
+  report.log_lost = wire.log_lost();
   if (wire.stored()) report.stored = Index(*wire.stored());
   if (wire.voters() == nullptr) return report;
   for (const wire::Member* voter : *wire.voters()) {

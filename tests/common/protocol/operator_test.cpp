@@ -32,7 +32,8 @@ PeerReport report_with_copies() {
           .recovering = true,
           .stored = Index(),
           .name = "n1",
-          .starting = true};
+          .starting = true,
+          .log_lost = true};
 }
 
 }  // namespace

@@ -78,6 +78,21 @@ TEST_CASE_METHOD(Outage, "a closed directory is a voter only if the membership n
   CHECK(diagnose(survey).step == DoctorStep::recover);
 }
 
+TEST_CASE_METHOD(Outage, "a voter that has lost its log does not count toward a quorum") {
+  has("n2", log_ending_at(5, 40)).log_lost = true;
+  has("n3", log_ending_at(5, 41));
+  has("n1", log_ending_at(5, 50));
+  CHECK(diagnose(survey).step == DoctorStep::wait);
+
+  has("n3", log_ending_at(5, 41)).log_lost = true;
+  has("n1", log_ending_at(5, 50));
+  const Diagnosis diagnosis = diagnose(survey);
+  CHECK(diagnosis.step == DoctorStep::recover);
+  CHECK(diagnosis.targets == std::vector<std::string>{"n1"});
+  // Only an operator may give up what they have forgotten.
+  CHECK(diagnosis.doubt == "it would give up any later write on n2 before its rollback; any later write on n3 before its rollback");
+}
+
 TEST_CASE_METHOD(Outage, "an unrelated cluster is the default only for a member that it lists") {
   StateCopy stranger = log_ending_at(1, 9);
   stranger.cluster = ClusterId(7);

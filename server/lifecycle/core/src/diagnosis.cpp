@@ -39,7 +39,7 @@ bool inherits_all_of(const StateCopy& kept, const StateCopy& other, const std::v
   return false;
 }
 
-/// The voters of one history, by what is known of them. Those that respond without its data are in no list.
+/// The voters of one history, by what is known of them. Those that respond without its data, or with a lost log, are in no list.
 struct VoterCensus {
   std::size_t half = 0;
   Names running{};
@@ -126,6 +126,7 @@ VoterCensus Examination::count_voters() const {
   bool can_lead = false;
   for (const PeerReport::Voter& voter : all) {
     const PeerAnswer* answer = answer_of(voter.name);
+    if (answer != nullptr && answer->report && answer->report->log_lost) continue;
     if (answer == nullptr || !answer->failure.empty()) {
       const bool may_run = answer != nullptr && answer->may_run;
       (may_run ? census.unknown : census.silent).push_back(voter.name + (may_run ? " (" + answer->failure + ")" : ""));
@@ -440,9 +441,11 @@ void Examination::advise_recovery(const VoterCensus& voters) {
     problem += "; the restored cluster has not served yet, so restore and start " + listing(startable) + " too";
   else if (!startable.empty())
     problem += "; if you can start " + listing(startable) + " with the old data, do that first";
-  for (const PeerAnswer& answer : survey_.answers)
+  for (const PeerAnswer& answer : survey_.answers) {
     if (answer.report && answer.report->state == MemberState::damaged)
       losses.push_back("any later write on " + answer.name + ", whose data is damaged");
+    if (answer.report && answer.report->log_lost) losses.push_back("any later write on " + answer.name + " before its rollback");
+  }
   if (!survey_.backup_problem.empty() && !mutants::trust_spoilt_backup) {
     losses.push_back("any later write in the backup: " + survey_.backup_problem);
     unseen.emplace_back(the_backup);

@@ -73,6 +73,9 @@ struct PeerReport {
   std::string name{};
   bool starting = false;  ///< with MemberState::closed: it loads its data, and needs no operator
 
+  // From version 0.6 on.
+  bool log_lost = false;  ///< it lacks entries that it had acknowledged, and so runs without voting
+
   [[nodiscard]] static std::uint64_t hash_of(const std::string& name) { return NameHash().add(name).value(); }
   [[nodiscard]] bool declares(const std::string& name) const { return std::ranges::count(declared, hash_of(name)) != 0; }
   bool operator==(const PeerReport&) const = default;
