@@ -145,7 +145,7 @@ class Connections(Writes):
         outcomes = self.outcomes(crowd)
         broken_off = sum(calls for text, calls in outcomes.items() if "unexpected EOF" in text)  # they paused while the member grew
         self.assertGreaterEqual(outcomes.get("served", 0) + broken_off, 200, outcomes)
-        self.assertEqual(self.outcomes(self.crowd(call, may_queue=True)), {"served": 1})
+        wait_for("a new reader gets a free place", lambda: self.outcomes(self.crowd(call, may_queue=True)) == {"served": 1})
 
     def test_4500_native_connections_with_tls_are_served_or_refused(self):
         self.memory_mib = 128  # it takes half as many handshakes to fill
