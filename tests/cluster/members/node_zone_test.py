@@ -67,6 +67,9 @@ class NodeZoneTest(TestCase):
 
     def zone_after_restart(self):
         """The zone is recorded together with the client address, so a new address shows that the record is of this start."""
+        if not self.member.runs():  # a founder's first record has its address, but no zone yet
+            self.member.start()
+            self.group.ctl("put", "k", "v")
         self.group.kill()
         self.member.client = free_ports(1)[0]
         self.member.start()
