@@ -24,6 +24,7 @@ class Doctor:
         self.snapshot = self.cluster.directory / "snapshot"  # of a site without a backup, from the last time that it was healthy
         self.revoked: list[pathlib.Path] = []
         self._locations = itertools.count(2)
+        self._choices_made = 0
 
     def examine(self) -> None:
         """Runs the doctor while the faults last, and takes no advice."""
@@ -132,6 +133,7 @@ class Doctor:
             # The operator meant each restore, and a restored side has the higher revisions.
             revisions = {copy["member"]: copy["revision"] or 0 for copy in report["copies"] if copy["kind"] == "member"}
             choice = max(report["choices"], key=lambda choice: revisions[choice["command"].split("--keep ")[1].split()[0]])
+            self._choices_made += 1
             self._run({**report, "next": choice["command"], "loses": choice["loses"]})
         else:
             return self._take_written_advice("; ".join(report["problems"]))
@@ -150,7 +152,7 @@ class Doctor:
             self.cluster.distribute()
         elif "bundle" in problems:
             self.cluster.distribute()
-        elif "rollback" in problems:
+        elif "rollback" in problems or (self._choices_made > 1 and "set backup-to to an empty location" in problems):  # rivals have written to it
             self.use_new_backup_location()
         elif outdated := re.findall(r"(n\d+) could not restore[^;]*only the cluster settings name the backup", problems):
             for name in outdated:
