@@ -46,6 +46,17 @@ advice::Word look_at_cluster(const Session& session, advice::Evidence evidence, 
   }
 }
 
+std::vector<std::string> endpoints_of(const Session& session, const Inquiry& inquiry) {
+  std::vector<std::string> endpoints = session.endpoints();
+  if (!inquiry.first || inquiry.first->client_address.empty()) return endpoints;
+  const std::string& address = inquiry.first->client_address;
+  const auto peer = call_member(address, session.tls(), {}, session.timeout());
+  if (!peer || !peer->report || !advice::describes(*peer->report, *inquiry.first)) return endpoints;
+  std::erase(endpoints, address);
+  endpoints.insert(endpoints.begin(), address);
+  return endpoints;
+}
+
 bool may_settle(const Result<advice::Report>& diagnosis, const Inquiry& inquiry) {
   if (diagnosis) return diagnosis->step == advice::Step::wait || (inquiry.may_pass != nullptr && inquiry.may_pass(*diagnosis));
   const auto passing = {Errc::not_sent,  Errc::connection_lost, Errc::shutting_down,
@@ -95,7 +106,7 @@ Result<advice::Report> get_diagnosis(const Session& session, const Inquiry& inqu
   Result<advice::Report> last = fail(Errc::timeout, unfinished + retry);
   std::optional<advice::Report> earlier;
   for (int late_looks = 0; late_looks <= late_looks_max;) {
-    const advice::Word word = look_at_cluster(session, {session.endpoints(), earlier}, inquiry, limit);
+    const advice::Word word = look_at_cluster(session, {endpoints_of(session, inquiry), earlier}, inquiry, limit);
     if (const auto* again = std::get_if<advice::LookAgain>(&word)) {
       if (!inquiry.needs_advice) return again->unconfirmed;
       earlier = again->unconfirmed;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -31,6 +32,7 @@ struct Inquiry {
   bool needs_advice = true;              ///< false: the caller ignores the step, so silence needs no second look
   bool (*may_pass)(const advice::Report&) = nullptr;  ///< what else is worth waiting for, beside the step `wait`
   bool orders_recovery = false;                       ///< as in advice::Evidence
+  std::optional<DiagnosedMember> first{};             ///< is asked before the endpoints, if it responds at its advertised address
 };
 [[nodiscard]] Result<advice::Report> get_diagnosis(const Session& session, const Inquiry& inquiry);
 

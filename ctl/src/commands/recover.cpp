@@ -92,13 +92,18 @@ bool needs_new_plan(const Session& session, const Result<void>& done, int attemp
   return true;
 }
 
+/// The member at which the plan founds a cluster, if it does. The others may hear of that cluster only seconds later.
+std::optional<DiagnosedMember> founder_in(const advice::Report& diagnosis) {
+  return diagnosis.step == advice::Step::recover ? std::optional(*diagnosis.member(diagnosis.targets.at(0))) : std::nullopt;
+}
+
 /// While the members restart and join the new leader, a diagnosis can fail or advise what is about to happen by itself.
-Result<advice::Report> await_joins(const Session& session) {
+Result<advice::Report> await_joins(const Session& session, const std::optional<DiagnosedMember>& founder) {
   const Deadline deadline(joins_wait_max);
   const Deadline silence(join_reaction_max);
   std::string shown;
   for (Deadline reaction(join_reaction_max);;) {
-    auto diagnosis = get_diagnosis(session, {});
+    auto diagnosis = get_diagnosis(session, {.first = founder});
     if (diagnosis && !diagnosis->leader.empty() && diagnosis->step == advice::Step::wait && silence.has_passed() &&
         std::exchange(shown, diagnosis->problem) != diagnosis->problem)
       print_progress(session, diagnosis->leader + " leads the cluster; waiting up to a minute for the others: " + shown);
@@ -178,10 +183,12 @@ Result<Lineage> history_of_member(const advice::Report& diagnosis, const std::st
 int keep_history(const Session& session, const RecoverFlags& flags, const advice::Report& first) {
   constexpr int steps_max = 5;
   auto history = history_of_member(first, flags.keep);
+  std::optional<DiagnosedMember> founder;
   for (int steps = 0; history && steps < steps_max; ++steps) {
     const std::string cluster = to_string(history->cluster);
     const std::string choice = absl::StrCat("choose ", cluster, " keep ", cluster, " ", history->timeline.value());
-    const auto diagnosis = get_diagnosis(session, {.wait = steps == 0 ? session.timeout() : joins_wait_max, .choice = choice});
+    const milliseconds wait = steps == 0 ? session.timeout() : joins_wait_max;
+    const auto diagnosis = get_diagnosis(session, {.wait = wait, .choice = choice, .first = founder});
     if (!diagnosis) return report(diagnosis.error());
     if (!diagnosis->supports_choices) return report({Errc::unsupported, "--keep needs members of version 0.4 or later"});
     if (!is_for_recover(diagnosis->step) && steps == 0)
@@ -192,16 +199,16 @@ int keep_history(const Session& session, const RecoverFlags& flags, const advice
     if (needs_new_plan(session, done, steps)) continue;
     if (!done) return report(done.error());
     if (diagnosis->leader.empty() && diagnosis->step == advice::Step::evict) continue;
-    const auto after = await_joins(session);
+    if (diagnosis->step == advice::Step::recover) founder = founder_in(*diagnosis);
+    const auto after = await_joins(session, founder);
     if (!after) return report(after.error());
     if (after->leader.empty() || !needs_order(*after)) return report_recovery(session, *after, "Done: ");
     if (diagnosis->step != advice::Step::recover) continue;
-    const std::string& founder = diagnosis->targets[0];
-    const auto founded = history_of_member(*after, founder);
-    if (founded.value_or(Lineage()) == history_of_member(*diagnosis, founder).value_or(Lineage())) break;  // it has refused
+    const auto founded = history_of_member(*after, founder->name);
+    if (founded.value_or(Lineage()) == history_of_member(*diagnosis, founder->name).value_or(Lineage())) break;  // it has refused
     history = founded;
   }
-  const auto after = history ? await_joins(session) : fail(history.error());
+  const auto after = history ? await_joins(session, founder) : fail(history.error());
   return after ? report_recovery(session, *after, "Done: ") : report(after.error());
 }
 
@@ -227,7 +234,7 @@ int run_recover(const Session& session, const RecoverFlags& flags, int attempt =
   } else {
     return report_recovery(session, *diagnosis, "Nothing was changed, because a quorum serves: ");
   }
-  const auto after = done ? await_joins(session) : fail(done.error());
+  const auto after = done ? await_joins(session, founder_in(*diagnosis)) : fail(done.error());
   // The side that was set aside may have written to the backup too.
   if (after && diagnosis->step == advice::Step::evict && after->step == advice::Step::reclaim && attempt < plan_attempts_max)
     return run_recover(session, flags, attempt + 1);

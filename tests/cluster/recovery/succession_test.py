@@ -5,6 +5,7 @@ import os
 import shutil
 import signal
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 
 from harness import TIMEOUT, MemberGroup, TestCase, main, wait_for
 
@@ -113,6 +114,28 @@ class Split(Timelines):
 
 
 class ReturningDisks(Timelines):
+    def test_the_founder_tells_the_outcome_although_it_is_no_endpoint(self):
+        self.found()
+        self.group.kill(self.n2)
+        self.put("old", self.n1)
+        self.group.kill(self.n1, self.n3)
+        self.n2.launch()
+        with self.n2.short_elections():
+            self.recover()
+            self.put("new", self.n2)
+            self.group.kill(self.n2)
+        self.group.flags[1] = self.group.member_list([self.n2])
+        self.group.start(self.n2)
+        self.group.flags[1] = self.group.member_list()
+        self.n1.launch()
+        wait_for("n2 knows of n1", lambda: '"keep":"n1"' in self.group.ctl("-w", "json", "doctor", endpoints=self.n2.endpoint, code=None).stdout)
+        with ThreadPoolExecutor() as pool:
+            done = pool.submit(self.group.ctl, "recover", "--yes", "--keep", "n1", endpoints=self.n2.endpoint, timeout=4 * TIMEOUT)
+            self.n1.await_output("recovered the cluster from this member")
+            self.group.kill(self.n2)
+        self.assertIn("Done: n1 leads", done.result().stdout)
+        self.assertEqual(self.read(self.n1).stdout.split(), ["k/old", "k/shared"])
+
     def test_a_successor_counts_without_a_quorum(self):
         self.found()
         self.unmount(self.n2, self.n3)
