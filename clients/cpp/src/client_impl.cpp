@@ -5,6 +5,7 @@
 #include <random>
 #include <thread>
 
+#include "conclave/connection_file.hpp"
 #include "conclave/credentials.hpp"
 #include "process_exit.hpp"
 
@@ -26,9 +27,17 @@ ClientNews::Kind kind_of(const client::OutageTold& outage) {
   return outage.over ? ClientNews::Kind::reachable : ClientNews::Kind::unreachable;
 }
 
+/// None while the file is unusable, as it may be in the middle of a change.
+std::vector<std::string> endpoints_in_file(const std::string& path) {
+  auto file = read_connection_file(path);
+  return file ? std::move(file->endpoints) : std::vector<std::string>();
+}
+
 client::SessionOptions core_options(const ClientOptions& from) {
   client::SessionOptions to;
   to.endpoints = from.endpoints;
+  if (!from.endpoints_file.empty() && endpoints_in_file(from.endpoints_file) == from.endpoints)
+    to.current_endpoints = [path = from.endpoints_file] { return endpoints_in_file(path); };
   to.follow_leader = from.follow_leader;
   to.fail_fast = from.fail_fast;
   to.follow_restore = from.follow_restore;

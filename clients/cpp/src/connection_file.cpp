@@ -76,7 +76,8 @@ Result<ClientOptions> read_connection_file(const std::string& path) {
       return invalid("invalid endpoint '" + endpoint + "': expected HOST:PORT: " + address.error().context);
   }
   // The client reads the files again later, when the working directory may be another.
-  const std::filesystem::path directory = std::filesystem::absolute(path, error).parent_path();
+  options.endpoints_file = std::filesystem::absolute(path, error).string();
+  const std::filesystem::path directory = std::filesystem::path(options.endpoints_file).parent_path();
   if (error) return fail(Errc::io_error, "cannot find the directory of " + path + ": " + error.message());
   // A unit's file names the others as systemd passes them on, with "tls_" in front. The originals have no such prefix.
   const auto file = [&](const char* name) {
@@ -94,7 +95,10 @@ Result<ClientOptions> read_connection_file(const std::string& path) {
 Result<void> complete_from_connection_file(ClientOptions& options, const std::string& path) {
   const auto file = read_connection_file(path);
   if (!file) return fail(file.error());
-  if (options.endpoints.empty()) options.endpoints = file->endpoints;
+  if (options.endpoints.empty()) {
+    options.endpoints = file->endpoints;
+    options.endpoints_file = file->endpoints_file;
+  }
   const TlsOptions file_tls = file->tls.value_or(TlsOptions{});
   TlsOptions tls = options.tls.value_or(TlsOptions{});
   if (tls.ca_file.empty()) tls.ca_file = file_tls.ca_file;

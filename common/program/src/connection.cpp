@@ -46,7 +46,10 @@ void apply_connection_file(const std::string& path, bool has_endpoints, Connecti
   const auto file = read_connection_file(path);
   if (!file) throw CLI::ValidationError("--connection", file.error().context);
   const TlsOptions tls = file->tls.value_or(TlsOptions{});
-  if (!has_endpoints) flags.endpoints = CLI::detail::join(file->endpoints, ",");
+  if (!has_endpoints) {
+    flags.endpoints = CLI::detail::join(file->endpoints, ",");
+    flags.endpoints_file = file->endpoints_file;
+  }
   if (flags.ca_file.empty()) flags.ca_file = tls.ca_file;
   if (flags.server_name.empty()) flags.server_name = tls.server_name;
   if (!(flags.cert_file + flags.key_file + flags.user + flags.password_file).empty()) return;
@@ -114,6 +117,7 @@ Result<ClientOptions> client_options(const ConnectionFlags& flags, std::string n
     options.tls = TlsOptions{flags.ca_file, flags.cert_file, flags.key_file, flags.server_name};
   if (!flags.zone.empty() && !is_name(flags.zone))
     return fail(Errc::invalid_argument, "--zone: invalid zone '" + flags.zone + "': use 1 to 64 letters, digits, '-', '_' or '.'");
+  options.endpoints_file = flags.endpoints_file;
   options.zone = flags.zone;
   options.request_timeout = flags.timeout;
   options.connect_timeout = std::min(options.connect_timeout, flags.timeout);

@@ -63,6 +63,7 @@ bool stores_entry_after(Client& client, Index asked_at, std::chrono::steady_cloc
 
 Result<Client> open_one_endpoint(ClientOptions options, const std::string& endpoint, bool fail_fast) {
   options.endpoints = {endpoint};
+  options.endpoints_file.clear();
   options.follow_leader = false;
   options.zone.clear();
   options.exactly_once = false;

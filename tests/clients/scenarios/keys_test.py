@@ -2,6 +2,7 @@
 """keys_test.py BIN_DIR: prefixes, transactions and views of the Go and JavaScript clients, and how they outlive their endpoints."""
 import urllib.error
 
+from drivers import NATIVE
 from harness import TIMEOUT, Cluster, Load, Network, encode, main, wait_for
 from operations_test import FAST
 from stage import HIDDEN, THIN, Scenario
@@ -88,6 +89,33 @@ class Keys(Scenario):
         self.cluster.recover(timeout=3 * TIMEOUT)
         expect(compacted)
         expect(change(a="recovered"))
+
+
+class NativeEndpoints(Scenario):
+    languages = NATIVE
+
+    def test_the_connection_file_is_read_again_unless_the_program_has_given_endpoints(self):
+        self.start_cluster(FAST)
+        first, second, third = (f"127.0.0.1:{member.client}" for member in self.cluster.members)
+        file = self.folder / "connection.toml"
+        file.write_text(f"endpoints = '{second}'")
+        options = {"connection": str(file), "follow_leader": False, "ttl_ms": 60_000, "owner": "test"}
+        staying = [self.start_driver(language).send("connect", endpoints=first, timeout_ms=2000, **options).wait().driver for language in NATIVE]
+        file.write_text(f"endpoints = '{first}'")
+        following = [self.start_driver(language).send("connect", timeout_ms=1000 * TIMEOUT, **options).wait().driver for language in NATIVE]
+        file.write_text(f"endpoints = '{second},{third}'")
+        self.assertEqual(self.cluster[0].stop(), 0)
+        for driver in following:
+            driver.send("put", key="k", value="v").wait()
+        for driver in staying:
+            self.assertIn(first, driver.send("get", key="k").fails("unavailable").response["message"])
+        self.cluster[0].start()
+        file.write_text("endpoi")
+        for stopped in 1, 2:
+            self.assertEqual(self.cluster[stopped].stop(), 0)
+            for driver in following:
+                driver.send("put", key="k", value="v").wait()
+            self.cluster[stopped].start()
 
 
 class Endpoints(Scenario):

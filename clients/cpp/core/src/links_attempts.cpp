@@ -123,6 +123,8 @@ void Links::time_out(const Attempt& attempt) {
 }
 
 void Links::on_attempt_failed(const Attempt& attempt, const Error& why) {
+  if (shared_.options.current_endpoints)
+    if (auto current = shared_.options.current_endpoints(); !current.empty()) shared_.options.endpoints = std::move(current);
   if (!main_) note_use(false);  // a link that was retired, as when its member shuts down, has not begun an outage
   if (useless_since_) note_failure(attempt.endpoint, attempt.foreign);
   if (!attempt.target.is_zero()) avoid(attempt.target, failed_avoided_for);

@@ -103,6 +103,9 @@ struct ClientOptions {
   /// Prefer a member of this zone (conclaved --zone) to the leader. It serves reads and watches, and passes writes on. While no
   /// member of the zone works, any other serves. Empty: no preference. Needs follow_leader, which learns the members' addresses.
   std::string zone{};
+  /// The connection file that `endpoints` came from; read_connection_file() sets it. Whenever an endpoint cannot be reached, the client
+  /// takes the endpoints that the file has then. It does not if `endpoints` differ from the file's when the client is opened.
+  std::string endpoints_file{};
 };
 
 /// How long a call may take, and what it is conditional on.

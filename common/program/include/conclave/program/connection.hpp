@@ -26,6 +26,7 @@ struct ConnectionFlags {
   std::string user{};
   std::string password_file{};
   std::string zone{};
+  std::string endpoints_file{};  ///< the connection file, if `endpoints` are its own
 };
 
 struct ConnectionStyle {

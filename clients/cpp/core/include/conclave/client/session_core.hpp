@@ -43,6 +43,8 @@ struct SessionOptions {
   /// A client that keeps no lease and has sent no write for so long closes its session. Its next write opens another.
   Duration session_idle_max = std::chrono::minutes(2);
   std::function<bool()> may_end_session = [] { return true; };  ///< asked just before that
+  /// Asked after each failed connection attempt, for the successors of `endpoints`. An empty list keeps them.
+  std::function<std::vector<std::string>()> current_endpoints{};
 };
 
 using LinkId = StrongId<struct LinkIdTag>;  ///< one connection attempt; never reused
