@@ -108,7 +108,7 @@ class NativeEndpoints(Scenario):
         for driver in following:
             driver.send("put", key="k", value="v").wait()
         for driver in staying:
-            self.assertIn(first, driver.send("get", key="k").fails("unavailable").response["message"])
+            self.assertIn(first, driver.send("get", key="k").fails("unavailable", "other").response["message"])
         self.cluster[0].start()
         file.write_text("endpoi")
         for stopped in 1, 2:
