@@ -6,7 +6,7 @@ readonly RELEASE_LOGS=build/release-runs RELEASE_RESULTS=dev.d/release_results
 # The files that a run with these inputs does not read. They are given as exceptions, so that a new folder counts for every run.
 declare -grA RELEASE_IGNORES=(
   [all]=""
-  [programs]="*.md docs tests/arm64 tests/bench tests/chaos tests/fuzz tests/kubernetes tests/machines tests/project tests/simulation"
+  [programs]="*.md docs tests/*_test.py tests/arm64 tests/bench tests/chaos tests/fuzz tests/kubernetes tests/machines tests/project tests/simulation"
   [simulation]="*.md docs clients/go clients/js clients/python deploy tests/*.py"
 )
 

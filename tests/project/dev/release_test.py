@@ -32,8 +32,8 @@ class Release(TestCase):
         self.shell("touch build/second; ./dev release")
         self.assertIn("All runs have passed", self.shell(f"{COMMIT}; ./dev release --status"))
         self.assertRegex(self.shell(f"touch dev.d/page.md; {COMMIT}; ./dev release --status", 1), r"first +passed.*\nsecond +outdated")
-        self.assertRegex(self.shell(f"touch tests/bench/a; {COMMIT}; ./dev release --status", 1), r"first +passed")
-        self.assertRegex(self.shell(f"touch tests/fuzz/b; {COMMIT}; ./dev release --status", 1), r"first +outdated")
+        self.assertRegex(self.shell(f"touch tests/bench/a tests/a_test.py; {COMMIT}; ./dev release --status", 1), r"first +passed")
+        self.assertRegex(self.shell(f"touch tests/fuzz/b_test.py; {COMMIT}; ./dev release --status", 1), r"first +outdated")
         self.assertRegex(self.shell(f"./dev release >/dev/null; sed -i 's/cat;//' dev.d/release_runs.txt; {COMMIT}; ./dev release --status", 1),
                          r"first +outdated.*\nsecond +passed")
         self.assertIn("uncommitted", self.shell("./dev release; echo >>dev; ./dev release --status", 1))
