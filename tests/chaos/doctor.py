@@ -3,6 +3,7 @@ import itertools
 import pathlib
 import re
 import time
+from collections.abc import Callable
 from typing import Any
 
 from faults import Faults
@@ -25,6 +26,7 @@ class Doctor:
         self.revoked: list[pathlib.Path] = []
         self._locations = itertools.count(2)
         self._choices_made = 0
+        self.restore: Callable[[str], None]  # Operations.restore, which itself needs this object
 
     def examine(self) -> None:
         """Runs the doctor while the faults last, and takes no advice."""
@@ -150,6 +152,8 @@ class Doctor:
             for machine in gone:
                 self.cluster.retire(machine)
             self.cluster.distribute()
+        elif all(not machine.runs() and "restore it with conclave-restore" in machine.output()[-1000:] for machine in self.world.select("all")):
+            self.restore("by-tool")
         elif "bundle" in problems:
             self.cluster.distribute()
         elif "rollback" in problems or (self._choices_made > 1 and "set backup-to to an empty location" in problems):  # rivals have written to it

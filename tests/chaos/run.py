@@ -27,7 +27,9 @@ class Run:
         self.world, self.journal = world, world.journal
         self.liveness, faults = Liveness(world), Faults(world)
         self.doctor, self.loads = Doctor(world, faults, self.liveness), Loads(world, self.liveness)
-        self._actors = (faults, Operations(world, self.liveness, self.doctor), self.doctor, self.loads)
+        operations = Operations(world, self.liveness, self.doctor)
+        self.doctor.restore = operations.restore
+        self._actors = (faults, operations, self.doctor, self.loads)
         self.taken: list[str] = []  # the verbs
         self.notes: list[str] = []  # what the run has not done
 

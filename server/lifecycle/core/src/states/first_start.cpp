@@ -90,7 +90,8 @@ Step Empty::follow_options(Context& member) {
   if (member.now < *addition_deadline_) return action::Pause{addition_retry};
   return member.cannot_start({Errc::wrong_member, "cannot join the existing cluster (" + std::get<start::Wait>(*step).reason +
                                                       "); run `etcdctl member add` with the peer URL of " + config.peer_address +
-                                                      " first, and pass the cluster's --initial-cluster-token"});
+                                                      " first, and pass the cluster's --initial-cluster-token. "
+                                                      "If all members have lost their data, restore it with conclave-restore"});
 }
 
 Step Empty::found_as_listed(Context& member) {
