@@ -4,7 +4,7 @@
 /** @import { Readable, Writable } from "node:stream" */
 /** @import { TLSSocket } from "node:tls" */
 /** @import { Settings } from "./settings.js" */
-const { http, http2, https, net, tls } = require("./node.js");
+const { http, http2, https, net, timers, tls } = require("./node.js");
 const { Scope } = require("./scope.js");
 
 /**
@@ -77,8 +77,11 @@ class Link {
   }
 
   #closeIfUnused() {
-    if (!this.scope.ended || this.#exchanges > 0) return;
-    for (const each of [this.#agent, ...this.#sessions.keys(), ...this.#sockets]) each.destroy();
+    if (!this.scope.ended) return;
+    outsideParser(() => {
+      if (this.#exchanges > 0) return;
+      for (const each of [this.#agent, ...this.#sessions.keys(), ...this.#sockets]) each.destroy();
+    });
   }
 
   /** @param {string[]} ALPNProtocols */
@@ -112,7 +115,8 @@ class Link {
     const stream = session.request({ ":method": "POST", ":path": path, ...headers });
     onSent?.(true);
     writeBody(stream, json, onMoved);
-    scope.onEnd(() => stream.closed || (stream.readableEnded && stream.writableFinished) || stream.destroy(new Error("cancelled")));
+    const isOver = () => stream.closed || (stream.readableEnded && stream.writableFinished);
+    scope.onEnd(() => isOver() || outsideParser(() => isOver() || stream.destroy(new Error("cancelled"))));
     try {
       const response = await eventOf(stream, "response");
       return { status: response[":status"], headers: response, body: stream };
@@ -147,6 +151,15 @@ class Link {
     const response = await eventOf(request, "response");
     return { status: response.statusCode, headers: response.headers, body: response };
   }
+}
+
+/**
+ * Node runs listeners and promises while its HTTP/2 parser is at work. Ending a stream or session then can corrupt the heap
+ * (https://github.com/nodejs/node/issues/38964).
+ * @param {() => unknown} action
+ */
+function outsideParser(action) {
+  timers.setImmediate(action);
 }
 
 /**

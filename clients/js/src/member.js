@@ -152,7 +152,8 @@ class Member {
     response.body.setEncoding("utf8");
     if (onLine && status === 200) {
       this.#checkTimeline(lineage, status);
-      for await (const chunk of response.body) {
+      // The link ends the response, at a safe moment.
+      for await (const chunk of response.body.iterator({ destroyOnReturn: false })) {
         onReceived();
         text += chunk;
         if (!chunk.includes("\n")) continue;

@@ -12,5 +12,6 @@ exports.net = builtin?.("node:net") ?? require("node:net");
 exports.os = builtin?.("node:os") ?? require("node:os");
 exports.path = builtin?.("node:path") ?? require("node:path");
 exports.querystring = builtin?.("node:querystring") ?? require("node:querystring");
+exports.timers = builtin?.("node:timers") ?? require("node:timers");
 exports.tls = builtin?.("node:tls") ?? require("node:tls");
 exports.util = builtin?.("node:util") ?? require("node:util");
