@@ -39,6 +39,7 @@ class Liveness:
                 self.journal.report("died", client.name, f"exit code {client.driver.process.returncode}: {client.driver.log()[-500:]}")
                 raise CannotGoOn
         self.world.note_unserved()
+        self._note_witnesses()
         sides = self.world.observer.split()
         self._split_since = (self._split_since or time.monotonic()) if sides else None
         if self._split_since and time.monotonic() > self._split_since + SPLIT_SECONDS:
@@ -46,6 +47,16 @@ class Liveness:
                 self.journal.begin("no-witness")
             self.journal.report("two-sides", "cluster", f"{sides[0][0].name} and {sides[0][1].name} reach each other, but have served different data for {SPLIT_SECONDS} s")
             raise CannotGoOn
+
+    def _note_witnesses(self) -> None:
+        cluster = self.world.cluster
+        returned = [machine for machine in cluster.nodes.values() if machine not in cluster.members and self.world.has(machine, "return") and machine.runs()]
+        for known in (machine.members_at_loss for machine in returned):
+            witnesses = [machine for machine in known if machine in cluster.members]
+            is_quorum = 2 * len(set(known).intersection(returned)) > len(known)
+            if is_quorum and witnesses and all(self.world.has(machine, "down", "power-off", "pause") for machine in witnesses):
+                return self.journal.begin("witnesses-down")
+        self.journal.end("witnesses-down")
 
     def _never_knew(self, old: Machine, new: Machine) -> bool:
         """Whether the cluster has left `old` behind, and `new` has joined it since."""
