@@ -15,6 +15,7 @@ from safety import Safety
 from world import World
 
 REPAIR_SECONDS = 180
+REPLACEMENT_SECONDS = 30  # in addition, for each lost machine
 ADVICE_SECONDS = 45  # for how long the doctor may report problems without a step that leads on
 LOOK_AGAIN_SECONDS = 1
 
@@ -42,7 +43,8 @@ class Doctor:
     def doctor(self) -> None:
         """Heals the faults, and takes the doctor's steps until it finds the cluster healthy."""
         self.faults.heal()
-        first = advised = time.monotonic()
+        advised = time.monotonic()
+        deadline = advised + REPAIR_SECONDS + REPLACEMENT_SECONDS * sum(self.world.has(machine, "lose") for machine in self.cluster.members)
         said = None
         while True:
             began, report = time.monotonic(), self.cluster.doctor()
@@ -52,7 +54,7 @@ class Doctor:
             if report["healthy"] and not self._learn_members():
                 break
             self._liveness.await_one_side()
-            if began > min(first + REPAIR_SECONDS, advised + ADVICE_SECONDS):
+            if began > min(deadline, advised + ADVICE_SECONDS):
                 self.journal.report("not-repaired", "doctor", problems)
                 raise CannotGoOn
             try:
