@@ -76,9 +76,9 @@ Result<ClientOptions> read_connection_file(const std::string& path) {
       return invalid("invalid endpoint '" + endpoint + "': expected HOST:PORT: " + address.error().context);
   }
   // The client reads the files again later, when the working directory may be another.
-  options.endpoints_file = std::filesystem::absolute(path, error).string();
-  const std::filesystem::path directory = std::filesystem::path(options.endpoints_file).parent_path();
+  const std::filesystem::path absolute = std::filesystem::absolute(path, error), directory = absolute.parent_path();
   if (error) return fail(Errc::io_error, "cannot find the directory of " + path + ": " + error.message());
+  if (std::filesystem::is_regular_file(absolute, error)) options.endpoints_file = absolute.string();  // a pipe would block
   // A unit's file names the others as systemd passes them on, with "tls_" in front. The originals have no such prefix.
   const auto file = [&](const char* name) {
     const std::string& value = settings[name];

@@ -1,6 +1,9 @@
 #include "conclave/connection_file.hpp"
 
+#include <sys/stat.h>
+
 #include <fstream>
+#include <thread>
 
 #include "conclave/test/catch.hpp"
 #include "conclave/test/scratch_dir.hpp"
@@ -15,8 +18,20 @@ TEST_CASE("a connection file gives the endpoints, TLS and the login, with paths 
   CHECK(options->endpoints == std::vector<std::string>{"a:1", "[::1]:2"});
   CHECK(options->tls.value().ca_file == (folder.path() / "ca#1.pem").string());
   CHECK(options->tls.value().cert_file.empty());
+  CHECK(options->endpoints_file == (folder.path() / "c.toml").string());
   CHECK(options->user == "ann");
   CHECK(options->password_file == "/etc/password");
+}
+
+TEST_CASE("a connection file that is a pipe is read only once") {
+  const conclave::test::ScratchDir folder;
+  const auto pipe = folder.path() / "pipe";
+  REQUIRE(::mkfifo(pipe.c_str(), 0600) == 0);
+  const std::jthread writer([&pipe] { std::ofstream(pipe) << "endpoints = 'a:1'"; });
+  const auto options = conclave::read_connection_file(pipe);
+  REQUIRE(options);
+  CHECK(options->endpoints == std::vector<std::string>{"a:1"});
+  CHECK(options->endpoints_file.empty());
 }
 
 TEST_CASE("no slip in a connection file drops a setting") {
