@@ -27,7 +27,7 @@ class Bench(TestCase):
 
     def start(self, *words, **how):
         """conclavectl beside the test. It is killed with the commands that it runs, which would otherwise keep the test's output open."""
-        process = processes.start(["conclavectl", *words], env=self.environment, cwd=self.here, **how)
+        process = processes.start(["conclavectl", *words], **{"env": self.environment, "cwd": self.here, **how})
 
         def end():
             processes.kill_all([process])

@@ -37,6 +37,23 @@ class Reach(Bench):
                 wait_for("a word about its end", lambda number=number: len(lines(number)) > 1)
                 self.assertEqual(lines(number)[:2], [refused, "conclavectl: reconnected to the cluster"])
 
+    def test_a_watch_takes_new_endpoints_from_its_connection_file(self):
+        port, = free_ports(1)
+        file = self.here / "connection.toml"
+        file.write_text(f"endpoints = '127.0.0.1:{port}'")
+        self.assertEqual(self.ctl("put", "moved", "here").returncode, 0)
+        environment = {name: value for name, value in self.environment.items() if name != "CONCLAVECTL_ENDPOINTS"}
+        with (self.here / "watch").open("wb") as output:
+            self.start("--connection", file, "--timeout", "60s", "watch", "moved", "--rev", "1", env=environment, stdout=output, stderr=output)
+        wait_for("the old endpoint fails", lambda: f"cannot connect to 127.0.0.1:{port}" in self.text("watch"))
+        file.write_text(f"endpoints = '{self.member.endpoint}'")
+        wait_for("the watch delivers", lambda: "moved\nhere" in self.text("watch"), details=lambda: self.text("watch"))
+
+    def test_a_connection_file_can_be_a_pipe(self):
+        ran = self.shell(f"""unset CONCLAVECTL_ENDPOINTS; mkfifo pipe; echo "endpoints = '{self.member.endpoint}'" >pipe &
+                             conclavectl --connection pipe get ready --print-value-only""")
+        self.assertEqual((ran.returncode, ran.stdout), (0, b"1\n"), ran.stderr)
+
     def test_who_would_wait_a_second_does_not_wait_longer_for_a_member(self):
         port, = free_ports(1)
         for words in WAITING:
