@@ -40,6 +40,7 @@ class Endpoints {
     this.#scope = scope;
     this.timelines = new Timelines(
       () => (this.haveMembersFailed ? this.configured.map(({ url }) => url) : []),
+      this.#settings.urls,
       (url) => this.#moveTo(url),
     );
     this.current = new Member(this.#settings.urls[0], this.#settings.tls, this.timelines);

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""operations_test.py BIN_DIR: the Go and JavaScript clients run on while an operator restores, restarts or changes certificates."""
+"""operations_test.py BIN_DIR: the Go and JavaScript clients run on while an operator restores, restarts or changes their files."""
 import contextlib
 import os
 import shutil
@@ -13,6 +13,7 @@ from stage import THIN, Scenario
 
 FAST = ["--preallocate-bytes", "1MiB"]
 ENDLESS_TTL = 240  # seconds; neither a renewal nor an expiry falls into a test
+NO_ANSWER = ("unavailable", "unknown-outcome")
 
 
 class Restores(Scenario):
@@ -88,6 +89,51 @@ class Restores(Scenario):
                 self.assertTrue(member.directory.exists())
             self.cluster.flags = FAST
             self.cluster.start()
+
+
+class ChangedConnectionFiles(Scenario):
+    def setUp(self) -> None:
+        super().setUp()
+        self.start_cluster(FAST)
+        self.other = self.own(Cluster(self.programs, 1, FAST))
+        self.file = self.folder / "connection.toml"
+        self.name_in_file(self.cluster)
+        options = {"connection": str(self.file), "ttl_ms": 1000 * ENDLESS_TTL, "timeout_ms": 5000, "owner": "test"}
+        drivers = [self.start_driver(language).send("connect", **options).wait().driver for language in THIN]
+        drivers.append(self.start_driver("python").send("connect", follow_restore=True, **options).wait().driver)
+        self.holds = [driver.send("lock", name=driver.name).wait() for driver in drivers]
+
+    def name_in_file(self, cluster: Cluster) -> None:
+        self.file.write_text(f"endpoints = '{','.join(f'127.0.0.1:{member.http}' for member in cluster.members)}'")
+
+    def test_an_unrelated_cluster_gets_no_request_during_an_outage(self) -> None:
+        self.other.start()
+        self.other.await_ready()
+        self.name_in_file(self.other)
+        self.cluster.kill(*self.cluster.members)
+        for put in [hold.driver.send("put", key="k", value="v") for hold in self.holds]:
+            put.fails(*NO_ANSWER)
+        self.assertNotIn("kvs", self.other.call(0, "/v3/kv/range", {"key": encode("k")}))
+        self.name_in_file(self.cluster)
+        self.cluster.start()
+        self.cluster.await_ready()
+        for hold in self.holds:
+            hold.write("put", key="k", value="v")
+            self.assertTrue(hold.send("held")["held"])
+
+    def test_a_cluster_that_was_restored_at_new_addresses_is_followed(self) -> None:
+        snapshot, member = self.folder / "snapshot", self.other[0]
+        self.cluster.ctl("snapshot", "save", snapshot)
+        self.cluster.kill(*self.cluster.members)
+        subprocess.run([self.cluster.program("conclave-restore"), "--from", snapshot, "--data-dir", member.directory, "--name", member.name,
+                        "--members", self.other.member_list()], capture_output=True, timeout=TIMEOUT, check=True)
+        self.other.start()
+        self.other.await_ready()
+        self.name_in_file(self.other)
+        for hold in self.holds:
+            wait_for("a write", lambda hold=hold: not hold.driver.send("put", key=hold.driver.name, value="v").wait(*NO_ANSWER).error)
+            self.assertIn("kvs", self.other.call(0, "/v3/kv/range", {"key": encode(hold.driver.name)}))
+            self.assertFalse(hold.send("held")["held"])
 
 
 class ClientCertificates(Scenario):

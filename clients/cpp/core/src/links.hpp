@@ -178,6 +178,7 @@ class Links {
   void drop_links();
 
   Shared& shared_;
+  std::vector<std::string> first_endpoints_ = shared_.options.endpoints;  ///< before a connection file has changed them
   std::optional<Link> main_;
   std::optional<Link> retired_;    ///< was main_
   std::vector<Attempt> attempts_;  ///< oldest first

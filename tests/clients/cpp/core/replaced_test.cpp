@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "conclave/base/relation.hpp"
 #include "conclave/test/catch.hpp"
 #include "fake_server.hpp"
 
@@ -64,6 +65,21 @@ TEST_CASE("one foreign endpoint among three ends nothing during an outage") {
   meet_another_cluster(bench, {"b:2"});
   CHECK(bench.outcome(read) == nullptr);
   CHECK(replacements(bench) == 0);
+}
+
+TEST_CASE("a changed connection file leads to a restored cluster, but an unrelated one counts only at the first endpoints") {
+  const bool is_restored = GENERATE(false, true), keeps_most = GENERATE(false, true);
+  const std::vector<std::string> in_file{"a:1", keeps_most ? "b:2" : "d:4", "e:5"};
+  const TimelineId first(0x1111'2222'3333'4444), drawn(0x5555'6666'7777'8888);
+  SessionOptions options = Bench::defaults();
+  options.current_endpoints = [&] { return in_file; };
+  Bench bench(options);
+  bench.lineage.timeline = first;
+  bench.hello();
+  bench.lineage.timeline = is_restored ? restored_timeline_id(first, drawn) : drawn;
+  meet_another_cluster(bench, in_file);
+  CAPTURE(is_restored, keeps_most);
+  CHECK(replacements(bench) == (is_restored || keeps_most ? 1 : 0));
 }
 
 TEST_CASE("a client that follows a restore repeats its reads there, but no write, and tells watches to read again") {
