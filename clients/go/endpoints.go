@@ -55,9 +55,20 @@ func indexOf(endpoints []*endpoint, address string) int {
 	return -1
 }
 
-// allEndpoints, endpointsAt, linkTo and dropLinks need the mutex.
+// allEndpoints, fallbacks, endpointsAt, linkTo and dropLinks need the mutex.
 func (t *transport) allEndpoints() []*endpoint {
-	return append(append([]*endpoint{t.current}, t.endpoints...), t.members...)
+	return append(append([]*endpoint{t.current}, t.endpoints...), t.fallbacks()...)
+}
+
+// fallbacks returns the members, and the first endpoints that the connection file no longer names: it may have been reused.
+func (t *transport) fallbacks() []*endpoint {
+	all := append([]*endpoint{}, t.members...)
+	for _, e := range t.firstEndpoints {
+		if !t.isConfigured(e) && indexOf(all, e.url) < 0 {
+			all = append(all, e)
+		}
+	}
+	return all
 }
 
 // endpointsAt keeps what is known of each address.
@@ -117,7 +128,7 @@ func (t *transport) leave(l *link, why string, replace bool) {
 	}
 }
 
-// advance stays among the configured endpoints, or among the other members until all of those have failed.
+// advance stays among the configured endpoints, or among the fallbacks until all of those have failed.
 // It and the functions up to probe need the mutex.
 func (t *transport) advance() {
 	t.rereadEndpoints()
@@ -135,9 +146,9 @@ func (t *transport) advance() {
 }
 
 func (t *transport) currentGroup() (group []*endpoint) {
-	for _, member := range t.members {
-		if !t.isConfigured(t.current) && !t.isConfigured(member) {
-			group = append(group, member)
+	for _, e := range t.fallbacks() {
+		if !t.isConfigured(t.current) && !t.isConfigured(e) {
+			group = append(group, e)
 		}
 	}
 	if group == nil {

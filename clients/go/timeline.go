@@ -172,7 +172,7 @@ func (t *transport) admit(at *endpoint, from lineage, succeeded bool) (*scope, e
 	if h.isEarlier(from) {
 		return nil, fmt.Errorf("%v was replaced, and a running client never returns to it", from)
 	}
-	if !h.isSuccessor(from) && !(h.haveAllFailed(t.members) && h.hasMostEndpoints(from, t.endpoints, t.firstEndpoints)) {
+	if !h.isSuccessor(from) && !(h.haveAllFailed(t.fallbacks()) && h.hasMostEndpoints(from, t.endpoints, t.firstEndpoints)) {
 		return nil, fmt.Errorf("expected %v, but the member belongs to %v; restart the program if that is the right cluster", h.own, from)
 	}
 	t.timeline.end(fmt.Errorf("%w: the cluster was restored or replaced (it changed from %v to %v)", ErrLost, h.own, from))

@@ -248,7 +248,7 @@ func (t *transport) repeat(ctx context.Context, r *request, response any) *failu
 			last.text += foreign // dead endpoints must not hide the one that answers
 		}
 		t.mu.Lock()
-		endpoints, hasNoOtherWay := t.currentGroup(), a.isOwnCluster || t.timelines.haveAllFailed(t.members)
+		endpoints, hasNoOtherWay := t.currentGroup(), a.isOwnCluster || t.timelines.haveAllFailed(t.fallbacks())
 		t.mu.Unlock()
 		if f := hopeless(endpoints, failures, !t.connected.Load() && time.Since(began) > connectGrace); f != nil && hasNoOtherWay {
 			return f

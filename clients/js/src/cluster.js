@@ -148,7 +148,7 @@ class Cluster {
             [failures, silences] = [0, this.silences];
             continue;
           }
-          const mayServeElsewhere = !member.isOwnCluster && !endpoints.haveMembersFailed;
+          const mayServeElsewhere = !member.isOwnCluster && !endpoints.haveFallbacksFailed;
           const othersRemain =
             hasFault(failure, "endpoint", "unsupported") &&
             (wrongEndpoints.add(member).size < endpoints.group.length || mayServeElsewhere);

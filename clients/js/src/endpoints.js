@@ -15,13 +15,15 @@ const PROBE_MS = 4000;
  * @typedef {"silent" | "failed" | "sound"} Verdict
  */
 
-/** Chooses where the next attempt goes: to a configured endpoint, or while none serves, to a member that the cluster has named. */
+/** Chooses where the next attempt goes: to a configured endpoint, or while none serves, to a fallback. */
 class Endpoints {
   #cluster;
   #settings;
   #scope;
   /** @type {Member[]} */
   configured = [];
+  /** @type {Member[]} As configured when the client was opened. */
+  #first = [];
   /** @type {Member[]} As the cluster last named them. */
   #members = [];
   /** @type {Member} */
@@ -39,23 +41,29 @@ class Endpoints {
     this.#settings = cluster.settings;
     this.#scope = scope;
     this.timelines = new Timelines(
-      () => (this.haveMembersFailed ? this.configured.map(({ url }) => url) : []),
+      () => (this.haveFallbacksFailed ? this.configured.map(({ url }) => url) : []),
       this.#settings.urls,
       (url) => this.#moveTo(url),
     );
     this.current = new Member(this.#settings.urls[0], this.#settings.tls, this.timelines);
     this.configured = this.#at(this.#settings.urls);
+    this.#first = this.configured;
     scope.onEnd(() => this.#all().forEach((member) => member.close()));
   }
 
-  /** Among which calls move on: the configured endpoints, or the other members until all of those have failed. */
+  /** Among which calls move on: the configured endpoints, or the fallbacks until all of those have failed. */
   get group() {
-    const others = this.#isConfigured(this.current) ? [] : this.#members.filter((member) => !this.#isConfigured(member));
+    const others = this.#isConfigured(this.current) ? [] : this.#fallbacks().filter((member) => !this.#isConfigured(member));
     return others.length > 0 ? others : this.configured;
   }
 
-  get haveMembersFailed() {
-    return this.#haveAllFailed(this.#members);
+  get haveFallbacksFailed() {
+    return this.#haveAllFailed(this.#fallbacks());
+  }
+
+  /** The members, and the first endpoints that the connection file no longer names: it may have been reused. */
+  #fallbacks() {
+    return [...new Set([...this.#members, ...this.#first.filter((member) => !this.#isConfigured(member))])];
   }
 
   /** @param {Member[]} members */
@@ -92,7 +100,7 @@ class Endpoints {
       this.#troubleSince = now;
     }
     this.trouble = why;
-    if (now - this.#troubleSince >= this.#settings.attemptMs) this.#probeEach([...this.configured, ...this.#members]);
+    if (now - this.#troubleSince >= this.#settings.attemptMs) this.#probeEach([...this.configured, ...this.#fallbacks()]);
   }
 
   /** Asks for the members. That also shows whether the connection of the waits is alive, since they are rightly silent. */
@@ -124,7 +132,7 @@ class Endpoints {
   }
 
   #all() {
-    return [this.current, ...this.configured, ...this.#members];
+    return [this.current, ...this.configured, ...this.#fallbacks()];
   }
 
   /** @param {Member} member */

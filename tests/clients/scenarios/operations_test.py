@@ -9,7 +9,7 @@ from collections.abc import Iterator
 
 import proxies
 from harness import TIMEOUT, Certificates, Cluster, encode, free_ports, http_get, main, wait_for
-from stage import THIN, Scenario
+from stage import HIDDEN, THIN, Scenario
 
 FAST = ["--preallocate-bytes", "1MiB"]
 ENDLESS_TTL = 240  # seconds; neither a renewal nor an expiry falls into a test
@@ -94,7 +94,7 @@ class Restores(Scenario):
 class ChangedConnectionFiles(Scenario):
     def setUp(self) -> None:
         super().setUp()
-        self.start_cluster(FAST)
+        self.start_cluster([*FAST, *HIDDEN, "--advertise-client", "127.0.0.1:1"])  # as behind a balancer
         self.other = self.own(Cluster(self.programs, 1, FAST))
         self.file = self.folder / "connection.toml"
         self.name_in_file(self.cluster)
@@ -106,20 +106,20 @@ class ChangedConnectionFiles(Scenario):
     def name_in_file(self, cluster: Cluster) -> None:
         self.file.write_text(f"endpoints = '{','.join(f'127.0.0.1:{member.http}' for member in cluster.members)}'")
 
-    def test_an_unrelated_cluster_gets_no_request_during_an_outage(self) -> None:
+    def test_clients_return_to_their_own_cluster_while_the_file_names_an_unrelated_one(self) -> None:
         self.other.start()
         self.other.await_ready()
         self.name_in_file(self.other)
         self.cluster.kill(*self.cluster.members)
         for put in [hold.driver.send("put", key="k", value="v") for hold in self.holds]:
             put.fails(*NO_ANSWER)
-        self.assertNotIn("kvs", self.other.call(0, "/v3/kv/range", {"key": encode("k")}))
-        self.name_in_file(self.cluster)
         self.cluster.start()
         self.cluster.await_ready()
         for hold in self.holds:
+            wait_for(f"a write of {hold.driver.name}", lambda hold=hold: not hold.driver.send("put", key="k", value="v").wait(*NO_ANSWER).error)
             hold.write("put", key="k", value="v")
             self.assertTrue(hold.send("held")["held"])
+        self.assertNotIn("kvs", self.other.call(0, "/v3/kv/range", {"key": encode("k")}))
 
     def test_a_cluster_that_was_restored_at_new_addresses_is_followed(self) -> None:
         snapshot, member = self.folder / "snapshot", self.other[0]

@@ -144,6 +144,7 @@ class Links {
   [[nodiscard]] std::optional<Instant> stalled_from() const;
   [[nodiscard]] bool is_due(std::optional<Instant> at) const { return at && shared_.now >= *at; }
   [[nodiscard]] std::optional<Instant> next_try() const;
+  [[nodiscard]] std::vector<std::string> known_addresses() const;
   [[nodiscard]] std::vector<std::string> endpoints_to_try() const;
   [[nodiscard]] Instant free_from(const std::string& endpoint) const;
   [[nodiscard]] std::string next_endpoint();

@@ -13,13 +13,21 @@ void Links::start(const std::string& endpoint, MemberId target) {
   shared_.act(Connect{attempts_.back().id, endpoint});
 }
 
-/// The addresses that members told of count as soon as the configured ones fail or are slow: those may all be gone.
-std::vector<std::string> Links::endpoints_to_try() const {
+/// The configured endpoints, the members' addresses, and the first endpoints: the connection file may have been reused since.
+std::vector<std::string> Links::known_addresses() const {
   std::vector<std::string> all = shared_.options.endpoints;
-  if (failures_ >= all.size() || main_ || !attempts_.empty())
-    for (const auto& [member, address] : addresses_)
-      if (std::find(all.begin(), all.end(), address) == all.end()) all.push_back(address);
+  const auto add = [&all](const std::string& address) {
+    if (std::ranges::find(all, address) == all.end()) all.push_back(address);
+  };
+  for (const auto& [member, address] : addresses_) add(address);
+  for (const std::string& endpoint : first_endpoints_) add(endpoint);
   return all;
+}
+
+/// The other addresses count as soon as the configured ones fail or are slow: those may all be gone.
+std::vector<std::string> Links::endpoints_to_try() const {
+  const std::vector<std::string>& configured = shared_.options.endpoints;
+  return failures_ >= configured.size() || main_ || !attempts_.empty() ? known_addresses() : configured;
 }
 
 /// When another connection to `endpoint` may begin: at once if it has an address that is not in use. A single address may be a load

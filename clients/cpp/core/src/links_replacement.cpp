@@ -26,8 +26,8 @@ bool Links::has_most_endpoints(const Lineage& other) const {
     if (is_related || std::ranges::count(first_endpoints_, endpoint) > 0)
       foreign += static_cast<std::size_t>(std::ranges::count_if(latest->second, is_other));
   }
-  const auto has_failed = [this](const auto& member) { return foreign_.contains(member.second); };
-  return 2 * foreign > targets() && std::all_of(addresses_.begin(), addresses_.end(), has_failed);
+  const auto has_failed = [this](const std::string& address) { return foreign_.contains(address); };
+  return 2 * foreign > targets() && std::ranges::all_of(known_addresses(), has_failed);
 }
 
 void Links::on_other_cluster(LinkId id, const std::string& endpoint, const Lineage& other) {

@@ -82,6 +82,31 @@ TEST_CASE("a changed connection file leads to a restored cluster, but an unrelat
   CHECK(replacements(bench) == (is_restored || keeps_most ? 1 : 0));
 }
 
+TEST_CASE("a client returns to its first endpoints if they serve, whatever cluster a changed connection file names") {
+  const bool is_restored = GENERATE(false, true);
+  const TimelineId first(0x1111'2222'3333'4444), drawn(0x5555'6666'7777'8888);
+  SessionOptions options = Bench::defaults();
+  options.current_endpoints = [] { return std::vector<std::string>{"d:4"}; };
+  Bench bench(options);
+  bench.lineage.timeline = first;
+  bench.hello();
+  bench.lose_link("reset");
+  bench.run(milliseconds(500));
+  bench.lose_link("refused");
+  bool has_returned = false;
+  for (int step = 0; step < 1000 && !has_returned; ++step) {
+    bench.run(milliseconds(10));
+    if (!bench.links.contains(bench.link)) continue;
+    has_returned = bench.links.at(bench.link) != "d:4";
+    const TimelineId other = is_restored ? restored_timeline_id(first, drawn) : drawn;
+    bench.lineage.timeline = has_returned ? first : other;
+    bench.hello();
+  }
+  CAPTURE(is_restored);
+  CHECK(has_returned);
+  CHECK(replacements(bench) == 0);
+}
+
 TEST_CASE("a client that follows a restore repeats its reads there, but no write, and tells watches to read again") {
   SessionOptions options = Bench::defaults();
   options.follow_restore = true;
