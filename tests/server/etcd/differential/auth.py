@@ -128,6 +128,7 @@ def account_edges(pair):
     pair.call("AuthEnable")
     pair.call("Authenticate", name="root", password="root's password")
     pair.call("UserAdd", name="empty")
+    pair.call("UserChangePassword", name="empty")
     pair.call("UserAdd", name="u" * 256, options=NO_PASSWORD)
     pair.call("UserAdd", name="u" * 257, options=NO_PASSWORD)
     pair.call("RoleAdd", name="r" * 257)
