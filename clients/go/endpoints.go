@@ -60,15 +60,9 @@ func (t *transport) allEndpoints() []*endpoint {
 	return append(append([]*endpoint{t.current}, t.endpoints...), t.fallbacks()...)
 }
 
-// fallbacks returns the members, and the first endpoints that the connection file no longer names: it may have been reused.
+// fallbacks returns the addresses that are probed while no configured endpoint serves.
 func (t *transport) fallbacks() []*endpoint {
-	all := append([]*endpoint{}, t.members...)
-	for _, e := range t.firstEndpoints {
-		if !t.isConfigured(e) && indexOf(all, e.url) < 0 {
-			all = append(all, e)
-		}
-	}
-	return all
+	return append(append([]*endpoint{}, t.members...), t.inFile...)
 }
 
 // endpointsAt keeps what is known of each address.
@@ -128,7 +122,7 @@ func (t *transport) leave(l *link, why string, replace bool) {
 	}
 }
 
-// advance stays among the configured endpoints, or among the fallbacks until all of those have failed.
+// advance stays among the configured endpoints, or among the other members until all of those have failed.
 // It and the functions up to probe need the mutex.
 func (t *transport) advance() {
 	t.rereadEndpoints()
@@ -146,9 +140,9 @@ func (t *transport) advance() {
 }
 
 func (t *transport) currentGroup() (group []*endpoint) {
-	for _, e := range t.fallbacks() {
-		if !t.isConfigured(t.current) && !t.isConfigured(e) {
-			group = append(group, e)
+	for _, member := range t.members {
+		if !t.isConfigured(t.current) && !t.isConfigured(member) {
+			group = append(group, member)
 		}
 	}
 	if group == nil {
@@ -159,7 +153,17 @@ func (t *transport) currentGroup() (group []*endpoint) {
 
 func (t *transport) rereadEndpoints() {
 	if urls := t.credentials.endpointsInFile(); urls != nil {
-		t.endpoints = t.endpointsAt(urls)
+		t.inFile = t.endpointsAt(urls)
+	}
+	for _, member := range t.members {
+		t.adoptFileIfItNames(member)
+	}
+}
+
+// adoptFileIfItNames takes an address of the client's own cluster. The file may have been reused for another one.
+func (t *transport) adoptFileIfItNames(own *endpoint) {
+	if indexOf(t.inFile, own.url) >= 0 {
+		t.endpoints, t.inFile = t.inFile, nil
 	}
 }
 

@@ -61,11 +61,6 @@ func (l lineage) succeeds(earlier lineage) bool {
 	return earlier.is(lineage{cluster: l.parentCluster, timeline: l.parent}) || sameFamily && l.beginsAfter(earlier)
 }
 
-// hasOriginOf relies on a restored timeline's inheriting the upper 16 bits of its parent's ID.
-func (l lineage) hasOriginOf(other lineage) bool {
-	return l.timeline != 0 && other.timeline != 0 && l.timeline>>48 == other.timeline>>48
-}
-
 // timelines decides which cluster the client uses, by the rule in docs/concepts/timelines.md.
 type timelines struct {
 	own      lineage
@@ -140,11 +135,10 @@ func (h *timelines) haveAllFailed(endpoints []*endpoint) bool {
 	return true
 }
 
-// hasMostEndpoints counts an unrelated cluster only at the first endpoints: the connection file may have been reused for it.
-func (h *timelines) hasMostEndpoints(other lineage, endpoints, first []*endpoint) bool {
+func (h *timelines) hasMostEndpoints(other lineage, endpoints []*endpoint) bool {
 	count := 0
 	for _, e := range endpoints {
-		if h.failed[e.url].is(other) && (other.hasOriginOf(h.own) || indexOf(first, e.url) >= 0) {
+		if h.failed[e.url].is(other) {
 			count++
 		}
 	}
@@ -162,6 +156,7 @@ func (t *transport) admit(at *endpoint, from lineage, succeeded bool) (*scope, e
 	}
 	if h.own.cluster == 0 || h.own.is(from) {
 		h.learn(from)
+		t.adoptFileIfItNames(at)
 		delete(h.failed, at.url)
 		if succeeded && len(h.failed) > 0 {
 			h.failed = map[string]lineage{}
@@ -172,7 +167,7 @@ func (t *transport) admit(at *endpoint, from lineage, succeeded bool) (*scope, e
 	if h.isEarlier(from) {
 		return nil, fmt.Errorf("%v was replaced, and a running client never returns to it", from)
 	}
-	if !h.isSuccessor(from) && !(h.haveAllFailed(t.fallbacks()) && h.hasMostEndpoints(from, t.endpoints, t.firstEndpoints)) {
+	if !h.isSuccessor(from) && !(h.haveAllFailed(t.fallbacks()) && h.hasMostEndpoints(from, t.endpoints)) {
 		return nil, fmt.Errorf("expected %v, but the member belongs to %v; restart the program if that is the right cluster", h.own, from)
 	}
 	t.timeline.end(fmt.Errorf("%w: the cluster was restored or replaced (it changed from %v to %v)", ErrLost, h.own, from))

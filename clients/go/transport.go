@@ -75,7 +75,7 @@ type transport struct {
 
 	mu             sync.Mutex
 	endpoints      []*endpoint // as configured
-	firstEndpoints []*endpoint // as configured when the client was opened
+	inFile         []*endpoint // of the connection file, until they replace the configured ones
 	members        []*endpoint // as the cluster last named them
 	current        *endpoint
 	troubleSince   time.Time
@@ -98,7 +98,6 @@ func newTransport(config Config, credentials *credentials, endpoints string) (*t
 	t.timelines.failed = map[string]lineage{}
 	t.silentAfter = shorter(config.TTL/6, attemptMax)
 	t.endpoints = t.endpointsAt(urls)
-	t.firstEndpoints = t.endpoints
 	return t, nil
 }
 

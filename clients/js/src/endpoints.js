@@ -15,15 +15,15 @@ const PROBE_MS = 4000;
  * @typedef {"silent" | "failed" | "sound"} Verdict
  */
 
-/** Chooses where the next attempt goes: to a configured endpoint, or while none serves, to a fallback. */
+/** Chooses where the next attempt goes: to a configured endpoint, or while none serves, to one that the cluster or the file names. */
 class Endpoints {
   #cluster;
   #settings;
   #scope;
   /** @type {Member[]} */
   configured = [];
-  /** @type {Member[]} As configured when the client was opened. */
-  #first = [];
+  /** @type {Member[]} Of the connection file, until they replace the configured ones. */
+  #inFile = [];
   /** @type {Member[]} As the cluster last named them. */
   #members = [];
   /** @type {Member} */
@@ -42,18 +42,16 @@ class Endpoints {
     this.#scope = scope;
     this.timelines = new Timelines(
       () => (this.haveFallbacksFailed ? this.configured.map(({ url }) => url) : []),
-      this.#settings.urls,
       (url) => this.#moveTo(url),
     );
     this.current = new Member(this.#settings.urls[0], this.#settings.tls, this.timelines);
     this.configured = this.#at(this.#settings.urls);
-    this.#first = this.configured;
     scope.onEnd(() => this.#all().forEach((member) => member.close()));
   }
 
-  /** Among which calls move on: the configured endpoints, or the fallbacks until all of those have failed. */
+  /** Among which calls move on: the configured endpoints, or the other members until all of those have failed. */
   get group() {
-    const others = this.#isConfigured(this.current) ? [] : this.#fallbacks().filter((member) => !this.#isConfigured(member));
+    const others = this.#isConfigured(this.current) ? [] : this.#members.filter((member) => !this.#isConfigured(member));
     return others.length > 0 ? others : this.configured;
   }
 
@@ -61,9 +59,9 @@ class Endpoints {
     return this.#haveAllFailed(this.#fallbacks());
   }
 
-  /** The members, and the first endpoints that the connection file no longer names: it may have been reused. */
+  /** The addresses that are probed while no configured endpoint serves. */
   #fallbacks() {
-    return [...new Set([...this.#members, ...this.#first.filter((member) => !this.#isConfigured(member))])];
+    return [...this.#members, ...this.#inFile];
   }
 
   /** @param {Member[]} members */
@@ -75,6 +73,7 @@ class Endpoints {
   noteSuccess(member) {
     if (this.trouble) this.#settings.log(`${member.url.origin} answers`);
     this.trouble = undefined;
+    this.#adoptFileIfItNames(member);
   }
 
   /**
@@ -152,7 +151,16 @@ class Endpoints {
 
   #reread() {
     const urls = this.#settings.urlsInFile();
-    if (urls) this.configured = this.#at(urls);
+    if (urls) this.#inFile = this.#at(urls);
+    for (const member of this.#members) this.#adoptFileIfItNames(member);
+  }
+
+  /**
+   * The file may have been reused for another cluster.
+   * @param {Member} own An address of the client's own cluster.
+   */
+  #adoptFileIfItNames(own) {
+    if (this.#inFile.includes(own)) [this.configured, this.#inFile] = [this.#inFile, []];
   }
 
   /**
@@ -165,7 +173,8 @@ class Endpoints {
     for (const member of candidates.filter((each) => !each.isProbed && isOtherKind(each))) {
       member.isProbed = true;
       void this.#serves(member).then(async (serves) => {
-        if (!serves) this.timelines.noteFailure(member.url);
+        if (serves) this.#adoptFileIfItNames(member);
+        else this.timelines.noteFailure(member.url);
         if (serves && isOtherKind(member) && !this.#scope.ended) {
           const left = this.current;
           this.current = member;

@@ -35,14 +35,6 @@ class Lineage {
     return earlier.is(new Lineage([this.parentCluster, this.parent])) || (sameFamily && this.beginsAfter(earlier));
   }
 
-  /**
-   * A restored timeline inherits the upper 16 bits of its parent's id.
-   * @param {Lineage} other
-   */
-  hasOriginOf(other) {
-    return this.timeline > 0n && other.timeline > 0n && this.timeline >> 48n === other.timeline >> 48n;
-  }
-
   toString() {
     return `cluster ${this.cluster}, timeline ${this.timeline}`;
   }
@@ -51,7 +43,6 @@ class Lineage {
 /** Decides which cluster the client uses, by the rule in docs/concepts/timelines.md. */
 class Timelines {
   #endpoints;
-  #firstOrigins;
   #onMove;
   #own = new Lineage();
   #highestRevision = 0;
@@ -69,13 +60,11 @@ class Timelines {
   revision = 0n;
 
   /**
-   * @param {() => URL[]} endpoints Those of which a majority can move the client to a cluster that has no proof.
-   * @param {URL[]} firstEndpoints An unrelated cluster counts only at these, because the connection file may have been reused for it.
+   * @param {() => URL[]} endpoints Those of which a majority can move the client to an unrelated cluster.
    * @param {(endpoint: URL) => void} onMove Gets the endpoint at which a replacement has answered.
    */
-  constructor(endpoints, firstEndpoints, onMove) {
+  constructor(endpoints, onMove) {
     this.#endpoints = endpoints;
-    this.#firstOrigins = new Set(firstEndpoints.map(({ origin }) => origin));
     this.#onMove = onMove;
   }
 
@@ -147,10 +136,8 @@ class Timelines {
 
   /** @param {Lineage} other */
   #hasMostEndpoints(other) {
-    const origins = this.#endpoints().map(({ origin }) => origin);
-    const counted = other.hasOriginOf(this.#own) ? origins : origins.filter((origin) => this.#firstOrigins.has(origin));
-    const taken = counted.filter((origin) => this.#failed.get(origin)?.is(other));
-    return origins.every((origin) => this.#failed.has(origin)) && 2 * taken.length > origins.length;
+    const found = this.#endpoints().map(({ origin }) => this.#failed.get(origin));
+    return found.every(Boolean) && 2 * found.filter((one) => one?.is(other)).length > found.length;
   }
 }
 

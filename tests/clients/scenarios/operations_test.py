@@ -13,6 +13,7 @@ from stage import HIDDEN, THIN, Scenario
 
 FAST = ["--preallocate-bytes", "1MiB"]
 ENDLESS_TTL = 240  # seconds; neither a renewal nor an expiry falls into a test
+BEHIND_A_BALANCER = (*HIDDEN, "--advertise-client", "127.0.0.1:1")
 NO_ANSWER = ("unavailable", "unknown-outcome")
 
 
@@ -92,47 +93,66 @@ class Restores(Scenario):
 
 
 class ChangedConnectionFiles(Scenario):
-    def setUp(self) -> None:
-        super().setUp()
-        self.start_cluster([*FAST, *HIDDEN, "--advertise-client", "127.0.0.1:1"])  # as behind a balancer
-        self.other = self.own(Cluster(self.programs, 1, FAST))
-        self.file = self.folder / "connection.toml"
+    def start(self, *flags: str) -> None:
+        self.start_cluster([*FAST, *flags])
+        self.thin_file, self.native_file = self.folder / "thin.toml", self.folder / "native.toml"
         self.name_in_file(self.cluster)
-        options = {"connection": str(self.file), "ttl_ms": 1000 * ENDLESS_TTL, "timeout_ms": 5000, "owner": "test"}
-        drivers = [self.start_driver(language).send("connect", **options).wait().driver for language in THIN]
-        drivers.append(self.start_driver("python").send("connect", follow_restore=True, **options).wait().driver)
+        options = {"ttl_ms": 1000 * ENDLESS_TTL, "timeout_ms": 5000, "owner": "test"}
+        drivers = [self.start_driver(language).send("connect", connection=str(self.thin_file), **options).wait().driver for language in THIN]
+        drivers.append(self.start_driver("python").send("connect", connection=str(self.native_file), follow_restore=True, **options).wait().driver)
         self.holds = [driver.send("lock", name=driver.name).wait() for driver in drivers]
 
     def name_in_file(self, cluster: Cluster) -> None:
-        self.file.write_text(f"endpoints = '{','.join(f'127.0.0.1:{member.http}' for member in cluster.members)}'")
+        self.thin_file.write_text(f"endpoints = '{cluster.http_endpoints()}'")
+        self.native_file.write_text(f"endpoints = '{','.join(member.endpoint for member in cluster.members)}'")
 
-    def test_clients_return_to_their_own_cluster_while_the_file_names_an_unrelated_one(self) -> None:
-        self.other.start()
-        self.other.await_ready()
-        self.name_in_file(self.other)
+    def restore(self, other: Cluster) -> None:
+        for member in other.members:
+            subprocess.run([self.cluster.program("conclave-restore"), "--from", self.folder / "snapshot", "--data-dir", member.directory,
+                            "--name", member.name, "--members", other.member_list()], capture_output=True, timeout=TIMEOUT, check=True)
+
+    def await_writes(self) -> None:
+        for driver in (hold.driver for hold in self.holds):
+            wait_for(f"a write of {driver.name}", lambda driver=driver: not driver.send("put", key="k", value="v").wait(*NO_ANSWER).error)
+
+    def check_clients_return_from_an_outage_while_the_file_names(self, other: Cluster) -> None:
+        other.start()
+        other.await_ready()
+        self.name_in_file(other)
         self.cluster.kill(*self.cluster.members)
         for put in [hold.driver.send("put", key="k", value="v") for hold in self.holds]:
             put.fails(*NO_ANSWER)
         self.cluster.start()
         self.cluster.await_ready()
+        self.await_writes()
         for hold in self.holds:
-            wait_for(f"a write of {hold.driver.name}", lambda hold=hold: not hold.driver.send("put", key="k", value="v").wait(*NO_ANSWER).error)
             hold.write("put", key="k", value="v")
             self.assertTrue(hold.send("held")["held"])
-        self.assertNotIn("kvs", self.other.call(0, "/v3/kv/range", {"key": encode("k")}))
+        self.assertNotIn("kvs", other.call(0, "/v3/kv/range", {"key": encode("k")}))
 
-    def test_a_cluster_that_was_restored_at_new_addresses_is_followed(self) -> None:
-        snapshot, member = self.folder / "snapshot", self.other[0]
-        self.cluster.ctl("snapshot", "save", snapshot)
+    def test_an_unrelated_cluster_gets_no_write(self) -> None:
+        self.start(*BEHIND_A_BALANCER)
+        self.check_clients_return_from_an_outage_while_the_file_names(self.own(Cluster(self.programs, 1, FAST)))
+
+    def test_a_restore_drill_gets_no_write(self) -> None:
+        self.start(*BEHIND_A_BALANCER)
+        self.cluster.ctl("snapshot", "save", self.folder / "snapshot")
+        drill = self.own(Cluster(self.programs, 1, FAST))
+        self.restore(drill)
+        self.check_clients_return_from_an_outage_while_the_file_names(drill)
+
+    def test_a_restore_that_keeps_one_address_of_three_is_followed(self) -> None:
+        self.start()
+        self.cluster.ctl("snapshot", "save", self.folder / "snapshot")
         self.cluster.kill(*self.cluster.members)
-        subprocess.run([self.cluster.program("conclave-restore"), "--from", snapshot, "--data-dir", member.directory, "--name", member.name,
-                        "--members", self.other.member_list()], capture_output=True, timeout=TIMEOUT, check=True)
-        self.other.start()
-        self.other.await_ready()
-        self.name_in_file(self.other)
+        restored = self.own(Cluster(self.programs, 3, FAST))
+        restored[0].client, restored[0].http = self.cluster[0].client, self.cluster[0].http
+        self.restore(restored)
+        restored.start()
+        restored.await_ready()
+        self.name_in_file(restored)
+        self.await_writes()
         for hold in self.holds:
-            wait_for("a write", lambda hold=hold: not hold.driver.send("put", key=hold.driver.name, value="v").wait(*NO_ANSWER).error)
-            self.assertIn("kvs", self.other.call(0, "/v3/kv/range", {"key": encode(hold.driver.name)}))
             self.assertFalse(hold.send("held")["held"])
 
 

@@ -144,6 +144,7 @@ class Links {
   [[nodiscard]] std::optional<Instant> stalled_from() const;
   [[nodiscard]] bool is_due(std::optional<Instant> at) const { return at && shared_.now >= *at; }
   [[nodiscard]] std::optional<Instant> next_try() const;
+  void adopt_file_if_it_names(const std::string& own_address);
   [[nodiscard]] std::vector<std::string> known_addresses() const;
   [[nodiscard]] std::vector<std::string> endpoints_to_try() const;
   [[nodiscard]] Instant free_from(const std::string& endpoint) const;
@@ -179,7 +180,7 @@ class Links {
   void drop_links();
 
   Shared& shared_;
-  std::vector<std::string> first_endpoints_ = shared_.options.endpoints;  ///< before a connection file has changed them
+  std::vector<std::string> file_endpoints_;  ///< of the connection file, until they replace the configured ones
   std::optional<Link> main_;
   std::optional<Link> retired_;    ///< was main_
   std::vector<Attempt> attempts_;  ///< oldest first

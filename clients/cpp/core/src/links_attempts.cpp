@@ -13,14 +13,18 @@ void Links::start(const std::string& endpoint, MemberId target) {
   shared_.act(Connect{attempts_.back().id, endpoint});
 }
 
-/// The configured endpoints, the members' addresses, and the first endpoints: the connection file may have been reused since.
+/// The connection file may have been reused for another cluster, so it counts only if it names an address of the client's own.
+void Links::adopt_file_if_it_names(const std::string& own_address) {
+  if (std::ranges::count(file_endpoints_, own_address) > 0) shared_.options.endpoints = std::exchange(file_endpoints_, {});
+}
+
 std::vector<std::string> Links::known_addresses() const {
   std::vector<std::string> all = shared_.options.endpoints;
   const auto add = [&all](const std::string& address) {
     if (std::ranges::find(all, address) == all.end()) all.push_back(address);
   };
+  for (const std::string& endpoint : file_endpoints_) add(endpoint);
   for (const auto& [member, address] : addresses_) add(address);
-  for (const std::string& endpoint : first_endpoints_) add(endpoint);
   return all;
 }
 
@@ -132,7 +136,8 @@ void Links::time_out(const Attempt& attempt) {
 
 void Links::on_attempt_failed(const Attempt& attempt, const Error& why) {
   if (shared_.options.current_endpoints)
-    if (auto current = shared_.options.current_endpoints(); !current.empty()) shared_.options.endpoints = std::move(current);
+    if (auto current = shared_.options.current_endpoints(); !current.empty()) file_endpoints_ = std::move(current);
+  for (const auto& [member, address] : addresses_) adopt_file_if_it_names(address);
   if (!main_) note_use(false);  // a link that was retired, as when its member shuts down, has not begun an outage
   if (useless_since_) note_failure(attempt.endpoint, attempt.foreign);
   if (!attempt.target.is_zero()) avoid(attempt.target, failed_avoided_for);

@@ -58,6 +58,7 @@ void Links::on_hello(LinkId id, const protocol::Frame& frame) {
   const Lineage lineage{hello->cluster, hello->timeline, hello->ancestry};
   if (shared_.timelines.relation_of(lineage) != Timelines::Relation::own) return on_other_cluster(id, endpoint, lineage);
   shared_.timelines.learn(lineage);
+  adopt_file_if_it_names(endpoint);
   if (hello->request_bytes_max != 0) shared_.request_bytes_max = hello->request_bytes_max;
   if (attempt == nullptr) return;  // a hello is repeated only to name the timeline or a new limit
   if (main_ && main_->member == hello->member) main_->refused_since.reset();  // its next refusal starts another search

@@ -14,17 +14,14 @@ void Links::note_failure(const std::string& endpoint, const Lineage& foreign) {
 }
 
 /// Every known address has failed, and most of the configured ones because `other` is there. A single wrong endpoint
-/// among several must not end the waits of a program while its own cluster has an outage. An unrelated cluster counts only at the
-/// first endpoints, because the connection file may have been reused for it.
+/// among several must not end the waits of a program while its own cluster has an outage.
 bool Links::has_most_endpoints(const Lineage& other) const {
   const auto is_other = [&](const Lineage& found) { return is_same_timeline(found, other); };
-  const bool is_related = has_same_origin(other, shared_.timelines.own());
   std::size_t foreign = 0;
   for (const std::string& endpoint : shared_.options.endpoints) {
     const auto latest = foreign_.find(endpoint);
     if (latest == foreign_.end() || latest->second.size() < address_count(endpoint)) return false;
-    if (is_related || std::ranges::count(first_endpoints_, endpoint) > 0)
-      foreign += static_cast<std::size_t>(std::ranges::count_if(latest->second, is_other));
+    foreign += static_cast<std::size_t>(std::ranges::count_if(latest->second, is_other));
   }
   const auto has_failed = [this](const std::string& address) { return foreign_.contains(address); };
   return 2 * foreign > targets() && std::ranges::all_of(known_addresses(), has_failed);

@@ -25,12 +25,6 @@ std::string lineage_text(const Lineage& lineage) {
 
 bool is_same_timeline(const Lineage& one, const Lineage& other) { return is_one_timeline(relate(point_of(one), point_of(other))); }
 
-bool has_same_origin(const Lineage& one, const Lineage& other) {
-  constexpr unsigned drawn_bits = 48;
-  return !one.timeline.is_zero() && !other.timeline.is_zero() &&
-         one.timeline.value() >> drawn_bits == other.timeline.value() >> drawn_bits;
-}
-
 void Timelines::learn(const Lineage& own) {
   own_.cluster = own.cluster;
   if (own_.timeline.is_zero()) own_.timeline = own.timeline;

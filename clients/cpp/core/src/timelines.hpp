@@ -10,8 +10,6 @@ namespace conclave::client {
 
 /// A timeline that is not known yet matches every timeline of its cluster.
 [[nodiscard]] bool is_same_timeline(const Lineage& one, const Lineage& other);
-/// Whether restores and recoveries lead from one cluster to both, as the bits show that restored_timeline_id() keeps.
-[[nodiscard]] bool has_same_origin(const Lineage& one, const Lineage& other);
 
 /// The timeline that a client uses, and those that it has left. The rule is in docs/concepts/timelines.md. The Go and JavaScript
 /// clients implement it too, and all three are tested with tests/clients/timelines.txt.

@@ -104,7 +104,7 @@ struct ClientOptions {
   /// member of the zone works, any other serves. Empty: no preference. Needs follow_leader, which learns the members' addresses.
   std::string zone{};
   /// The connection file that `endpoints` came from; read_connection_file() sets it. Whenever an endpoint cannot be reached, the client
-  /// takes the endpoints that the file has then. It does not if `endpoints` differ from the file's when the client is opened.
+  /// also tries the endpoints that the file has then. It does not if `endpoints` differ from the file's when the client is opened.
   std::string endpoints_file{};
 };
 

@@ -1,6 +1,5 @@
 #include <algorithm>
 
-#include "conclave/base/relation.hpp"
 #include "conclave/test/catch.hpp"
 #include "fake_server.hpp"
 
@@ -16,6 +15,19 @@ void meet_another_cluster(Bench& bench, const std::vector<std::string>& foreign)
     if (!bench.links.contains(bench.link)) continue;
     std::ranges::count(foreign, bench.links.at(bench.link)) > 0 ? bench.hello() : bench.lose_link("refused");
   }
+}
+
+/// Ends the link, and refuses at least one attempt and all at other endpoints, until the client is connected to `endpoint`.
+void answer_only_at(Bench& bench, const std::string& endpoint) {
+  bench.lose_link("reset");
+  bool has_failed = false;
+  for (int step = 0; step < 3000; ++step) {
+    bench.run(milliseconds(10));
+    if (!bench.links.contains(bench.link)) continue;
+    if (std::exchange(has_failed, true) && bench.links.at(bench.link) == endpoint) return bench.hello();
+    bench.lose_link("refused");
+  }
+  FAIL("the client never tried " << endpoint);
 }
 
 std::ptrdiff_t replacements(const Bench& bench) {
@@ -67,43 +79,29 @@ TEST_CASE("one foreign endpoint among three ends nothing during an outage") {
   CHECK(replacements(bench) == 0);
 }
 
-TEST_CASE("a changed connection file leads to a restored cluster, but an unrelated one counts only at the first endpoints") {
-  const bool is_restored = GENERATE(false, true), keeps_most = GENERATE(false, true);
-  const std::vector<std::string> in_file{"a:1", keeps_most ? "b:2" : "d:4", "e:5"};
-  const TimelineId first(0x1111'2222'3333'4444), drawn(0x5555'6666'7777'8888);
+TEST_CASE("a changed connection file leads to another cluster only if it also names an address of the client's own") {
+  const bool names_own = GENERATE(false, true);
+  std::vector<std::string> in_file = Bench::defaults().endpoints;
   SessionOptions options = Bench::defaults();
   options.current_endpoints = [&] { return in_file; };
   Bench bench(options);
-  bench.lineage.timeline = first;
   bench.hello();
-  bench.lineage.timeline = is_restored ? restored_timeline_id(first, drawn) : drawn;
-  meet_another_cluster(bench, in_file);
-  CAPTURE(is_restored, keeps_most);
-  CHECK(replacements(bench) == (is_restored || keeps_most ? 1 : 0));
+  in_file = {names_own ? "a:1" : "d:4", "e:5", "f:6"};
+  answer_only_at(bench, "a:1");
+  meet_another_cluster(bench, {"e:5", "f:6"});
+  CAPTURE(names_own);
+  CHECK(replacements(bench) == (names_own ? 1 : 0));
 }
 
-TEST_CASE("a client returns to its first endpoints if they serve, whatever cluster a changed connection file names") {
-  const bool is_restored = GENERATE(false, true);
-  const TimelineId first(0x1111'2222'3333'4444), drawn(0x5555'6666'7777'8888);
+TEST_CASE("a client moves with its connection file, and returns to the endpoint that served if the file then becomes wrong") {
+  std::vector<std::string> in_file{"d:4"};
   SessionOptions options = Bench::defaults();
-  options.current_endpoints = [] { return std::vector<std::string>{"d:4"}; };
+  options.current_endpoints = [&] { return in_file; };
   Bench bench(options);
-  bench.lineage.timeline = first;
   bench.hello();
-  bench.lose_link("reset");
-  bench.run(milliseconds(500));
-  bench.lose_link("refused");
-  bool has_returned = false;
-  for (int step = 0; step < 1000 && !has_returned; ++step) {
-    bench.run(milliseconds(10));
-    if (!bench.links.contains(bench.link)) continue;
-    has_returned = bench.links.at(bench.link) != "d:4";
-    const TimelineId other = is_restored ? restored_timeline_id(first, drawn) : drawn;
-    bench.lineage.timeline = has_returned ? first : other;
-    bench.hello();
-  }
-  CAPTURE(is_restored);
-  CHECK(has_returned);
+  answer_only_at(bench, "d:4");
+  in_file = {"typo:4"};
+  answer_only_at(bench, "d:4");
   CHECK(replacements(bench) == 0);
 }
 

@@ -43,7 +43,7 @@ struct SessionOptions {
   /// A client that keeps no lease and has sent no write for so long closes its session. Its next write opens another.
   Duration session_idle_max = std::chrono::minutes(2);
   std::function<bool()> may_end_session = [] { return true; };  ///< asked just before that
-  /// Asked after each failed connection attempt, for the successors of `endpoints`. An empty list keeps them.
+  /// Asked after each failed connection attempt. A list that leads to the same cluster replaces `endpoints`.
   std::function<std::vector<std::string>()> current_endpoints{};
 };
 
