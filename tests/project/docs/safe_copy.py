@@ -25,6 +25,7 @@ def recover_with_the_safe_copy(site):
     own.run("cp -a cluster safe-copy")
     own.deliver([n1, n2, n3])
     own.await_healthy()
+    own.as_root("conclavectl move-leader n1")  # the leader cannot be removed
     own.as_root("conclavectl member remove n2; conclavectl setup revoke cluster n2; conclavectl setup add cluster n4=10.0.0.4 --run member")
     own.run(MOVE.replace("1s", "1m"))
     own.deliver([n1, n3, n4], INSTALL_OVER)
