@@ -93,6 +93,7 @@ void LocksmithProgram::begin_life() {
   operate(life);
   if (proving_from_) open_groups(life);
   retry_lost_reboots(life);
+  forget_in_former_groups(life);
 }
 
 void LocksmithProgram::end_life() {
@@ -267,6 +268,27 @@ Detached LocksmithProgram::retry_lost_reboots(LifePtr life) {
     auto wishing = life->group.wish(machine_.id, Wish{}, call);
     (void)co_await std::move(wishing);
   }
+}
+
+/// A group stays frozen for a failing machine that has moved away, and advises the operator to forget it.
+Detached LocksmithProgram::forget_in_former_groups(LifePtr life) {
+  while (life == life_) {
+    Task<Result<bool>> waiting = pause(life->store, seconds(5), Call{});
+    (void)co_await std::move(waiting);
+    for (const std::string_view name : group_names) {
+      if (life != life_ || !proving_from_ || name == machine_.group || !is_blamed_for_freeze(name)) continue;
+      const fleet::Group group = life->group.sibling(std::string(name));
+      Call call;
+      call.deadline = life->store.now() + seconds(5);
+      auto forgetting = group.forget(machine_.id, "operator", call);
+      (void)co_await std::move(forgetting);
+    }
+  }
+}
+
+bool LocksmithProgram::is_blamed_for_freeze(std::string_view group) const {
+  const auto rows = shared_.store.rows_at(key_of(kind::reboot, group) + "//frozen", Revision(shared_.store.reference().size()));
+  return std::ranges::any_of(rows, [this](const auto& row) { return row.second.value.find(machine_.id) != std::string::npos; });
 }
 
 bool LocksmithProgram::alive() const {

@@ -42,6 +42,8 @@ class LocksmithProgram final : public Program {
   recipes::core::Detached operate(LifePtr life);
   recipes::core::Detached open_groups(LifePtr life);
   recipes::core::Detached retry_lost_reboots(LifePtr life);
+  recipes::core::Detached forget_in_former_groups(LifePtr life);
+  [[nodiscard]] bool is_blamed_for_freeze(std::string_view group) const;
   [[nodiscard]] locksmith::Policy some_policy(locksmith::Policy policy);
 
   EngineWorld& shared_;
