@@ -282,7 +282,8 @@ void run_cluster(World& world, const RunOptions& options, const MakeProgram& mak
       finished = cluster.clients_alive();
       bound = std::max(bound, world.now() + seconds(20));
     }
-    require(world.now() < bound, [&] { return "liveness: a healed cluster does not get anywhere" + cluster.explain(); });
+    require(world.now() < bound || cluster.has_working_client(world.now()),
+            [&] { return "liveness: a healed cluster does not get anywhere" + cluster.explain(); });
     world.run_until(world.now() + milliseconds(100));
   }
   cluster.judge(all_writers_known);

@@ -40,6 +40,9 @@ class EngineCluster final : public Target {
   [[nodiscard]] std::size_t clients_alive() const {
     return static_cast<std::size_t>(std::ranges::count_if(workloads_, [](const auto& workload) { return workload->alive(); }));
   }
+  [[nodiscard]] bool has_working_client(Instant now) const {
+    return std::ranges::any_of(workloads_, [now](const auto& workload) { return now < workload->works_until(); });
+  }
   [[nodiscard]] std::string explain() const;
   void stop_work();
   void prove_life();

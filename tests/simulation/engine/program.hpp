@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "conclave/base/ids.hpp"
+#include "conclave/base/time.hpp"
 
 namespace conclave::test {
 class History;
@@ -25,6 +26,8 @@ class Program {
   /// Once more something that must succeed; alive() when it did.
   virtual void prove_life() = 0;
   [[nodiscard]] virtual bool alive() const = 0;
+  /// For a program that checks its own progress: until when it may still become alive().
+  [[nodiscard]] virtual Instant works_until() const { return {}; }
   /// Everything up to `revision` must have been delivered to the watches that live.
   virtual void judge(Revision revision) const = 0;
   [[nodiscard]] virtual bool watched_up_to(Revision revision) const = 0;

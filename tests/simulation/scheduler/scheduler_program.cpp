@@ -15,6 +15,7 @@ namespace {
 
 constexpr Duration grace_max = seconds(4);
 constexpr milliseconds agent_ttl(3000);
+constexpr Duration job_ends_within = seconds(50);
 constexpr std::uint64_t specs_max = 12;
 
 LeaderOptions leader_options(Prng& prng, Endpoint endpoint) {
@@ -232,10 +233,11 @@ Detached SchedulerProgram::use(LifePtr life) {
   }
 }
 
-/// With no more mishaps all work ends.
+/// With no more mishaps all work ends. It may have to pass through one slot, so each job that ends gives the others new time.
 Detached SchedulerProgram::prove(LifePtr life) {
   Call call;
-  call.deadline = life->store.now() + seconds(50);
+  call.deadline = life->store.now() + job_ends_within;
+  std::optional<std::size_t> fewest_open;
   for (const auto& [endpoint, client] : shared_.clients) {
     auto undraining = life->board.undrain("a" + std::to_string(endpoint), call);
     (void)co_await std::move(undraining);
@@ -250,6 +252,11 @@ Detached SchedulerProgram::prove(LifePtr life) {
     for (const auto& [name, job] : picture->jobs)
       if (!is_final(job.record.phase)) open += " " + name + " (" + std::string(name_of(job.record.phase)) + ")";
     if (open.empty()) break;
+    if (fewest_open && picture->unfinished.size() < *fewest_open) {
+      call.deadline = life->store.now() + job_ends_within;
+      works_until_ = shared_.world.now() + job_ends_within;
+    }
+    fewest_open = std::min(fewest_open.value_or(SIZE_MAX), picture->unfinished.size());
     require(life->store.now() + seconds(1) < call.deadline,
             [&] { return "liveness: work does not end in a healed cluster:" + open; });
     auto resting = pause(life->store, milliseconds(300), Call{});

@@ -31,6 +31,7 @@ class SchedulerProgram final : public Program {
   void stop() override { stopped_ = true; }
   void prove_life() override;
   [[nodiscard]] bool alive() const override { return alive_; }
+  [[nodiscard]] Instant works_until() const override { return works_until_; }
   void judge(Revision revision) const override;
   [[nodiscard]] bool watched_up_to(Revision) const override { return true; }
   void lease_ended(LeaseId lease) const override;
@@ -65,6 +66,7 @@ class SchedulerProgram final : public Program {
   bool stopped_ = false;
   bool must_prove_ = false;
   bool alive_ = false;
+  Instant works_until_{};
   LifePtr life_;
   std::vector<LifePtr> lives_;  ///< what died stays in memory, because its callbacks may still be on their way
 };
