@@ -120,6 +120,7 @@ bool SiteOperator::can_recover() const {
   const ListedMachine* best = nullptr;
   for (const auto& machine : site_.machines) {
     if (machine->directory() == nullptr) continue;
+    if (machine->directory()->knows_replaced) return false;  // it waits for a recovery, even if its rival has gone
     if (best != nullptr && best->directory()->life != machine->directory()->life) return false;
     if (best == nullptr || log_of(*best).last() < log_of(*machine).last()) best = machine.get();
   }
