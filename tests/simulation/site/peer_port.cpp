@@ -140,7 +140,9 @@ void PeerPort::greet(const LinkPtr& link) {
     const auto dialed = link->dialer->peers_.find(hello.expected_member);
     if (dialed == link->dialer->peers_.end() || dialed->second.link != link) end_link(link);
     std::erase_if(accepted_, [&](const LinkPtr& other) {
-      return other->hello.member == hello.member && other->hello.incarnation != hello.incarnation;
+      const bool is_replaced = other->hello.member == hello.member && other->hello.incarnation != hello.incarnation;
+      if (is_replaced) end_link(other);
+      return is_replaced;
     });
     accepted_.push_back(link);
     peers_.at(hello.member).next_dial = {};
