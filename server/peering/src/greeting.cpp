@@ -102,9 +102,6 @@ void Peers::note_announcement(const protocol::PeerHello& hello, const MemberNow&
   const raft::Member* own = in_membership(self_.id);
   if (own != nullptr && own->incarnation == self_.incarnation && membership_.voters == std::vector{self_.id}) return;
   if (!announced_.contains(hello.member) && announced_.size() >= protocol::members_max) return;
-  // A caller that has not applied its timeline may have the log of another restore with the same cluster id.
-  if (hello.has_entries && hello.timeline.is_zero() && !now.timeline.is_zero() && hello.known_incarnation != self_.incarnation)
-    return;
   if (const raft::Member* record = record_of(hello.member); record != nullptr && !names_directory(*record, hello.incarnation)) {
     // A later index proves a replacement only within one history: the caller has the timeline that this member has applied or has
     // in its log, or it has recorded this member's directory.

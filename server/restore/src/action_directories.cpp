@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <filesystem>
+#include <random>
 #include <system_error>
 #include <utility>
 #include <vector>
@@ -15,6 +16,11 @@
 
 namespace conclave::restore {
 namespace {
+
+ClusterId draw_cluster_id() {
+  std::random_device device;
+  return ClusterId(std::uniform_int_distribution<std::uint64_t>(1)(device));
+}
 
 /// Chooses the owner of a new data directory. A restore usually runs as root, but the member runs as a user of its own.
 class Ownership {
@@ -169,8 +175,10 @@ int write_directories(const Flags& flags, const Source& source, LogSink& log) {
     if (const auto good = check_destination(flags, source, destination.directory); !good) return report_error(good.error());
     owners.emplace_back(destination.directory, source.survivor ? std::optional<std::filesystem::path>(flags.from) : std::nullopt);
   }
-  const auto cluster = cluster_for(flags, source);
+  auto cluster = cluster_for(flags, source);
   if (!cluster) return report_error(cluster.error());
+  // A single founder need not agree with anybody. With a derived id, the members of an earlier attempt could pass for its own.
+  if (founders->size() == 1) cluster->id = draw_cluster_id();
   if (source.state.settings && source.state.settings->members != cluster->membership.settings.members)
     print_note(
         "the settings members, spare-members and replica-members are not restored, because the new cluster has other voters");

@@ -48,7 +48,7 @@ struct Source {
 [[nodiscard]] std::optional<ClusterId> cluster_that_awaits(const Flags& flags, const backup::Key* key,
                                                            const archive::Timelines& timelines);
 
-/// The cluster that write_directories() would write.
+/// The cluster that write_directories() would write, except that a single founder gets a random id there.
 [[nodiscard]] Result<NewCluster> cluster_for(const Flags& flags, const Source& source);
 /// --to and --data-dir.
 [[nodiscard]] int write_directories(const Flags& flags, const Source& source, LogSink& log);

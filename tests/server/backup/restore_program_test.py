@@ -48,6 +48,12 @@ class RestoreProgramTest(BackupTest):
         old.kill()
         return self.folder / "copy"
 
+    def test_a_repeated_restore_has_the_same_cluster_id_only_for_several_members(self):
+        copy = self.snapshot()
+        for members, distinct in ("n1=127.0.0.1:1", 2), ("n1=127.0.0.1:1,n2=127.0.0.1:2", 1):
+            said = [self.run_restore("--from", copy, "--members", members, "--to", self.folder / f"{distinct}-{attempt}").stdout for attempt in (1, 2)]
+            self.assertEqual(len({re.search("The new cluster ([0-9]+)", text)[1] for text in said}), distinct)
+
     def test_a_members_config_file_says_what_to_restore_and_where(self):
         place, key, config = self.folder / "backup", self.folder / "key", self.folder / "n1.toml"
         key.write_text("1" * 64)

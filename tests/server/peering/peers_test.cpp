@@ -75,22 +75,6 @@ TEST_CASE_METHOD(Laggard, "a hello that proves no move changes no address") {
   CHECK(peers.address_to_dial(other, 1) == "n2:1");
 }
 
-// Two restores of one snapshot have the same cluster id, and a member that has just restarted has not applied its timeline.
-TEST_CASE_METHOD(Laggard, "an unknown member with a log must show that it has the same history") {
-  hello.member = MemberId(3);
-  hello.name = "n3";
-  hello.address = "n3:1";
-  hello.has_entries = true;
-  hello.timeline = {};
-  bool is_admitted = true;
-  SECTION("it shows nothing") { is_admitted = false; }
-  SECTION("it has the timeline") { hello.timeline = now.timeline; }
-  SECTION("it has recorded this member's directory") { hello.known_incarnation = self.incarnation; }
-  SECTION("it has just joined") { hello.has_entries = false; }
-  SECTION("this member has no timeline either") { now.timeline = {}; }
-  CHECK(links() == is_admitted);
-}
-
 TEST_CASE_METHOD(Laggard, "a listed address is tried second, and first once the same directory has answered there") {
   self.listed = {{"n2", "listed:1"}};
   CHECK(links(with_certificate_for("listed:1")));

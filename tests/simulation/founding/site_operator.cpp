@@ -76,7 +76,7 @@ void SiteOperator::look() {
 
 void SiteOperator::restore(ListedMachine* forgotten) {
   hopeless_looks_ = 0;
-  // A second try with the same backup gives two histories with one cluster id.
+  // A second try with the same backup on several machines gives two histories with one cluster id.
   if (!backups_.empty() && (restored_last_ == nullptr || prng_.chance(1, 2)))
     restored_last_ = prng_.chance(2, 3) ? backups_.back() : backups_[prng_.below(backups_.size())];
   for (const auto& machine : site_.machines) {
@@ -88,16 +88,31 @@ void SiteOperator::restore(ListedMachine* forgotten) {
     site_.restore_from = prng_.chance(4, 5) ? restored_last_ : nullptr;
     return;
   }
+  // docs/concepts/timelines.md lists a forgotten member of a repeated restore on several machines as a limit.
+  if (forgotten == nullptr && prng_.chance(1, 3)) return restore_on_all(*restored_last_);
   restore_alone(target, *restored_last_);
   if (forgotten != nullptr && forgotten->directory() != nullptr)
     forgotten->directory()->life->may_overlap = target.directory()->life->may_overlap = true;
 }
 
-/// As with conclave-restore, the cluster id follows from the state and the founder's name.
+/// As with conclave-restore, a cluster of one gets a random id.
 void SiteOperator::restore_alone(ListedMachine& target, const SavedState& saved) {
   ++site_.report.lone_restores;
-  target.restore(restore::plan_cluster(site_token, {target.listed()}, saved.data.state, restore::default_revision_margin).value(),
-                 saved);
+  auto cluster = restore::plan_cluster(site_token, {target.listed()}, saved.data.state, restore::default_revision_margin).value();
+  cluster.id = ClusterId(prng_.next() | 1U);
+  target.restore(cluster, saved);
+}
+
+/// As with conclave-restore on each machine, the cluster id follows from the state and the members.
+void SiteOperator::restore_on_all(const SavedState& saved) {
+  const auto cluster =
+      restore::plan_cluster(site_token, site_.machines.front()->members(), saved.data.state, restore::default_revision_margin);
+  ClusterLife* life = nullptr;
+  for (const auto& machine : site_.machines) {
+    DataDirectory& data = machine->restore(cluster.value(), saved);
+    if (life == nullptr) life = data.life;
+    data.life = life;
+  }
 }
 
 bool SiteOperator::settle_on_one_history() {

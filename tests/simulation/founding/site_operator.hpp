@@ -31,6 +31,7 @@ class SiteOperator {
   /// `forgotten` (may be null) is restarted with its directory.
   void restore(ListedMachine* forgotten);
   void restore_alone(ListedMachine& target, const SavedState& saved);
+  void restore_on_all(const SavedState& saved);
   void boot_later(ListedMachine& machine);
   [[nodiscard]] ListedMachine& any_machine() { return *site_.machines[prng_.below(site_.machines.size())]; }
 
