@@ -175,9 +175,11 @@ class ReleasedTest(TestCase):
         self.restore_whole(r.snapshot, r.saved, has_settings=False)
         self.restore_whole(backup, newest, has_settings=True)
 
+    @repeat_after_old_hole
     def test_plain_snapshot_and_backup_restore_whole(self):
         self.restore_files(self.old_cluster(count=1))
 
+    @repeat_after_old_hole
     def test_encrypted_snapshot_and_backup_restore_whole(self):
         self.restore_files(self.old_cluster(count=1, encrypted=True))
 
