@@ -11,6 +11,7 @@ namespace {
 
 const std::string queue_directory = directory_of("queue", "work");
 const std::string service_directory = directory_of("service", "workers");
+constexpr Duration item_comes_within = seconds(45);
 
 }  // namespace
 
@@ -246,10 +247,11 @@ Detached QueueProgram::look(LifePtr life) {
   }
 }
 
-/// The instance is registered again, and the consumers empty the queue.
+/// The instance is registered again, and the consumers empty the queue. The backlog has any size, but its attempts are limited, so each
+/// item that is taken gives new time.
 Detached QueueProgram::prove(LifePtr life) {
   Call call;
-  call.deadline = life->store.now() + seconds(45);
+  call.deadline = life->store.now() + item_comes_within;
   while (life->is_deregistering) {
     require(life->store.now() < call.deadline, [] { return "liveness: a deregistration does not end in a healed cluster"; });
     Task<Result<bool>> resting = pause(life->store, milliseconds(200), Call{});
@@ -276,6 +278,8 @@ Detached QueueProgram::prove(LifePtr life) {
       return "liveness: a queue in a healed cluster is not emptied: " + left + " are left; " + item.error().message();
     });
     if (*item) {
+      call.deadline = life->store.now() + item_comes_within;
+      works_until_ = shared_.world.now() + item_comes_within;
       auto disposing = dispose(life, std::move(*item));
       (void)co_await std::move(disposing);
       continue;

@@ -33,6 +33,7 @@ class QueueProgram final : public Program {
   void stop() override { stopped_ = true; }
   void prove_life() override { prove(life_); }
   [[nodiscard]] bool alive() const override { return alive_; }
+  [[nodiscard]] Instant works_until() const override { return works_until_; }
   void judge(Revision revision) const override;
   [[nodiscard]] bool watched_up_to(Revision) const override { return true; }
   void lease_ended(LeaseId lease) const override;
@@ -68,6 +69,7 @@ class QueueProgram final : public Program {
   std::uint64_t items_ = 0;
   bool stopped_ = false;
   bool alive_ = false;
+  Instant works_until_{};
   LifePtr life_;
   std::vector<LifePtr> lives_;  ///< what died stays in memory, because its callbacks may still be on their way
 };
