@@ -83,7 +83,6 @@ action::ListMembers::Outcome list_members(const Options& options) {
     if (member.name != options.name) continue;
     report.asker_listed = true;
     report.asker_id = member.id;
-    answer.known_address = member.peer_address;
   }
   return action::ListMembers::List{std::move(answer), cluster->cluster_token};
 }

@@ -273,7 +273,7 @@ TEST_CASE("an empty member finds a leader that is not listed") {
 namespace {
 
 Result<start::DirectStep> decided_by_n3(StartMode mode, const std::vector<PeerAnswer>& answers, ClusterId only_cluster = {}) {
-  return StartPlan({"t", "n3", {}, listed(), false, {}, {}, mode, "n3:7401", "data", only_cluster}).decide(answers);
+  return StartPlan({"t", "n3", {}, listed(), false, {}, {}, mode, false, "data", only_cluster}).decide(answers);
 }
 
 /// The running cluster after `conclavectl member replace n3`.
@@ -323,18 +323,17 @@ TEST_CASE("with etcd's flags a member bootstraps no cluster beside an import tha
   CHECK(refused.error().code == Errc::wrong_cluster);
 }
 
-TEST_CASE("with --join ENDPOINT a member requests its entry, corrects its address, and then joins") {
-  const auto step_for = [](const PeerAnswer& list) { return decided_by_n3(StartMode::join_endpoint, {list}); };
+TEST_CASE("with --join ENDPOINT a member joins only on an entry that the cluster has acknowledged to it") {
+  const auto step_for = [](const PeerAnswer& list, bool is_admitted = false) {
+    return StartPlan({"t", "n3", {}, listed(), false, {}, {}, StartMode::join_endpoint, is_admitted}).decide({&list, 1});
+  };
   CHECK_FALSE(std::get<start::RequestAdmission>(step_for(peer_with_data(1, running_membership(2), false)).value()).move);
   PeerAnswer list = peer_with_data(1, membership_expecting_n3(), false);
-  list.known_address = "elsewhere:7401";
   CHECK(std::get<start::RequestAdmission>(step_for(list).value()).move);
-  list.known_address = "n3:7401";
-  CHECK(std::get<start::Join>(step_for(list).value()).self == listed_id(3));
+  CHECK(std::get<start::Join>(step_for(list, true).value()).self == listed_id(3));
 
   // A running voter of the same name keeps its address.
-  list.known_address = "elsewhere:7401";
-  list.report->voters.push_back({{}, "n3", list.known_address, {}});
+  list.report->voters.push_back({{}, "n3", "elsewhere:7401", {}});
   CHECK(std::get<start::Join>(step_for(list).value()).bootstrap.voters.size() == 2);
   list.report->voters = {list.report->voters.back()};
   CHECK_FALSE(step_for(list).has_value());

@@ -14,7 +14,6 @@ action::ListMembers::List list_for(const std::string& name, const MemberList& li
     if (member.name != name) continue;
     report.asker_listed = true;
     report.asker_id = member.id;
-    answer.known_address = member.peer_address;
   }
   return {std::move(answer), list.cluster_token};
 }

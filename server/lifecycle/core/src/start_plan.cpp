@@ -233,9 +233,11 @@ Result<start::DirectStep> StartPlan::decide(std::span<const PeerAnswer> answers)
 Result<start::DirectStep> StartPlan::decide_at_endpoint(const PeerAnswer& answer) const {
   if (voters_without(*answer.report, options_.name).empty())
     return fail(Errc::wrong_member, "the cluster's only voter is also named " + options_.name + "; choose another --name");
-  const bool has_moved = has_vacant_entry(answer) && answer.known_address != options_.peer_address;
-  if (!answer.report->asker_listed || has_moved)
-    return start::RequestAdmission{.cluster = answer.cluster, .endpoints = {}, .move = has_moved};
+  // The list may show an addition that is never committed, and nobody would tell a member that had joined on it. An update of the
+  // address is answered only after the commit, even if it changes nothing.
+  const bool must_confirm = has_vacant_entry(answer) && !options_.is_admitted;
+  if (!answer.report->asker_listed || must_confirm)
+    return start::RequestAdmission{.cluster = answer.cluster, .endpoints = {}, .move = must_confirm};
   return join(answer).map([](start::Join step) { return start::DirectStep(std::move(step)); });
 }
 

@@ -10,7 +10,7 @@ namespace {
 constexpr Duration addition_timeout = seconds(10);
 constexpr Duration addition_retry = milliseconds(200);
 
-Result<start::DirectStep> decide_directly(const Context& member, std::span<const PeerAnswer> answers) {
+Result<start::DirectStep> decide_directly(const Context& member, std::span<const PeerAnswer> answers, bool is_admitted) {
   const Config& config = member.config;
   const bool has_etcds_list =
       !config.import_token.empty() && config.mode != StartMode::etcd_existing && config.mode != StartMode::join_added;
@@ -20,7 +20,7 @@ Result<start::DirectStep> decide_directly(const Context& member, std::span<const
                     .incarnation = {},
                     .members = member.self.members,
                     .mode = config.mode,
-                    .peer_address = config.peer_address,
+                    .is_admitted = is_admitted,
                     .data_dir = config.data_dir,
                     .only_cluster = has_etcds_list ? engine::cluster_id(token, member.self.members, false) : ClusterId()})
       .decide(answers);
@@ -49,7 +49,7 @@ Step Empty::on(Context& member, const Done<action::ListMembers>& event) {
   using Verb = action::ChangeMembers::Verb;
   if (!event.outcome) return join_failed(member, event.outcome.error());
   member.self.token = event.outcome->token;
-  const auto step = decide_directly(member, {&event.outcome->answer, 1});
+  const auto step = decide_directly(member, {&event.outcome->answer, 1}, addition_deadline_.has_value());
   if (!step) return join_failed(member, step.error());
   if (const auto* expected = std::get_if<start::Join>(&*step)) return join(member, *expected, member.config.standby);
   const auto& request = std::get<start::RequestAdmission>(*step);
@@ -76,7 +76,7 @@ Step Empty::follow_options(Context& member) {
     return action::Pause{addition_retry};
   }
   const std::string own_token = std::exchange(member.self.token, token_among(answers_, member.self.token));
-  const auto step = decide_directly(member, answers_);
+  const auto step = decide_directly(member, answers_, false);
   if (!step) return member.cannot_start(step.error());
   if (const auto* expected = std::get_if<start::Join>(&*step)) return join(member, *expected, config.standby);
   if (std::holds_alternative<start::OnlyJoin>(*step)) {

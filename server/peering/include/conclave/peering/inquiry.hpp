@@ -24,7 +24,6 @@ struct PeerAnswer {
   TimelineId parent_timeline{};
   raft::EntryId last{};         ///< of the peer's log; zero while it has a leader
   bool may_run = false;         ///< with `failure`: a process took the connection, or the name servers did not respond
-  std::string known_address{};  ///< the prober's peer address in a member list; a probe does not return it
   bool refuses_token = false;   ///< with `failure`: a member responded, but it has another cluster token
   std::string token{};          ///< the token that it has accepted, if that is not the prober's own
   bool refuses_key = false;     ///< with `failure`: the peer says that the prober's certificate is revoked

@@ -49,7 +49,7 @@ struct RequestAdmission {
   bool replace = false;  ///< its name is taken by a directory that is lost: remove that member first
   bool standby = false;  ///< that member was a spare or a replica
   bool replica = false;  ///< that member was a replica
-  bool move = false;     ///< the cluster expects it at another peer address: update that instead
+  bool move = false;     ///< the cluster lists it already: set its peer address instead
 };
 using Step = std::variant<Wait, Found, Join, RequestAdmission>;
 
@@ -76,7 +76,8 @@ class StartPlan {
     /// Spares, replicas and former peers. Their silence is no obstacle to founding a cluster, but their data is.
     std::vector<InitialMember> standbys{};
     StartMode mode = StartMode::members;
-    std::string peer_address{};  ///< only for decide(), like the rest
+    /// Only for decide(), like the rest: the cluster has acknowledged this member's RequestAdmission.
+    bool is_admitted = false;
     std::string data_dir{};
     /// Not zero: the id that follows from etcd's flags. No other cluster may list this member as a voter.
     ClusterId only_cluster{};
