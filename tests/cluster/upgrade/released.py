@@ -47,7 +47,7 @@ class ReleasedTest(TestCase):
         self.site = site = self.own(Deployment(OLD, count, tls, scheduler=f"{NEW}/conclave-scheduler"))
         self.round = Round(site, random.Random(self.id()), INITIAL_CLUSTER, encrypted, local_backups=False)
         self.model = self.round.model
-        self.round.live()
+        self.round.live(logs_everything=True)  # a copy of the release lacks the settings
         self.round.await_backup()
         return self.round
 

@@ -30,9 +30,12 @@ class Round:
 
     # The cluster's past
 
-    def live(self):
+    def live(self, logs_everything=False):
+        """With `logs_everything` the backup's first copy is of the empty cluster, and all changes are in its log."""
         self.start(self.all)
         rule.await_serving(self.all)
+        if logs_everything:
+            self.await_backup()
         self.model.fill()
         self.timeline = self.all[0].status().get("timeline_id")
         if not self.local_backups and self.rng.random() < 0.5:
