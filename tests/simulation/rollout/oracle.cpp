@@ -107,7 +107,10 @@ void Oracle::watch_jobs(const MachineState& machine, Observed& observed) {
   const std::vector<std::string>& jobs = machine.running_jobs;
   require(jobs.empty() || !machine.discovery_file.reason,
           [&] { return machine.name + " takes no traffic while job " + jobs.front() + " runs"; });
-  const bool waits = machine.drains_jobs && !jobs.empty() && is_settled(machine);
+  // After a restart of its daemon the drain goes on, but the machine must be admitted again, and names what prevents that.
+  const bool is_not_admitted =
+      machine.status.stage == locksmith::Stage::admitting && machine.status.blocked_by != locksmith::Cause::none;
+  const bool waits = machine.drains_jobs && !jobs.empty() && is_settled(machine) && !is_not_admitted;
   const auto is_named = [&](const std::string& job) { return mentions(stored_.details[machine.name], job); };
   require(observed.job_unnamed.update(waits && std::ranges::none_of(jobs, is_named)) <= reaction_max,
           [&] { return machine.name + " does not say that it waits for job " + jobs.front(); });
