@@ -22,11 +22,11 @@ struct PeerAnswer {
   Term term{};
   ClusterId parent_cluster{};  ///< the cluster that the peer's was restored from and replaces; zero: none
   TimelineId parent_timeline{};
-  raft::EntryId last{};         ///< of the peer's log; zero while it has a leader
-  bool may_run = false;         ///< with `failure`: a process took the connection, or the name servers did not respond
-  bool refuses_token = false;   ///< with `failure`: a member responded, but it has another cluster token
-  std::string token{};          ///< the token that it has accepted, if that is not the prober's own
-  bool refuses_key = false;     ///< with `failure`: the peer says that the prober's certificate is revoked
+  raft::EntryId last{};        ///< of the peer's log; zero while it has a leader
+  bool may_run = false;        ///< with `failure`: a process took the connection, or the name servers did not respond
+  bool refuses_token = false;  ///< with `failure`: a member responded, but it has another cluster token
+  std::string token{};         ///< the token that it has accepted, if that is not the prober's own
+  bool refuses_key = false;    ///< with `failure`: the peer says that the prober's certificate is revoked
 };
 
 [[nodiscard]] PeerAnswer answer_in(const std::string& name, const protocol::PeerWelcome& welcome);
