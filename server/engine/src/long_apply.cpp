@@ -30,8 +30,9 @@ bool concerns_only_raft(const Event& event) {
   if (const auto* said = std::get_if<PeerSaid>(&event))
     return std::holds_alternative<raft::Message>(said->message) || std::holds_alternative<ReadIndexAsk>(said->message) ||
            std::holds_alternative<LatencyProbe>(said->message);
+  // The log goes on meanwhile, so what stops it must not wait.
   return std::holds_alternative<LogDurable>(event) || std::holds_alternative<LogEntries>(event) ||
-         std::holds_alternative<StorageFailed>(event);
+         std::holds_alternative<StorageFailed>(event) || std::holds_alternative<DiskSpace>(event);
 }
 
 }  // namespace

@@ -80,6 +80,18 @@ class Behind {
     self_->engine->run_once(bench_.now);
     bench_.settle();
   }
+  /// Whether the log takes the entry that follows `last`.
+  [[nodiscard]] bool appends_after(raft::EntryId last) {
+    const auto& core = self_->engine->core();
+    raft::AppendRequest append;
+    append.term = core.term();
+    append.previous = last;
+    raft::Entry entry;
+    entry.id = {core.term(), last.index.next()};
+    append.entries.push_back(std::make_shared<const raft::Entry>(std::move(entry)));
+    deliver(PeerSaid{leader_, std::move(append)});
+    return core.status().last > last.index;
+  }
   /// Without time passing.
   [[nodiscard]] std::optional<Errc> refusal_of_read() {
     const RequestId request = bench_.get(node_, "a", Consistency::serializable);
@@ -163,6 +175,14 @@ TEST_CASE("a client that repeats nothing waits while a snapshot loads, but only 
     CHECK(behind.refusal_of_read() == Errc::no_leader);
     CHECK(behind.ended().size() == 1);
   }
+}
+
+TEST_CASE("a member that loads a snapshot appends entries only while its disk has room") {
+  const bool is_exhausted = GENERATE(true, false);
+  Behind behind(10);
+  const auto meta = behind.begin_install(Index(100));
+  behind.deliver(DiskSpace{true, true, is_exhausted});
+  CHECK(behind.appends_after(meta.last) == !is_exhausted);
 }
 
 TEST_CASE("a member whose snapshot takes long to arrive sends its clients on") {
