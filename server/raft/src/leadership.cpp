@@ -54,8 +54,10 @@ void append_entry(Parts& p, const EntryPtr& entry) {
 void promote_learners(Parts& p) {
   std::erase_if(p.lead->promote, [&](MemberId id) { return !is_learner(p.membership(), id); });
   std::vector<MemberId> ready;
-  for (const MemberId id : p.lead->promote) {
-    if (has_caught_up(p, id)) ready.push_back(id);
+  for (const Member& member : p.membership().members) {
+    // A member whose log ends at the promotion of an unrecorded directory would count the votes of any later one of that name.
+    if (p.lead->promote.contains(member.id) && !member.incarnation.is_zero() && has_caught_up(p, member.id))
+      ready.push_back(member.id);
   }
   if (ready.empty()) return;
   Result<Membership> next = plan_promotion(p.membership(), ready);

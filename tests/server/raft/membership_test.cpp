@@ -41,6 +41,19 @@ TEST_CASE("a cluster grows from one to three members by way of learners", "[memb
   CHECK(network.all_applied({1, 2, 3}, id));
 }
 
+TEST_CASE("a learner is promoted only after its incarnation is recorded", "[membership]") {
+  Network network({.voters = {1}, .joining = {2}});
+  Core& leader = network.core(1);
+  leader.campaign();
+  network.run();
+  auto learners = bench_records({2});
+  learners.front().incarnation = {};
+  REQUIRE(leader.propose_membership(bench_records({1}), learners, ids({2})));
+  CHECK_FALSE(network.tick_until([&] { return is_settled(network, {1, 2}); }, 40));
+  REQUIRE(leader.propose_records(bench_records({1, 2}), {}));
+  CHECK(network.tick_until([&] { return is_settled(network, {1, 2}); }, 40));
+}
+
 TEST_CASE("all members are replaced while the cluster works", "[membership]") {
   Network network({.voters = {1, 2, 3}, .joining = {4, 5, 6}});
   network.elect();

@@ -47,6 +47,8 @@ void MembersOracle::judge(const EngineNode& leader, const raft::Membership& befo
 
 void MembersOracle::judge_newcomer(const EngineNode& leader, const raft::Membership& before, MemberId id) const {
   require(raft::is_learner(before, id), [&] { return "member " + to_string(id) + " votes before it has learned"; });
+  require(!std::ranges::find(before.members, id, &raft::Member::id)->incarnation.is_zero(),
+          [&] { return "member " + to_string(id) + " votes before its data directory is recorded"; });
   const auto heard = leader.heard(id);
   const Duration silence_max = leader.config().election_timeout + slack;
   require(heard && shared_.world.now() - *heard <= silence_max,

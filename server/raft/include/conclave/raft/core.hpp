@@ -74,8 +74,8 @@ class Core {
   /// Appends one entry and returns its id. Errors: not_leader (also while leadership is being transferred), overloaded.
   [[nodiscard]] Result<EntryId> propose(Bytes batch);
   /// Starts a change to the given voters and learners (joint if more than a single record changes; left automatically when
-  /// committed). Learners listed in `promote` become voters when they have caught up. Records of known members are updated.
-  /// Errors: not_leader, membership_busy, invalid_argument.
+  /// committed). Learners listed in `promote` become voters when they have caught up and their records have an incarnation.
+  /// Records of known members are updated. Errors: not_leader, membership_busy, invalid_argument.
   [[nodiscard]] Result<EntryId> propose_membership(std::vector<Member> voters, std::vector<Member> learners,
                                                    std::vector<MemberId> promote = {});
   /// The same members under other settings. Errors as above.
