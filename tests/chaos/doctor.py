@@ -182,7 +182,9 @@ class Doctor:
         new = self.world.new_machine()
         self.journal.note(f"adding {new.name}")
         self.cluster.take_steps(steps, new)
-        lost = lost or [machine for machine in self.cluster.members if self.world.has(machine, "lose")][:1]
+        # After a recovery the doctor goes on naming the first silent machine, but each new one replaces another.
+        if not any(machine in self.cluster.members for machine in lost):
+            lost = lost + [machine for machine in self.cluster.members if self.world.has(machine, "lose")][:1]
         self.cluster.members = [machine for machine in self.cluster.members if machine not in lost] + [new]
         self.cluster.await_voting([new])
         for machine in lost:
