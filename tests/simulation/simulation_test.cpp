@@ -75,8 +75,8 @@ TEST_CASE("the founding world really founds, loses directories, rejoins and rest
   CHECK(report.writes >= 5'000);
   CHECK(report.clients_moved >= 50);
   CHECK(report.self_repairs >= 20);
-  // Only a few seeds in a hundred get there, and which ones changes with any change to the timing of a member.
-  for (std::uint64_t seed = 201; seed <= 500 && report.moves_within_id < 5; ++seed) {
+  // About one seed in a hundred gets there, and which ones changes with any change to the timing of a member.
+  for (std::uint64_t seed = 201; seed <= 2000 && report.moves_within_id < 5; ++seed) {
     CAPTURE(seed);
     REQUIRE(run_once(counted, seed, RunOptions{}).violation.value_or("") == "");
   }
