@@ -62,7 +62,8 @@ void refuse(Parts& p, MemberId to, EntryId previous) {
   // If two logs agree in an entry, they agree in all before it. So the last one that is committed here decides.
   const std::uint64_t shared = std::min<std::uint64_t>(committed.minus(m.previous.index), m.entries.size());
   const EntryId theirs = shared == 0 ? m.previous : m.entries[shared - 1]->id;
-  return p.log.term_at(theirs.index).value_or(theirs.term) != theirs.term;
+  // Of an entry that was cut from the log, only this is known: its term was at most that of the log's base.
+  return p.log.term_at(theirs.index).value_or(std::min(theirs.term, p.log.base().term)) != theirs.term;
 }
 
 }  // namespace

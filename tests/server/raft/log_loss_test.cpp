@@ -66,6 +66,18 @@ TEST_CASE("a member does not continue its committed entries with those of a roll
   CHECK(bench.status().committed == Index(is_rolled_back ? 3 : 4));
 }
 
+TEST_CASE("a member notices a rolled-back quorum by entries that its own log no longer has") {
+  Bench bench({.log_terms = {1, 1, 1}, .term = 1});
+  bench.step(2, heartbeat_with_commit(1, 3));
+  bench.settle();
+  bench.core().compact(at(1, 3));
+  const bool is_rolled_back = GENERATE(false, true);
+  bench.step(3, AppendRequest{Term(2), at(1, 1), {bench_entry(is_rolled_back ? 2 : 1, 2)}, Index(1), {}});
+  bench.settle();
+  CHECK(log_loss(bench.core()).has_value() == is_rolled_back);
+  CHECK(bench.sent<AppendReply>().at(0).second.accepted != is_rolled_back);
+}
+
 TEST_CASE("a member with a lost log is replaceable only if a leader outlasts its silence") {
   Bench bench({.log_terms = {1}, .term = 1});
   bench.step(2, heartbeat_with_commit(1, 5));
