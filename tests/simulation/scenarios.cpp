@@ -6,6 +6,7 @@
 #include "engine/engine_cluster.hpp"
 #include "engine/healthy_program.hpp"
 #include "founding/founding_world.hpp"
+#include "founding/restores_world.hpp"
 #include "leases/leases_world.hpp"
 #include "locksmith/locksmith_world.hpp"
 #include "members/members_world.hpp"
@@ -36,6 +37,7 @@ const std::vector<NamedScenario>& scenarios() {
                                               {"groups", run_group_world},        {"cancels", run_cancel_world},
                                               {"zones", run_zones_world},         {"reboots", run_reboots_world},
                                               {"disasters", run_disasters_world}, {"rollbacks", run_rollbacks_world},
+                                              {"restores", run_restores_world},
                                               {"damage", run_damage_world},       {"served", run_served_world},
                                               {"removals", run_removals_world},   {"returns", run_returns_world},
                                               {"leases", run_leases_world},       {"rollout", rollout::run_world}};

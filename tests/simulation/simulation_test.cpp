@@ -3,6 +3,7 @@
 #include "disasters/disasters_world.hpp"
 #include "disasters/rollbacks_world.hpp"
 #include "founding/founding_world.hpp"
+#include "founding/restores_world.hpp"
 #include "locksmith/locksmith_world.hpp"
 #include "rollout/rollout_world.hpp"
 #include "scenarios.hpp"
@@ -205,6 +206,17 @@ TEST_CASE("the disasters world keeps its rules, and really recovers, refuses, yi
   for (const std::uint64_t count : {report.forced, report.drills, report.restores_recovered}) CHECK(count >= 5);
   CHECK(report.given_up_by_mode.size() == 8);
   CHECK(report.clients_stranded * 10 <= report.clients_moved);
+}
+
+TEST_CASE("the restores world keeps its rules, whichever attempt goes on", "[long]") {
+  RestoresReport report;
+  const Scenario counted = [&](World& world, const RunOptions& options) { run_restores(world, options, report); };
+  for (std::uint64_t seed = 101; seed <= 300; ++seed) {
+    CAPTURE(seed);
+    REQUIRE(run_once(counted, seed, RunOptions{}).violation.value_or("") == "");
+  }
+  CHECK(report.new_timelines >= 50);
+  CHECK(report.continued_timelines >= 5);
 }
 
 TEST_CASE("the rollbacks world keeps its rules, and members really find their loss", "[long]") {

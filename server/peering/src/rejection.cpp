@@ -30,6 +30,9 @@ std::optional<Rejection> Peers::rejection_in(const protocol::PeerWelcome& welcom
   const bool same_timeline = !welcome.timeline.is_zero() && welcome.timeline == now.timeline;
   // Each knows the other with another directory. A stale directory that somebody starts must not stop a working cluster.
   if (!same_timeline && !names_directory(*peer, welcome.incarnation)) return std::nullopt;
+  // Nor must a forgotten member of an earlier restore, which a restored cluster is meant to replace.
+  const raft::Timeline& logged = membership_.timeline;
+  if (!logged.restored_from.is_zero() && !logged.id.is_zero() && welcome.timeline != logged.id) return std::nullopt;
   if (is_other_timeline(welcome.timeline, now)) return older_history(*peer, welcome.cluster, welcome.timeline, now);
   const raft::Member* own = in_membership(self_.id);
   const Index admitted = own != nullptr && own->incarnation == self_.incarnation ? now.membership : self_.let_in_at;

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "actions.hpp"
+#include "conclave/backup/times.hpp"
 #include "conclave/base/member_list.hpp"
 #include "conclave/command_line/output.hpp"
 #include "conclave/restore/new_cluster.hpp"
@@ -178,7 +179,10 @@ int write_directories(const Flags& flags, const Source& source, LogSink& log) {
   auto cluster = cluster_for(flags, source);
   if (!cluster) return report_error(cluster.error());
   // A single founder need not agree with anybody. With a derived id, the members of an earlier attempt could pass for its own.
-  if (founders->size() == 1) cluster->id = draw_cluster_id();
+  if (founders->size() == 1)
+    cluster->id = draw_cluster_id();
+  else
+    cluster->first_term = first_term_at(backup::time_now().time_since_epoch().count());
   if (source.state.settings && source.state.settings->members != cluster->membership.settings.members)
     print_note(
         "the settings members, spare-members and replica-members are not restored, because the new cluster has other voters");

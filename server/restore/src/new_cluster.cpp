@@ -54,7 +54,7 @@ Result<void> write_member(const NewCluster& cluster, const std::string& name, co
   options.bootstrap = cluster.membership;
   options.log_file_bytes = storage::file_bytes_for(storage::volume_bytes(directory));
   const raft::SnapshotMeta meta{{cluster.state.meta.applied_term, cluster.state.meta.applied}, cluster.membership, 0};
-  return storage::write_first_state(options, meta, cluster.state.rows, log);
+  return storage::write_first_state(options, meta, cluster.first_term, cluster.state.rows, log);
 }
 
 }  // namespace conclave::restore

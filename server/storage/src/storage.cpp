@@ -248,7 +248,7 @@ class RowsInto {
 };
 
 /// Crash argument: that of a received snapshot. The table is in a checkpoint before a record of the log names it.
-Result<void> begin_with(const Options& options, Ground& ground, const raft::SnapshotMeta& meta, const GiveRows& rows) {
+Result<void> begin_with(const Options& options, Ground& ground, const raft::SnapshotMeta& meta, Term term, const GiveRows& rows) {
   const auto found = read_all(options, ground);
   if (!found.has_value()) return fail(found.error());
   if (found->log.head.sequence != 0) return fail(Errc::already_exists, options.directory.string() + " already contains data; use an empty directory");
@@ -272,7 +272,7 @@ Result<void> begin_with(const Options& options, Ground& ground, const raft::Snap
   if (!writer.has_value()) return fail(writer.error());
   raft::Write write;
   write.id = raft::WriteId(1);
-  write.hard_state = raft::HardState{meta.last.term, std::nullopt};
+  write.hard_state = raft::HardState{std::max(term, meta.last.term), std::nullopt};
   write.install_snapshot = meta;
   const auto written = writer->execute({&write, 1});
   return written.has_value() ? ground.mark.sync() : fail(written.error());
@@ -280,7 +280,8 @@ Result<void> begin_with(const Options& options, Ground& ground, const raft::Snap
 
 }  // namespace
 
-Result<void> write_first_state(const Options& options, const raft::SnapshotMeta& meta, const GiveRows& rows, LogSink& log) {
+Result<void> write_first_state(const Options& options, const raft::SnapshotMeta& meta, Term term, const GiveRows& rows,
+                               LogSink& log) {
   return fill_directory(options.directory, [&](const std::filesystem::path& staging) -> Result<void> {
     Options staged = options;
     staged.directory = staging;
@@ -295,7 +296,7 @@ Result<void> write_first_state(const Options& options, const raft::SnapshotMeta&
       if (member.id == staged.owner.member) member.incarnation = staged.incarnation;
     auto ground = open_ground(staged, log);
     if (!ground.has_value()) return fail(ground.error());
-    auto begun = begin_with(staged, *ground, recorded, rows);
+    auto begun = begin_with(staged, *ground, recorded, term, rows);
     const auto closed = ground->connection->close();
     return begun.has_value() ? closed : begun;
   });

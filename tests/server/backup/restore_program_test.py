@@ -10,7 +10,7 @@ import subprocess
 import threading
 import time
 
-from harness import main, wait_for
+from harness import encode, main, wait_for
 from real import BackupTest
 
 SERVICE = 12345  # a user and group id that needs no account
@@ -53,6 +53,24 @@ class RestoreProgramTest(BackupTest):
         for members, distinct in ("n1=127.0.0.1:1", 2), ("n1=127.0.0.1:1,n2=127.0.0.1:2", 1):
             said = [self.run_restore("--from", copy, "--members", members, "--to", self.folder / f"{distinct}-{attempt}").stdout for attempt in (1, 2)]
             self.assertEqual(len({re.search("The new cluster ([0-9]+)", text)[1] for text in said}), distinct)
+
+    def test_a_forgotten_member_neither_mixes_with_a_repeated_restore_nor_stops_it(self):
+        copy, new = self.snapshot(), self.members("new")
+        self.restore(copy, new, "--only", "n1", "--only", "n3")
+        new.start("n1", "n3")
+        new.ctl("put", "first", "x")
+        first_term = int(new.status("n1")["raftTerm"])
+        new.kill()
+        shutil.rmtree(new["n1"].directory)
+        self.restore(copy, new, "--only", "n1", "--only", "n2")
+        new.start("n1", "n2")
+        self.assertGreater(int(new.status("n1")["raftTerm"]), first_term)
+        new["n3"].launch()
+        wait_for("n1 meets the forgotten member", lambda: re.search("registered with|different histories", new["n1"].log()))
+        restored = ",".join(new[name].endpoint for name in ("n1", "n2"))
+        new.ctl("put", "second", "x", endpoints=restored)
+        self.assertEqual(set(new.keys(endpoints=restored)), {encode("k"), encode("second")})
+        self.assertTrue(new["n1"].runs() and new["n2"].runs())
 
     def test_a_members_config_file_says_what_to_restore_and_where(self):
         place, key, config = self.folder / "backup", self.folder / "key", self.folder / "n1.toml"

@@ -75,6 +75,24 @@ TEST_CASE_METHOD(Laggard, "a hello that proves no move changes no address") {
   CHECK(peers.address_to_dial(other, 1) == "n2:1");
 }
 
+TEST_CASE_METHOD(Laggard, "a restored member stops only if its own timeline knows it with another directory") {
+  const bool is_restored = GENERATE(false, true);
+  const TimelineId own = now.timeline, of_peer(GENERATE(0U, 6U, 7U));
+  now.timeline = GENERATE(false, true) ? own : TimelineId();  // after a restart it is only in the log
+  membership.timeline = {.id = own, .restored_from = Revision(is_restored ? 9 : 0)};
+  peers.set_members(membership);
+  protocol::PeerWelcome welcome;
+  welcome.cluster = self.cluster;
+  welcome.member = other;
+  welcome.incarnation = hello.incarnation;
+  welcome.known_incarnation = Incarnation(10);
+  welcome.timeline = of_peer;
+  const Welcomed result = peers.welcomed("n2:1", peers.hello_to(other, now), welcome, now);
+  CAPTURE(is_restored, of_peer.value(), now.timeline.value());
+  CHECK_FALSE(result.link.has_value());
+  CHECK(result.rejection.has_value() == (!is_restored || of_peer == own));
+}
+
 TEST_CASE_METHOD(Laggard, "a listed address is tried second, and first once the same directory has answered there") {
   self.listed = {{"n2", "listed:1"}};
   CHECK(links(with_certificate_for("listed:1")));

@@ -88,7 +88,7 @@ void SiteOperator::restore(ListedMachine* forgotten) {
     site_.restore_from = prng_.chance(4, 5) ? restored_last_ : nullptr;
     return;
   }
-  // docs/concepts/timelines.md lists a forgotten member of a repeated restore on several machines as a limit.
+  // The restores world has a forgotten member with the same cluster id, which needs other rules.
   if (forgotten == nullptr && prng_.chance(1, 3)) return restore_on_all(*restored_last_);
   restore_alone(target, *restored_last_);
   if (forgotten != nullptr && forgotten->directory() != nullptr)

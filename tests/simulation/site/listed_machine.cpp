@@ -176,6 +176,8 @@ DataDirectory& ListedMachine::restore(const restore::NewCluster& cluster, const 
   made.life->recovered = cluster.membership.timeline.recovered;
   made.life->first_revision = cluster.state.meta.revision;
   made.storage->restore(std::move(rows), {cluster.state.meta.applied_term, cluster.state.meta.applied});
+  Term& term = made.storage->log_disk().mutable_image().hard_state.term;
+  term = std::max(term, cluster.first_term);
   return made;
 }
 

@@ -54,7 +54,7 @@ std::optional<Rival> restored_successor_in(const PeerAnswer& answer, const OwnVi
   const Relation relation = relate(*data, mine);
   const bool has_taken_machine =
       data->serves && (has_taken_place_of(answer.name, answer, own.membership) || is_earlier_disk(answer, own));
-  // Revisions do not order two restores, because conclave-restore has no clock. They decide only if each side lists the other.
+  // Revisions do not order two restores, because their margin is fixed. They decide only if each side lists the other.
   const bool is_later_rival =
       relation == Relation::rival && has_taken_machine && (!answer.report->asker_listed || claim_of(*data, mine) != Claim::none);
   if (relation != Relation::descendant && !is_later_rival) return std::nullopt;

@@ -24,7 +24,15 @@ struct NewCluster {
   ClusterId id;
   raft::Membership membership;  ///< with the settings that come back; a record's incarnation, if set, becomes its directory's
   RestoredState state;          ///< renewed(), unless it is imported without a margin: then it keeps its history
+  Term first_term{};            ///< of the members, unless the state has a later one
 };
+
+/// Restores of one state for the same members share their cluster id, so a forgotten member of an earlier attempt can connect.
+/// If they shared their terms too, Raft would take different entries for the same. With terms that follow the clock, the earlier
+/// attempt's entries are like those of a deposed leader.
+[[nodiscard]] inline Term first_term_at(std::int64_t unix_millis) {
+  return Term(unix_millis > 0 ? static_cast<std::uint64_t>(unix_millis) : 0);
+}
 
 /// The settings of a cluster that is restored for `members`: without the backup location, and without the declared members unless
 /// the declared voters are exactly these. Any other declaration would remove the new members or keep them out.

@@ -17,9 +17,9 @@ using GiveRows = std::function<Result<void>(const std::function<Result<void>(cod
 /// Makes a new data directory that begins with a state as of `meta.last`, as if a leader had sent it. The directory is
 /// missing or empty, and may be a mount point; it becomes a data directory only when it is complete, and what an interrupted call
 /// left is removed by the next. Errors: already_exists (the directory is not empty), corruption (rows that are not in order),
-/// io_error.
-[[nodiscard]] Result<void> write_first_state(const Options& options, const raft::SnapshotMeta& meta, const GiveRows& rows,
-                                             LogSink& log);
+/// io_error. The member begins in `term`, or in that of `meta.last` if it is later.
+[[nodiscard]] Result<void> write_first_state(const Options& options, const raft::SnapshotMeta& meta, Term term,
+                                             const GiveRows& rows, LogSink& log);
 
 /// Debian's WiredTiger spins for up to a second at its first use, to calibrate a clock. The first call starts that on a thread of
 /// its own, beside the rest of the program's start. The process waits for that thread when it exits.
