@@ -204,8 +204,9 @@ Task<Result<bool>> Registration::write(Self self, KeptLeasePtr lease) {
     auto* done = std::get_if<TxnResult>(&reply->body);  // else the row was not kept: it is written again
     const auto row = done != nullptr ? result_at<RangeResult>(done->results, 0) : Result<RangeResult>(fail(Errc::unknown_outcome));
     if (!row) co_return fail(row.error());
-    self->known_ = row->kvs.empty() ? Revision() : row->kvs.front().mod_revision;
-    if (row->kvs.empty() || self->first_) continue;
+    const Revision before = std::exchange(self->known_, row->kvs.empty() ? Revision() : row->kvs.front().mod_revision);
+    const bool is_older = self->known_ < before;  // a restore has brought a predecessor back
+    if (row->kvs.empty() || self->first_ || is_older) continue;
     const auto there = service_from_json(row->kvs.front().value);
     if (there && there->incarnation == self->request_.record.incarnation) continue;
     self->failed_ = Error{Errc::already_exists, "another process registered under this name"};
