@@ -16,6 +16,7 @@ type endpoint struct {
 	links     [2]*link // made when they are first used
 	waits     *scope   // ends when they are to start again
 	isProbing bool
+	isOwn     bool // the client began with it, or its cluster has named it or answered there
 }
 
 // An endpoint has two links, so that no renewal or release queues behind calls.
@@ -156,12 +157,18 @@ func (t *transport) rereadEndpoints() {
 		t.inFile = t.endpointsAt(urls)
 	}
 	for _, member := range t.members {
-		t.adoptFileIfItNames(member)
+		member.isOwn = true
+	}
+	for _, e := range t.inFile {
+		if e.isOwn {
+			t.adoptFileIfItNames(e)
+		}
 	}
 }
 
 // adoptFileIfItNames takes an address of the client's own cluster. The file may have been reused for another one.
 func (t *transport) adoptFileIfItNames(own *endpoint) {
+	own.isOwn = true
 	if indexOf(t.inFile, own.url) >= 0 {
 		t.endpoints, t.inFile = t.inFile, nil
 	}

@@ -135,14 +135,16 @@ func (h *timelines) haveAllFailed(endpoints []*endpoint) bool {
 	return true
 }
 
+// hasMostEndpoints also needs an address of the client's own among them, because a connection file may mix two clusters.
 func (h *timelines) hasMostEndpoints(other lineage, endpoints []*endpoint) bool {
-	count := 0
+	count, hasOwnAddress := 0, false
 	for _, e := range endpoints {
 		if h.failed[e.url].is(other) {
 			count++
+			hasOwnAddress = hasOwnAddress || e.isOwn
 		}
 	}
-	return h.haveAllFailed(endpoints) && 2*count > len(endpoints)
+	return hasOwnAddress && h.haveAllFailed(endpoints) && 2*count > len(endpoints)
 }
 
 // admit returns the scope of the timeline that has answered, or why the client does not use that timeline.

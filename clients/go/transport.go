@@ -98,6 +98,9 @@ func newTransport(config Config, credentials *credentials, endpoints string) (*t
 	t.timelines.failed = map[string]lineage{}
 	t.silentAfter = shorter(config.TTL/6, attemptMax)
 	t.endpoints = t.endpointsAt(urls)
+	for _, e := range t.endpoints {
+		e.isOwn = true
+	}
 	return t, nil
 }
 

@@ -41,11 +41,12 @@ class Endpoints {
     this.#settings = cluster.settings;
     this.#scope = scope;
     this.timelines = new Timelines(
-      () => (this.haveFallbacksFailed ? this.configured.map(({ url }) => url) : []),
+      () => (this.haveFallbacksFailed ? this.configured : []),
       (url) => this.#moveTo(url),
     );
     this.current = new Member(this.#settings.urls[0], this.#settings.tls, this.timelines);
     this.configured = this.#at(this.#settings.urls);
+    for (const member of this.configured) member.isOwnAddress = true;
     scope.onEnd(() => this.#all().forEach((member) => member.close()));
   }
 
@@ -152,7 +153,9 @@ class Endpoints {
   #reread() {
     const urls = this.#settings.urlsInFile();
     if (urls) this.#inFile = this.#at(urls);
-    for (const member of this.#members) this.#adoptFileIfItNames(member);
+    for (const member of this.#members) member.isOwnAddress = true;
+    const own = this.#inFile.find((member) => member.isOwnAddress);
+    if (own) this.#adoptFileIfItNames(own);
   }
 
   /**
@@ -160,6 +163,7 @@ class Endpoints {
    * @param {Member} own An address of the client's own cluster.
    */
   #adoptFileIfItNames(own) {
+    own.isOwnAddress = true;
     if (this.#inFile.includes(own)) [this.configured, this.#inFile] = [this.#inFile, []];
   }
 

@@ -49,6 +49,8 @@ class Member {
   isBehindProxy;
   /** The last response named the client's timeline. */
   isOwnCluster = false;
+  /** The client began with this address, or its cluster has named it or answered there. */
+  isOwnAddress = false;
   isProbed = false;
   /** As its last response said. Members up to version 0.5 name none. */
   electionTimeoutMs = Infinity;

@@ -60,7 +60,7 @@ class Timelines {
   revision = 0n;
 
   /**
-   * @param {() => URL[]} endpoints Those of which a majority can move the client to an unrelated cluster.
+   * @param {() => { url: URL, isOwnAddress: boolean }[]} endpoints Those of which a majority can move the client to an unrelated cluster.
    * @param {(endpoint: URL) => void} onMove Gets the endpoint at which a replacement has answered.
    */
   constructor(endpoints, onMove) {
@@ -134,10 +134,14 @@ class Timelines {
     this.#own.timeline = timeline;
   }
 
-  /** @param {Lineage} other */
+  /**
+   * One of them must be an address of the client's own, because a connection file may mix two clusters.
+   * @param {Lineage} other
+   */
   #hasMostEndpoints(other) {
-    const found = this.#endpoints().map(({ origin }) => this.#failed.get(origin));
-    return found.every(Boolean) && 2 * found.filter((one) => one?.is(other)).length > found.length;
+    const all = this.#endpoints();
+    const taken = all.filter(({ url }) => this.#failed.get(url.origin)?.is(other));
+    return all.every(({ url }) => this.hasFailed(url)) && 2 * taken.length > all.length && taken.some((one) => one.isOwnAddress);
   }
 }
 

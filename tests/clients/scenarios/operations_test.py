@@ -8,7 +8,7 @@ import urllib.error
 from collections.abc import Iterator
 
 import proxies
-from harness import TIMEOUT, Certificates, Cluster, encode, free_ports, http_get, main, wait_for
+from harness import TIMEOUT, Certificates, Cluster, Member, encode, free_ports, http_get, main, wait_for
 from stage import HIDDEN, THIN, Scenario
 
 FAST = ["--preallocate-bytes", "1MiB"]
@@ -83,6 +83,33 @@ class Restores(Scenario):
             self.cluster.flags = [*FAST, "--restore-from", self.saved]
             self.cluster.start()
 
+    def test_a_restored_predecessor_does_not_end_a_registration(self) -> None:
+        def register(driver, name: str, port: int):
+            return driver.send("register", name=name, instance="web", address="127.0.0.1", port=port).wait()
+
+        def ports(name: str) -> list[int]:
+            return [instance["port"] for instance in reader.send("discover", name=name).wait()["instances"]]
+
+        drivers = self.drivers(*THIN) + self.drivers("python", follow_restore=True)
+        predecessor, = self.drivers("go", ttl=ENDLESS_TTL)
+        for driver in drivers:
+            register(predecessor, driver.name, 1)
+        self.save_backup()
+        predecessor.pause()
+        holds = [register(driver, driver.name, 2) for driver in drivers]
+        self.cluster.kill(*self.cluster.members)
+        for folder in self.backup, *(member.directory for member in self.cluster.members):
+            shutil.rmtree(folder)
+        self.cluster.flags = [*FAST, "--restore-from", self.saved]
+        self.cluster.start()
+        reader, = self.drivers("js")
+        for driver in drivers:
+            wait_for(f"{driver.name} is registered again", lambda driver=driver: ports(driver.name) == [2])
+        for hold in holds[:len(THIN)]:
+            register(reader, hold.driver.name, 3)
+            hold.send("drain").fails("replaced")
+            self.assertEqual(ports(hold.driver.name), [3])
+
     def test_conclave_restore(self) -> None:
         with self.lost_disks():
             for member in self.cluster.members:
@@ -102,9 +129,10 @@ class ChangedConnectionFiles(Scenario):
         drivers.append(self.start_driver("python").send("connect", connection=str(self.native_file), follow_restore=True, **options).wait().driver)
         self.holds = [driver.send("lock", name=driver.name).wait() for driver in drivers]
 
-    def name_in_file(self, cluster: Cluster) -> None:
-        self.thin_file.write_text(f"endpoints = '{cluster.http_endpoints()}'")
-        self.native_file.write_text(f"endpoints = '{','.join(member.endpoint for member in cluster.members)}'")
+    def name_in_file(self, cluster: Cluster, *more: Member) -> None:
+        members = [*cluster.members, *more]
+        self.thin_file.write_text(f"endpoints = '{','.join(f'127.0.0.1:{member.http}' for member in members)}'")
+        self.native_file.write_text(f"endpoints = '{','.join(member.endpoint for member in members)}'")
 
     def restore(self, other: Cluster) -> None:
         for member in other.members:
@@ -115,10 +143,10 @@ class ChangedConnectionFiles(Scenario):
         for driver in (hold.driver for hold in self.holds):
             wait_for(f"a write of {driver.name}", lambda driver=driver: not driver.send("put", key="k", value="v").wait(*NO_ANSWER).error)
 
-    def check_clients_return_from_an_outage_while_the_file_names(self, other: Cluster) -> None:
+    def check_clients_return_from_an_outage_while_the_file_names(self, other: Cluster, *more: Member) -> None:
         other.start()
         other.await_ready()
-        self.name_in_file(other)
+        self.name_in_file(other, *more)
         self.cluster.kill(*self.cluster.members)
         for put in [hold.driver.send("put", key="k", value="v") for hold in self.holds]:
             put.fails(*NO_ANSWER)
@@ -134,6 +162,10 @@ class ChangedConnectionFiles(Scenario):
         self.start(*BEHIND_A_BALANCER)
         self.check_clients_return_from_an_outage_while_the_file_names(self.own(Cluster(self.programs, 1, FAST)))
 
+    def test_an_unrelated_cluster_gets_no_write_if_the_file_mixes_it_with_a_member(self) -> None:
+        self.start()
+        self.check_clients_return_from_an_outage_while_the_file_names(self.own(Cluster(self.programs, 2, FAST)), self.cluster[2])
+
     def test_a_restore_drill_gets_no_write(self) -> None:
         self.start(*BEHIND_A_BALANCER)
         self.cluster.ctl("snapshot", "save", self.folder / "snapshot")
@@ -143,6 +175,13 @@ class ChangedConnectionFiles(Scenario):
 
     def test_a_restore_that_keeps_one_address_of_three_is_followed(self) -> None:
         self.start()
+        self.check_a_restore_that_keeps_one_address_is_followed()
+
+    def test_such_a_restore_is_followed_if_the_members_name_other_addresses_than_the_file(self) -> None:
+        self.start(*BEHIND_A_BALANCER)
+        self.check_a_restore_that_keeps_one_address_is_followed()
+
+    def check_a_restore_that_keeps_one_address_is_followed(self) -> None:
         self.cluster.ctl("snapshot", "save", self.folder / "snapshot")
         self.cluster.kill(*self.cluster.members)
         restored = self.own(Cluster(self.programs, 3, FAST))

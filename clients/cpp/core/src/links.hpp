@@ -4,6 +4,7 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -181,6 +182,7 @@ class Links {
 
   Shared& shared_;
   std::vector<std::string> file_endpoints_;  ///< of the connection file, until they replace the configured ones
+  std::set<std::string> unproven_endpoints_;  ///< configured by that file alone: the own cluster has not answered at or named them
   std::optional<Link> main_;
   std::optional<Link> retired_;    ///< was main_
   std::vector<Attempt> attempts_;  ///< oldest first

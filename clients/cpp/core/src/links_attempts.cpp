@@ -15,7 +15,15 @@ void Links::start(const std::string& endpoint, MemberId target) {
 
 /// The connection file may have been reused for another cluster, so it counts only if it names an address of the client's own.
 void Links::adopt_file_if_it_names(const std::string& own_address) {
-  if (std::ranges::count(file_endpoints_, own_address) > 0) shared_.options.endpoints = std::exchange(file_endpoints_, {});
+  if (std::ranges::count(file_endpoints_, own_address) > 0) {
+    std::set<std::string> unproven(file_endpoints_.begin(), file_endpoints_.end());
+    for (const std::string& endpoint : shared_.options.endpoints)
+      if (!unproven_endpoints_.contains(endpoint)) unproven.erase(endpoint);
+    for (const auto& [member, address] : addresses_) unproven.erase(address);
+    unproven_endpoints_ = std::move(unproven);
+    shared_.options.endpoints = std::exchange(file_endpoints_, {});
+  }
+  unproven_endpoints_.erase(own_address);
 }
 
 std::vector<std::string> Links::known_addresses() const {
@@ -138,6 +146,8 @@ void Links::on_attempt_failed(const Attempt& attempt, const Error& why) {
   if (shared_.options.current_endpoints)
     if (auto current = shared_.options.current_endpoints(); !current.empty()) file_endpoints_ = std::move(current);
   for (const auto& [member, address] : addresses_) adopt_file_if_it_names(address);
+  for (const std::string& endpoint : std::vector(shared_.options.endpoints))
+    if (!unproven_endpoints_.contains(endpoint)) adopt_file_if_it_names(endpoint);
   if (!main_) note_use(false);  // a link that was retired, as when its member shuts down, has not begun an outage
   if (useless_since_) note_failure(attempt.endpoint, attempt.foreign);
   if (!attempt.target.is_zero()) avoid(attempt.target, failed_avoided_for);

@@ -14,17 +14,20 @@ void Links::note_failure(const std::string& endpoint, const Lineage& foreign) {
 }
 
 /// Every known address has failed, and most of the configured ones because `other` is there. A single wrong endpoint
-/// among several must not end the waits of a program while its own cluster has an outage.
+/// among several must not end the waits of a program while its own cluster has an outage. Nor must a connection file that mixes
+/// two clusters, so `other` must also have taken an address of the client's own.
 bool Links::has_most_endpoints(const Lineage& other) const {
   const auto is_other = [&](const Lineage& found) { return is_same_timeline(found, other); };
   std::size_t foreign = 0;
+  bool has_own_address = false;
   for (const std::string& endpoint : shared_.options.endpoints) {
     const auto latest = foreign_.find(endpoint);
     if (latest == foreign_.end() || latest->second.size() < address_count(endpoint)) return false;
     foreign += static_cast<std::size_t>(std::ranges::count_if(latest->second, is_other));
+    has_own_address |= !unproven_endpoints_.contains(endpoint) && std::ranges::any_of(latest->second, is_other);
   }
   const auto has_failed = [this](const std::string& address) { return foreign_.contains(address); };
-  return 2 * foreign > targets() && std::ranges::all_of(known_addresses(), has_failed);
+  return has_own_address && 2 * foreign > targets() && std::ranges::all_of(known_addresses(), has_failed);
 }
 
 void Links::on_other_cluster(LinkId id, const std::string& endpoint, const Lineage& other) {

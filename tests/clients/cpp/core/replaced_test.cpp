@@ -79,8 +79,8 @@ TEST_CASE("one foreign endpoint among three ends nothing during an outage") {
   CHECK(replacements(bench) == 0);
 }
 
-TEST_CASE("a changed connection file leads to another cluster only if it also names an address of the client's own") {
-  const bool names_own = GENERATE(false, true);
+TEST_CASE("a changed connection file leads to another cluster only if that also answers at an address of the client's own") {
+  const bool names_own = GENERATE(false, true), answers_at_own = GENERATE(false, true);
   std::vector<std::string> in_file = Bench::defaults().endpoints;
   SessionOptions options = Bench::defaults();
   options.current_endpoints = [&] { return in_file; };
@@ -88,9 +88,20 @@ TEST_CASE("a changed connection file leads to another cluster only if it also na
   bench.hello();
   in_file = {names_own ? "a:1" : "d:4", "e:5", "f:6"};
   answer_only_at(bench, "a:1");
-  meet_another_cluster(bench, {"e:5", "f:6"});
-  CAPTURE(names_own);
-  CHECK(replacements(bench) == (names_own ? 1 : 0));
+  meet_another_cluster(bench, {answers_at_own ? "a:1" : "d:4", "e:5", "f:6"});
+  CAPTURE(names_own, answers_at_own);
+  CHECK(replacements(bench) == (names_own && answers_at_own ? 1 : 0));
+}
+
+TEST_CASE("an address of a changed connection file becomes the client's own when its cluster answers there") {
+  std::vector<std::string> in_file{"d:4"};
+  SessionOptions options = Bench::defaults();
+  options.current_endpoints = [&] { return in_file; };
+  Bench bench(options);
+  bench.hello();
+  answer_only_at(bench, "d:4");
+  meet_another_cluster(bench, {"d:4"});
+  CHECK(replacements(bench) == 1);
 }
 
 TEST_CASE("a client moves with its connection file, and returns to the endpoint that served if the file then becomes wrong") {
