@@ -13,7 +13,7 @@ constexpr const char* second_time = " again";
 bool Needs::read_wish(const GroupView& view, const std::string& machine) {
   Need found;
   for (const WishView& one : view.wishes)
-    if (one.machine == machine && one.revision > fulfilled)
+    if (one.machine == machine && one.revision != fulfilled)
       found = {true, one.wish.reason, one.wish.priority, one.revision, one.wish.at};
   return std::exchange(wish, found) != found;
 }

@@ -187,7 +187,7 @@ Task<Result<bool>> Agent::await_registration(Self self, Call call) {
 }
 
 Detached Agent::fulfil(Self self, Revision wish) {
-  self->needs_.fulfilled = std::max(self->needs_.fulfilled, wish);
+  self->needs_.fulfilled = wish;
   self->needs_.wish = {};
   while (!self->stop_->raised()) {
     Call call{self->group_.store().now() + seconds(10), self->stop_};

@@ -23,7 +23,7 @@ struct Need {
 struct Needs {
   std::optional<Need> local{};  ///< nothing: it was not checked yet
   Need wish{};
-  Revision fulfilled{};  ///< requests up to this one no longer count
+  Revision fulfilled{};  ///< this request no longer counts; an older one may wait in the group that the machine has moved to
 
   /// Returns whether the request has changed.
   bool read_wish(const GroupView& view, const std::string& machine);
