@@ -70,7 +70,9 @@ class ReturnsWorld {
     await("the change of " + request.name + " is not made", [&] {
       const raft::Core& leader = await_leader();
       if (is_done(leader.membership())) return true;
-      cluster_.ask(leader.status().self.value(), request);
+      // Each request adds an entry, and a leader that sends them one by one would never get through more than one per round trip.
+      const raft::Status status = leader.status();
+      if (status.committed == status.last) cluster_.ask(status.self.value(), request);
       return false;
     });
   }
