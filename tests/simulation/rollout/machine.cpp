@@ -47,7 +47,8 @@ void Machine::break_when_due() {
   if (state_.broken == Defect::dead_discovery_agent) discovery_.kill();
   if (state_.broken == Defect::dead_scheduler_agent) scheduler_.kill();
   if (state_.broken != Defect::dead_machine) return;
-  state_.died_at_rest = state_.is_at_rest();
+  // At the boot, no daemon has yet said that the machine is still in its reboot.
+  state_.died_at_rest = state_.is_at_rest() && !state_.is_drained();
   state_.update_missed_in_drain = state_.pending && !state_.died_at_rest;
   kill_everything();
 }
