@@ -18,6 +18,8 @@ type lease struct {
 	id     string
 	ttl    time.Duration // as granted, but so short that the lease outlives no receipt in an outage
 
+	grantRevision int64
+
 	mu       sync.Mutex
 	renewAt  time.Time
 	deadline time.Time // before the cluster can end the lease
@@ -25,9 +27,12 @@ type lease struct {
 }
 
 type leaseResponse struct {
-	ID  string
-	TTL int64 `json:",string"`
-	Age int64 `json:"age_ms,string"`
+	ID     string
+	TTL    int64 `json:",string"`
+	Age    int64 `json:"age_ms,string"`
+	Header struct {
+		Revision int64 `json:",string"`
+	}
 }
 
 // sharedLease returns the lease for a new hold.
@@ -57,7 +62,7 @@ func (c *Client) grant(ctx context.Context, parent *scope, patient bool) (*lease
 	if err := c.enter(&c.revocations); err != nil {
 		return nil, err
 	}
-	l := &lease{scope: newScope(parent, r.timeline), client: c, id: granted.ID}
+	l := &lease{scope: newScope(parent, r.timeline), client: c, id: granted.ID, grantRevision: granted.Header.Revision}
 	l.ttl = shorter(time.Duration(granted.TTL)*time.Second, receiptLife)
 	l.extend(r.sentAt, 0)
 	go l.keepAlive()

@@ -72,6 +72,8 @@ type Registration struct {
 	lease    *lease
 	instance json.RawMessage // nil until the first registration
 	inDoubt  bool            // an attempt may have written another instance
+
+	confirmedOn *lease // an entry from before its grant is no successor's
 }
 
 // Register adds an instance to a service, and replaces any other with its ID. After an outage
@@ -152,7 +154,7 @@ func (g *Registration) register(ctx context.Context, instance json.RawMessage) e
 		case errors.Is(err, ErrReplaced):
 			g.life.end(err)
 		case err == nil:
-			g.instance = instance
+			g.instance, g.confirmedOn = instance, g.lease
 		}
 		return err
 	}
@@ -183,24 +185,52 @@ func (g *Registration) send(ctx context.Context, instance json.RawMessage) (err 
 		r.body["resume"] = true
 	}
 	defer func() { g.inDoubt = r.uncertain || g.inDoubt && err != nil }()
-	if err = c.call(ctx, r, nil); codeOf(err) == codeAborted {
-		return fmt.Errorf("%w: another lease has the instance %q", ErrReplaced, g.id)
-	}
-	if codeOf(err) != codeInvalid || !strings.Contains(err.Error(), "unknown field resume") {
-		return err
-	}
+	err = c.call(ctx, r, nil)
 	// A member of 0.3.0 overwrites any successor, so look for one first, and write only if necessary.
-	var found struct{ Kvs []struct{ Lease string } }
-	key := []byte("/conclave/service/" + g.service + "//" + g.id)
-	if err := c.call(ctx, &request{path: "/v3/kv/range", body: object{"key": key}}, &found); err != nil {
+	lacksResume := codeOf(err) == codeInvalid && strings.Contains(err.Error(), "unknown field resume")
+	// After a restore, the other lease may be that of a predecessor.
+	mayBeRestored := codeOf(err) == codeAborted && g.confirmedOn != nil && g.confirmedOn != g.lease
+	if !lacksResume && !mayBeRestored {
+		return g.explainAbort(err)
+	}
+	entry, err := g.readEntry(ctx)
+	switch {
+	case err != nil:
 		return err
-	}
-	if len(found.Kvs) > 0 && found.Kvs[0].Lease != g.lease.id {
-		return fmt.Errorf("%w: another lease has the instance %q", ErrReplaced, g.id)
-	}
-	if len(found.Kvs) > 0 && !g.inDoubt && bytes.Equal(instance, g.instance) {
+	case entry == nil:
+	case entry.Lease != g.lease.id && entry.Revision > g.confirmedOn.grantRevision:
+		return g.replaced()
+	case entry.Lease == g.lease.id && !g.inDoubt && bytes.Equal(instance, g.instance):
 		return nil
 	}
-	delete(r.body, "resume")
-	return c.call(ctx, r, nil)
+	if lacksResume || entry != nil {
+		delete(r.body, "resume")
+	}
+	return g.explainAbort(c.call(ctx, r, nil))
+}
+
+type serviceEntry struct {
+	Lease    string
+	Revision int64 `json:"mod_revision,string"`
+}
+
+// readEntry returns nil if nobody has the ID.
+func (g *Registration) readEntry(ctx context.Context) (*serviceEntry, error) {
+	var found struct{ Kvs []serviceEntry }
+	key := []byte("/conclave/service/" + g.service + "//" + g.id)
+	if err := g.client.call(ctx, &request{path: "/v3/kv/range", body: object{"key": key}}, &found); err != nil || len(found.Kvs) == 0 {
+		return nil, err
+	}
+	return &found.Kvs[0], nil
+}
+
+func (g *Registration) explainAbort(err error) error {
+	if codeOf(err) == codeAborted {
+		return g.replaced()
+	}
+	return err
+}
+
+func (g *Registration) replaced() error {
+	return fmt.Errorf("%w: another lease has the instance %q", ErrReplaced, g.id)
 }

@@ -11,7 +11,9 @@ func TestARegistrationResumesOnANewLeaseUntilItIsReplaced(t *testing.T) {
 	again := next(registrations)
 	m.equal(again.body["lease"], 3)
 	m.equal(again.body["resume"], true)
+	reads := m.intercept("kv/range")
 	again.refuse(409, codeAborted, "conclave: replaced: another lease has the id")
+	next(reads).reply(200, `{"kvs":[{"lease":"77","mod_revision":"9000"}]}`)
 	next(g.Context().Done())
 	m.is(g.Update(background, Instance{ID: "i"}), ErrReplaced)
 	m.is(g.Close(), nil)
@@ -27,7 +29,7 @@ func TestAnOldMemberIsNotAskedToOverwriteASuccessor(t *testing.T) {
 	m.is(next(unchanged), nil)
 	updated := start(func() error { return g.Update(background, Instance{ID: "i", State: Draining}) })
 	next(registrations).refuse(400, codeInvalid, "unknown field resume")
-	next(reads).reply(200, `{"kvs":[{"lease":"77"}]}`)
+	next(reads).reply(200, `{"kvs":[{"lease":"77","mod_revision":"9000"}]}`)
 	m.is(next(updated), ErrReplaced)
 	m.equal(len(registrations), 0)
 }

@@ -37,6 +37,7 @@ class Lease {
   /** @param {Cluster} cluster @param {Message} granted @param {() => number} sinceSent */
   constructor(cluster, granted, sinceSent) {
     this.id = String(granted.ID);
+    this.grantRevision = BigInt(granted.header?.revision ?? 0);
     this.scope = new Scope(cluster.timelines.scope);
     this.#cluster = cluster;
     this.#ttlMs = Math.min(granted.TTL * 1000, RECEIPT_MS);

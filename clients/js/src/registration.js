@@ -20,7 +20,8 @@ class Registration {
   #lease;
   /** @type {Promise<unknown>} */
   #lastUpdate = Promise.resolve();
-  #wasConfirmed = false;
+  /** @type {Lease | undefined} An entry from before its grant is no successor's. */
+  #confirmedOn;
   #isInDoubt = false;
 
   /** @param {Session} session @param {string} name @param {api.Instance} instance @param {AbortSignal} [signal] */
@@ -102,7 +103,7 @@ class Registration {
       try {
         await this.#register(instance, lease, scope);
         this.#instance = instance;
-        this.#wasConfirmed = true;
+        this.#confirmedOn = lease;
         this.#isInDoubt = false;
         return;
       } catch (error) {
@@ -134,16 +135,19 @@ class Registration {
     const body = { name: this.#name, lease: lease.id, owner: this.#cluster.settings.owner, instance };
     const call = { signals: [scope], writes: true };
     try {
-      await this.#cluster.call(REGISTER, { ...body, resume: this.#wasConfirmed || undefined }, call);
+      await this.#cluster.call(REGISTER, { ...body, resume: Boolean(this.#confirmedOn) || undefined }, call);
     } catch (error) {
-      if (!/unknown field.*resume/.test(messageOf(error))) throw error;
       // Members of 0.3.0 overwrite any successor, so the client looks first, and writes only if it must.
+      const lacksResume = /unknown field.*resume/.test(messageOf(error));
+      // After a restore, the other lease may be that of a predecessor.
+      const mayBeRestored = hasCode(causeOf(error), "not-acquired", "replaced") && this.#confirmedOn !== lease;
+      if (!this.#confirmedOn || !(lacksResume || mayBeRestored)) throw error;
       const key = encode(`/conclave/service/${this.#name}//${instance.id}`, "the id");
-      const { kvs } = await this.#cluster.call("/v3/kv/range", { key }, { signals: [scope] });
-      if (kvs?.length && kvs[0].lease !== lease.id)
-        throw new ConclaveError("replaced", `another instance has the id "${instance.id}"`);
-      const isCurrent = kvs?.length && !this.#isInDoubt && isDeepStrictEqual(instance, this.#instance);
-      if (!isCurrent) await this.#cluster.call(REGISTER, body, call);
+      const entry = (await this.#cluster.call("/v3/kv/range", { key }, { signals: [scope] })).kvs?.[0];
+      if (entry && entry.lease !== lease.id && BigInt(entry.mod_revision) > this.#confirmedOn.grantRevision)
+        throw lacksResume ? new ConclaveError("replaced", `another instance has the id "${instance.id}"`) : error;
+      const isCurrent = entry?.lease === lease.id && !this.#isInDoubt && isDeepStrictEqual(instance, this.#instance);
+      if (!isCurrent) await this.#cluster.call(REGISTER, lacksResume || entry ? body : { ...body, resume: true }, call);
     }
   }
 }

@@ -454,7 +454,7 @@ scenario("a registration returns only after its old lease is gone, and yields to
 
 scenario("a registration looks for a successor itself at a member of 0.3.0", async ({ mock, clock, client }) => {
   mock.on("register", (call) => (call.body.resume ? call.refuse(400, 3, "unknown field resume") : call.reply({})));
-  mock.first("range", ...["1", "1", "9"].map((lease) => (call) => call.reply({ kvs: [{ lease }] })));
+  mock.first("range", ...["1", "1", "9"].map((lease) => (call) => call.reply({ kvs: [{ lease, mod_revision: "9000" }] })));
   const registration = await client.register("web", { id: "web-1", address: "127.0.0.1", port: 80 });
   await registration.update({ port: 81 });
   await clock.fire(REOPEN_MS);

@@ -83,32 +83,51 @@ class Restores(Scenario):
             self.cluster.flags = [*FAST, "--restore-from", self.saved]
             self.cluster.start()
 
-    def test_a_restored_predecessor_does_not_end_a_registration(self) -> None:
-        def register(driver, name: str, port: int):
-            return driver.send("register", name=name, instance="web", address="127.0.0.1", port=port).wait()
+    def register(self, driver, name: str, port: int):
+        return driver.send("register", name=name, instance="web", address="127.0.0.1", port=port).wait()
 
-        def ports(name: str) -> list[int]:
-            return [instance["port"] for instance in reader.send("discover", name=name).wait()["instances"]]
+    def ports(self, reader, name: str) -> list[int]:
+        return [instance["port"] for instance in reader.send("discover", name=name).wait()["instances"]]
 
-        drivers = self.drivers(*THIN) + self.drivers("python", follow_restore=True)
-        predecessor, = self.drivers("go", ttl=ENDLESS_TTL)
-        for driver in drivers:
-            register(predecessor, driver.name, 1)
-        self.save_backup()
-        predecessor.pause()
-        holds = [register(driver, driver.name, 2) for driver in drivers]
+    def restore_saved_backup(self) -> None:
         self.cluster.kill(*self.cluster.members)
         for folder in self.backup, *(member.directory for member in self.cluster.members):
             shutil.rmtree(folder)
         self.cluster.flags = [*FAST, "--restore-from", self.saved]
         self.cluster.start()
+
+    def test_a_restored_predecessor_does_not_end_a_registration(self) -> None:
+        drivers = self.drivers(*THIN) + self.drivers("python", follow_restore=True)
+        predecessor, = self.drivers("go", ttl=ENDLESS_TTL)
+        for driver in drivers:
+            self.register(predecessor, driver.name, 1)
+        self.save_backup()
+        predecessor.pause()
+        holds = [self.register(driver, driver.name, 2) for driver in drivers]
+        self.restore_saved_backup()
         reader, = self.drivers("js")
         for driver in drivers:
-            wait_for(f"{driver.name} is registered again", lambda driver=driver: ports(driver.name) == [2])
+            wait_for(f"{driver.name} is registered again", lambda driver=driver: self.ports(reader, driver.name) == [2])
         for hold in holds[:len(THIN)]:
-            register(reader, hold.driver.name, 3)
+            self.register(reader, hold.driver.name, 3)
             hold.send("drain").fails("replaced")
-            self.assertEqual(ports(hold.driver.name), [3])
+            self.assertEqual(self.ports(reader, hold.driver.name), [3])
+
+    def test_a_replaced_registration_leaves_its_restored_successor_alone(self) -> None:
+        drivers = self.drivers(*THIN)
+        successor, = self.drivers("go", ttl=ENDLESS_TTL)
+        holds = [self.register(driver, driver.name, 1) for driver in drivers]
+        for driver in drivers:
+            driver.pause()
+            self.register(successor, driver.name, 2)
+        successor.pause()
+        self.save_backup()
+        self.restore_saved_backup()
+        reader, = self.drivers("js")
+        for hold in holds:
+            hold.driver.resume()
+            wait_for(f"the registration of {hold.driver.name} ends", lambda hold=hold: hold.send("ended")["ended"])
+            self.assertEqual(self.ports(reader, hold.driver.name), [2])
 
     def test_conclave_restore(self) -> None:
         with self.lost_disks():

@@ -52,7 +52,7 @@ Served<api::Empty> register_instance(RecipeCall& call, const api::RegisterReques
   record->incarnation = to_string(call.attempt.lease);
   record->at_millis = call.store->wall_millis();
   const std::string key = core::directory_of("service", request.name()) + request.instance().id();
-  InstanceWriter writer(call.attempt, key, std::move(*record), request.resume(), call.lineage().ancestry.first_revision);
+  InstanceWriter writer(call.attempt, key, std::move(*record), request.resume());
   const Result<bool> written = co_await writer.run();
   co_return emptied(written);
 }

@@ -6,14 +6,12 @@
 
 namespace conclave::gateway::served {
 
-InstanceWriter::InstanceWriter(const core::served::Attempt& attempt, std::string key, core::ServiceRecord record, bool resumes,
-                               Revision first_revision)
+InstanceWriter::InstanceWriter(const core::served::Attempt& attempt, std::string key, core::ServiceRecord record, bool resumes)
     : attempt_(attempt),
       key_(std::move(key)),
       marker_(core::gone_key(key_ + "/" + to_string(attempt.lease))),
       record_(std::move(record)),
-      resumes_(resumes),
-      first_revision_(first_revision) {}
+      resumes_(resumes) {}
 
 Served<bool> InstanceWriter::run() {
   constexpr int tries_max = 16;
@@ -50,9 +48,7 @@ Served<bool> InstanceWriter::read() {
 Served<bool> InstanceWriter::may_write() {
   if (current_ && current_->lease == attempt_.lease) co_return true;
   const bool is_stopping = record_.state == core::ServiceState::draining;
-  // A restore brings back predecessors and the caller's own earlier leases. Neither is a successor.
-  const bool is_restored = current_ && current_->mod_revision < first_revision_;
-  if (!has_marker_ && (!resumes_ || is_restored) && !is_stopping) co_return true;
+  if (!has_marker_ && !resumes_ && !is_stopping) co_return true;
 
   bool is_taken = current_.has_value();
   if (current_) {  // the keys of an ended lease stay for a moment, but fail as guards

@@ -13,9 +13,7 @@ namespace conclave::gateway::served {
 class InstanceWriter {
  public:
   /// `attempt` outlives the writer. With `resumes`, the caller has registered before, perhaps on another lease.
-  /// `first_revision` is that of the cluster's timeline.
-  InstanceWriter(const core::served::Attempt& attempt, std::string key, core::ServiceRecord record, bool resumes,
-                 Revision first_revision);
+  InstanceWriter(const core::served::Attempt& attempt, std::string key, core::ServiceRecord record, bool resumes);
 
   /// Fails with request_ended if the instance was replaced.
   Served<bool> run();
@@ -32,7 +30,6 @@ class InstanceWriter {
   std::string marker_;
   core::ServiceRecord record_;
   bool resumes_;
-  Revision first_revision_;
   bool uses_marker_ = true;
   bool has_marker_ = false;
   std::optional<KeyValue> current_;
