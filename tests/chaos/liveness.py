@@ -87,6 +87,17 @@ class Liveness:
     def working(self) -> list[Client]:
         return [client for client in self.world.clients.values() if self.world.is_served(client) and not self.world.has(client, UNSERVED, "stalled")]
 
+    def find_overdue(self, late: Callable[[], dict[Client, list[str]]]) -> dict[Client, list[str]]:
+        # A second look can find other clients late, so only a wait that has run out is a finding.
+        if self.wait(self.world.ttl, lambda: not late()):
+            return {}
+        self.journal.note(f"waiting for progress of {', '.join(client.name for client in late())}")
+        if self.wait(self.limit - self.world.ttl, lambda: not late()):
+            return {}
+        # etcd's client goes on sending calls to a sick member, so one round can meet several timeouts.
+        self.wait(self.limit, lambda: [client.name for client in late()] != ["etcd"])
+        return late()
+
     def await_progress(self) -> None:
         """Each client that has a sound quorum within reach must begin and finish a round of each activity."""
         began, clients = self.world.shared.ask_for_rounds(), list(self.world.clients.values())
@@ -108,12 +119,7 @@ class Liveness:
                 return own
             return {client: names for client in due if (names := client.behind(began))}
 
-        if not self.wait(self.world.ttl, lambda: not late()):
-            self.journal.note(f"waiting for progress of {', '.join(client.name for client in late())}")
-            self.wait(self.limit - self.world.ttl, lambda: not late())
-        # etcd's client goes on sending calls to a sick member, so one round can meet several timeouts.
-        self.wait(self.limit, lambda: [client.name for client in late()] != ["etcd"])
-        for client, names in late().items():
+        for client, names in self.find_overdue(late).items():
             errors = [call.response.get("message") for call in client.driver.calls() if call.error not in (None, "cancelled") and call.completed > began]
             self.journal.report("stalled", client.name, f"no progress for {time.monotonic() - began:.0f} s with: {', '.join(names)}; last error: {errors[-1] if errors else 'none'}",
                                 time.monotonic())

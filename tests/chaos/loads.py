@@ -60,8 +60,8 @@ class Loads:
                 def silent() -> list[Client]:
                     return [other for other in self._liveness.working() if any(map(is_silent, watches.get(other, [])))]
 
-                self._liveness.wait(self._liveness.limit, lambda: not silent())
-                for other in silent():
+                have_delivered = self._liveness.wait(self._liveness.limit, lambda: not silent())
+                for other in [] if have_delivered else silent():
                     self.journal.report("silent-watch", other.name, f"a quiet watch has not delivered a change within {self._liveness.limit} s")
             if not leader.error:
                 self._await([leader.send("release")])

@@ -1,6 +1,7 @@
 """oracles_test.py BIN_DIR: the oracles find what is wrong and accept what is right, and scripts and excuses are well formed."""
 import math
 import pathlib
+from unittest import mock
 
 import pairs
 import verdicts
@@ -9,6 +10,7 @@ from drivers import UNKNOWN
 from harness import TestCase, main
 from history import History, Operation, Watch
 from journal import FORGOT, Journal, Loss, Period
+from liveness import Liveness
 from observer import Row
 from safety import Hold, check_holds, check_items
 from script import VERBS, Script, ScriptError
@@ -130,6 +132,20 @@ class Excuses(TestCase):
         self.assertIsNotNone(verdicts.excuse_for(finding._replace(facts={"history=default", "history-full"})))
         self.assertIsNone(verdicts.excuse_for(finding._replace(who="cpp")))
         self.assertIsNone(verdicts.excuse_for(finding._replace(facts={"history=default", "disturbed", "own:unserved"})))
+
+
+class Progress(TestCase):
+    def overdue(self, late):
+        liveness = Liveness(mock.Mock(timeout=0, ttl=0))
+        with mock.patch.object(liveness, "look"):
+            return liveness.find_overdue(late)
+
+    def test_a_client_is_overdue_only_after_the_whole_wait(self):
+        client = mock.Mock()
+        client.name = "go"
+        late = {client: ["queue"]}
+        self.assertEqual(self.overdue(lambda: late), late)
+        self.assertEqual(self.overdue(mock.Mock(side_effect=[{}, late, late])), {})
 
 
 if __name__ == "__main__":
