@@ -155,6 +155,27 @@ class Grown(Site):
         self.group.start(self.n2, self.n3)
         self.await_healthy("real")
 
+    def test_a_sole_member_recovers_although_its_list_names_a_removed_one(self):
+        self.group.flags += ["--backup-to", self.backup]
+        self.grow()
+        self.group.hand_over("n3")
+        for member in self.n1, self.n2:
+            self.group.ctl("member", "remove", member.name, endpoints=self.n3.endpoint)
+            self.group.kill(member)
+        self.put("early", self.n3)
+        self.await_healthy("early")
+        self.group.kill()
+        shutil.copytree(self.n3.directory, self.folder / "image")
+        self.n3.start()
+        self.put("late", self.n3)
+        self.await_healthy("late")
+        self.wipe(self.n3)
+        shutil.move(self.folder / "image", self.n3.directory)
+        self.n3.launch()
+        self.await_waiting("`conclavectl recover`", self.n3)
+        self.group.recover(endpoints=self.n3.endpoint)
+        self.await_healthy("late")
+
     def test_a_copy_with_force_new_cluster_does_not_speak_for_its_original(self):
         self.grow()
         self.group.kill(self.n3)

@@ -90,6 +90,9 @@ Step Recovering::on(Context& member, const Done<action::ReserveIncarnation>& eve
 
 Step Recovering::on(Context& member, const Done<action::ReadData>& event) {
   if (!event.outcome) return recovery_failed(member, event.outcome.error());
+  // The operator has accepted a survey of the peers that the data names. The options may still name a removed member.
+  if (*event.outcome && member.order.value().recovery.origin == RecoveryOrder::Origin::command)
+    member.follow((*event.outcome)->membership);
   member.wait_as(member.closed_view(*event.outcome), "contacting the other members");
   certain_since_ = member.now;
   return member.survey(*member.waiting);
