@@ -160,7 +160,8 @@ class Doctor:
             self.cluster.distribute()
         elif "rollback" in problems or (self._choices_made > 1 and "set backup-to to an empty location" in problems):  # rivals have written to it
             self.use_new_backup_location()
-        elif outdated := re.findall(r"(n\d+) could not restore[^;]*only the cluster settings name the backup", problems):
+        elif outdated := [name for name in re.findall(r"(n\d+) could not restore[^;]*(?:only the cluster settings name the backup|is that of another cluster)", problems)
+                          if self.cluster.site.start != "setup" and self.cluster[name].options.get("backup-to") != self.cluster.backup]:
             for name in outdated:
                 self.cluster[name].options["backup-to"] = self.cluster.backup
                 self.restart_member(self.cluster[name])
