@@ -116,6 +116,8 @@ void Services::operator()(const http::ExchangePtr& exchange) {
   const std::string* const given = head.fields.find("grpc-timeout");
   const std::optional<Duration> timeout = given == nullptr ? std::nullopt : parse_timeout(*given);
   if (given != nullptr && !timeout) return exchange->reply(refuse_call(400, Code::internal, "malformed grpc-timeout: " + *given));
+  // etcd's Go client repeats even a write if DEADLINE_EXCEEDED arrives before its own timer has fired. The repeat has no time left.
+  if (timeout == Duration::zero()) return exchange->reply(refuse_call(200, Code::deadline_exceeded, "context deadline exceeded"));
   const auto found = parts_->methods.find(head.path);
   if (found == parts_->methods.end()) return exchange->reply(parts_->unknown(head.path));
   parts_->run(found->second, exchange, timeout);

@@ -98,6 +98,14 @@ TEST_CASE("a call ends at its deadline, and when the client cancels it") {
   CHECK(site.counters("Wait").handled[4] == 1);
 }
 
+TEST_CASE("a call that arrives after its deadline does not run") {
+  GrpcSite site;
+  Http2Client client(site.port());
+  CHECK(status_of(client, "/test.Echo/Say", as_message("hello"), grpc_fields("0n")) == "4 context deadline exceeded");
+  CHECK(site.counters("Say").messages_in == 0);
+  CHECK(status_of(client, "/test.Echo/Say", as_message("hello"), grpc_fields("1M")) == "0");
+}
+
 TEST_CASE("a deadline in the middle of a message leaves the client time to cancel, and then resets the stream") {
   GrpcSite site;
   Http2Client client(site.port());
