@@ -25,8 +25,9 @@ raft::Config draw_raft_config(const Swarm& swarm, MemberId self, Prng& prng) {
   config.memory_log_bytes_max = prng.between(512, 16'384);
   config.snapshot_chunk_bytes = prng.between(50, 1000);
   config.uncommitted_bytes_max = prng.between(4096, 65'536);
-  // One small message for each slow round trip carries less than the workloads write, so the backlog would grow without end.
-  if (has_slow_links && config.inflight_messages_max == 1) config.inflight_messages_max = 4;
+  // One message for each slow round trip, or one entry for each lossy one, carries less than the workloads write.
+  const bool sends_single_entries = config.append_entries_max == 1 || config.append_bytes_max < 256;
+  if ((has_slow_links || sends_single_entries) && config.inflight_messages_max == 1) config.inflight_messages_max = 4;
   return config;
 }
 
