@@ -35,6 +35,7 @@ class GrownMember {
 std::vector<ListedMember> only_n2() { return {{"n2", "b:1"}}; }
 std::string note_of_n1() { return encode_peers({"n1", "conclave", only_n2()}); }
 action::Inspect::Contents data_of_n1() { return {.owner = Owner{"n1", "conclave", ClusterId(1), MemberId(1)}}; }
+action::Load::Contents log_with_only_n2() { return {engine::founding_membership("conclave", only_n2()).value()}; }
 std::vector<PeerAnswer> silence_of_n2() { return {{"n2", "timed out"}}; }
 
 }  // namespace
@@ -46,7 +47,7 @@ TEST_CASE("a member with data asks its stored peers, however it was started") {
   SECTION("it serves without waiting for silent peers or for the backup") {
     member.finish<action::Inspect>(contents);
     CHECK(member.lifecycle().waiting().value().report.starting);
-    member.finish<action::Load>(engine::founding_membership("conclave", only_n2()));
+    member.finish<action::Load>(log_with_only_n2());
     CHECK(member.wants<action::Probe>().peers == only_n2());
     member.finish<action::Probe>(silence_of_n2());
     member.finish<action::FindSuccessors>(fail(Errc::timeout));
@@ -55,7 +56,7 @@ TEST_CASE("a member with data asks its stored peers, however it was started") {
   }
   SECTION("it does not serve beside a successor") {
     member.finish<action::Inspect>(contents);
-    member.finish<action::Load>(engine::founding_membership("conclave", only_n2()));
+    member.finish<action::Load>(log_with_only_n2());
     const StateCopy successor{.cluster = ClusterId(2), .recovered = true, .index = Index(1), .parent_cluster = ClusterId(1)};
     member.finish<action::Probe>(std::vector<PeerAnswer>{{.name = "n2", .report = PeerReport{.copies = {successor}}}});
     member.finish<action::FindSuccessors>({});
@@ -66,7 +67,7 @@ TEST_CASE("a member with data asks its stored peers, however it was started") {
     const std::vector<ListedMember> earlier{{"n2", "b:1"}, {"n3", "c:1"}};
     contents.peers_note = encode_peers({"n1", "conclave", earlier});
     member.finish<action::Inspect>(contents);
-    member.finish<action::Load>(engine::founding_membership("conclave", only_n2()));
+    member.finish<action::Load>(log_with_only_n2());
     CHECK(member.wants<action::Probe>().peers == earlier);
   }
   SECTION("it finds them although its data is damaged") {
@@ -78,11 +79,31 @@ TEST_CASE("a member with data asks its stored peers, however it was started") {
   }
 }
 
+TEST_CASE("a timeline that was never committed is no second founding, if the peers know this data directory") {
+  GrownMember member(StartMode::members);
+  const Incarnation own(5);
+  const std::vector<ListedMember> founders{{"n1", "a:1"}, {"n2", "b:1"}, {"n3", "c:1"}};
+  raft::Membership membership = engine::founding_membership("conclave", founders).value();
+  membership.timeline.id = TimelineId(7);
+  member.finish<action::Inspect>(data_of_n1());
+  member.finish<action::Load>(action::Load::Contents{membership, own});
+  const StateCopy committed{.cluster = ClusterId(1), .timeline = TimelineId(8), .index = Index(9), .open = true, .serves = true};
+  const Incarnation known = GENERATE_COPY(own, own.next());
+  const PeerAnswer peer{.name = "n2", .known_incarnation = known, .report = PeerReport{.copies = {committed}}};
+  member.finish<action::Probe>(std::vector{peer});
+  member.finish<action::FindSuccessors>({});
+  if (known == own) {
+    CHECK(member.wants<action::Serve>().backup_end.is_zero());
+  } else {
+    CHECK_FALSE(member.wants<action::ReadData>().for_recovery);
+  }
+}
+
 TEST_CASE("a member with a leader looks into the backup only while a peer refuses its key") {
   GrownMember member(StartMode::members);
   const raft::Membership membership = engine::founding_membership("conclave", only_n2()).value();
   member.finish<action::Inspect>(data_of_n1());
-  member.finish<action::Load>(membership);
+  member.finish<action::Load>(action::Load::Contents{membership});
   member.finish<action::Probe>(silence_of_n2());
   member.finish<action::FindSuccessors>({});
   member.finish<action::Serve>(Incarnation(2));

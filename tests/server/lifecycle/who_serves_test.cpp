@@ -115,6 +115,18 @@ TEST_CASE("when two related sides serve and meet, one stops") {
   CHECK(fate_beside(member_among(refounded, "145"), leaderless(old)) == Fate::alarm);
 }
 
+TEST_CASE("only a timeline that may be uncommitted is excused by a peer that knows the data directory") {
+  const OwnView peer = member_among(founded_copy(1), "213");
+  const bool is_open = GENERATE(false, true);
+  const bool is_alone = GENERATE(false, true);
+  StateCopy copy = founded_copy(7);
+  copy.cluster = ClusterId(1);
+  copy.open = is_open;
+  OwnView own = leaderless(member_among(copy, is_alone ? "1" : "145"));
+  own.self.incarnation = answer_to(own, peer).known_incarnation;
+  CHECK(fate_beside(own, peer) == (is_open || is_alone ? Fate::stops : Fate::alarm));
+}
+
 TEST_CASE("a peer with closed data stops a lone founder on the machine of one of its voters") {
   const OwnView own = member_among(founded_copy(7), "1");
   PeerAnswer peer = answer_to(own, leaderless(member_among(founded_copy(1), "213")));

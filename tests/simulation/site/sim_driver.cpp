@@ -138,7 +138,7 @@ void SimDriver::execute(const action::RecordPeers& request) {
 void SimDriver::execute(const action::Load&) {
   finish<action::Load>(prng_.chance(1, 4) ? directory_operation_max : file_operation_max, [this]() -> action::Load::Outcome {
     if (machine_.directory()->damaged) return damaged_data();
-    return machine_.directory()->newest_membership();
+    return action::Load::Contents{machine_.directory()->newest_membership(), machine_.directory()->incarnation};
   });
 }
 

@@ -67,7 +67,9 @@ void HostDriver::execute(const action::ReserveIncarnation&) {
 /// The note is dropped, because --members lists every host.
 void HostDriver::execute(const action::RecordPeers&) { finish(Done<action::RecordPeers>{}, Duration(0)); }
 
-void HostDriver::execute(const action::Load&) { finish(Done<action::Load>{node_.storage().newest_membership()}, Duration(0)); }
+void HostDriver::execute(const action::Load&) {
+  finish(Done<action::Load>{action::Load::Contents{node_.storage().newest_membership(), node_.config().incarnation}}, Duration(0));
+}
 
 void HostDriver::execute(const action::GiveUp&) {
   node_.leave();

@@ -96,6 +96,10 @@ std::optional<Rival> earlier_cluster_in(const PeerAnswer& answer, const OwnView&
   if (!mine.restored_from.is_zero())
     return is_alone && serves_beside && knows_other_directory ? std::optional(stop("restored")) : std::nullopt;
 
+  // Closed data may end with a timeline that its leader drew and never committed. The engine reports only a committed one.
+  const bool knows_this_directory = !answer.known_incarnation.is_zero() && answer.known_incarnation == own.self.incarnation;
+  if (!mine.open && !is_alone && knows_this_directory) return std::nullopt;
+
   // The later of two clusters was founded without the peer, and so has never met a directory of it.
   const auto record = std::ranges::find(own.membership.members, answer.name, &raft::Member::name);
   const bool has_met_peer = record != own.membership.members.end() && !record->incarnation.is_zero();

@@ -26,7 +26,9 @@ Step Checking::on(Context& member, const Begin&) {
 
 Step Checking::on(Context& member, const Done<action::Load>& event) {
   if (!event.outcome) return after_failure(member, event.outcome.error());
-  view_ = {member.self, {.copies = {copy_of(member.self.cluster, event.outcome->timeline)}}, *event.outcome};
+  const raft::Membership& membership = event.outcome->membership;
+  view_ = {member.self, {.copies = {copy_of(member.self.cluster, membership.timeline)}}, membership};
+  view_.self.incarnation = event.outcome->incarnation;
   member.follow(view_.membership);
   return member.probe(member.contacts());
 }

@@ -57,9 +57,13 @@ struct RecordPeers {
   std::string peers_note;
   using Outcome = Result<void>;
 };
-/// Open the data for Serve, without the engine, and give the newest membership in it. ReadData closes it again.
+/// Open the data for Serve, without the engine. ReadData closes it again.
 struct Load {
-  using Outcome = Result<raft::Membership>;
+  struct Contents {
+    raft::Membership membership{};  ///< the newest, which may never be committed
+    Incarnation incarnation{};
+  };
+  using Outcome = Result<Contents>;
 };
 /// Read the closed directory, with every entry of its log. Nothing: it never received any state.
 struct ReadData {
