@@ -114,7 +114,10 @@ void LocksmithProcess::check_health(locksmith::fleet::HealthScope scope, std::fu
                                    .outcome = fails ? Outcome::failed : Outcome::passed,
                                    .detail = fails ? "'probe' exited with 1" : "",
                                    .is_command = true});
-    if (scope == HealthScope::all || scope == HealthScope::monitored) {
+    const auto has = [&](Outcome outcome) { return std::ranges::count(checks, outcome, &locksmith::Check::outcome) != 0; };
+    // A run without a result does not bring the end of a crash loop closer.
+    const bool has_result = has(Outcome::failed) || !has(Outcome::unknown);
+    if (has_result && (scope == HealthScope::all || scope == HealthScope::monitored)) {
       const std::set<std::string> before = std::exchange(machine_.failing_checks, {});
       for (const locksmith::Check& check : checks)
         if (check.outcome == Outcome::failed) machine_.failing_checks.insert(check.name);
