@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 )
@@ -186,51 +187,41 @@ func (g *Registration) send(ctx context.Context, instance json.RawMessage) (err 
 	}
 	defer func() { g.inDoubt = r.uncertain || g.inDoubt && err != nil }()
 	err = c.call(ctx, r, nil)
-	// A member of 0.3.0 overwrites any successor, so look for one first, and write only if necessary.
-	lacksResume := codeOf(err) == codeInvalid && strings.Contains(err.Error(), "unknown field resume")
-	// After a restore, the other lease may be that of a predecessor.
-	mayBeRestored := codeOf(err) == codeAborted && g.confirmedOn != nil && g.confirmedOn != g.lease
-	if !lacksResume && !mayBeRestored {
-		return g.explainAbort(err)
+	if codeOf(err) == codeAborted && g.confirmedOn != nil && g.confirmedOn != g.lease {
+		if err = g.deletePredecessor(ctx); err != nil {
+			return err
+		}
+		err = c.call(ctx, r, nil)
 	}
-	entry, err := g.readEntry(ctx)
-	switch {
-	case err != nil:
+	if codeOf(err) == codeAborted {
+		return fmt.Errorf("%w: another lease has the instance %q", ErrReplaced, g.id)
+	}
+	if codeOf(err) != codeInvalid || !strings.Contains(err.Error(), "unknown field resume") {
 		return err
-	case entry == nil:
-	case entry.Lease != g.lease.id && entry.Revision > g.confirmedOn.grantRevision:
-		return g.replaced()
-	case entry.Lease == g.lease.id && !g.inDoubt && bytes.Equal(instance, g.instance):
+	}
+	// A member of 0.3.0 overwrites any successor, so look for one first, and write only if necessary.
+	var found struct{ Kvs []struct{ Lease string } }
+	if err := c.call(ctx, &request{path: "/v3/kv/range", body: object{"key": g.key()}}, &found); err != nil {
+		return err
+	}
+	if len(found.Kvs) > 0 && found.Kvs[0].Lease != g.lease.id {
+		return fmt.Errorf("%w: another lease has the instance %q", ErrReplaced, g.id)
+	}
+	if len(found.Kvs) > 0 && !g.inDoubt && bytes.Equal(instance, g.instance) {
 		return nil
 	}
-	if lacksResume || entry != nil {
-		delete(r.body, "resume")
-	}
-	return g.explainAbort(c.call(ctx, r, nil))
+	delete(r.body, "resume")
+	return c.call(ctx, r, nil)
 }
 
-type serviceEntry struct {
-	Lease    string
-	Revision int64 `json:"mod_revision,string"`
+// deletePredecessor deletes an entry that a restore has brought back. The comparison is part of the
+// transaction, because a successor may register at any moment.
+func (g *Registration) deletePredecessor(ctx context.Context) error {
+	limit := strconv.FormatInt(g.confirmedOn.grantRevision+1, 10)
+	return g.client.call(ctx, &request{path: "/v3/kv/txn", body: object{
+		"compare": []object{{"key": g.key(), "target": "MOD", "result": "LESS", "mod_revision": limit}},
+		"success": []object{{"request_delete_range": object{"key": g.key()}}},
+	}}, nil)
 }
 
-// readEntry returns nil if nobody has the ID.
-func (g *Registration) readEntry(ctx context.Context) (*serviceEntry, error) {
-	var found struct{ Kvs []serviceEntry }
-	key := []byte("/conclave/service/" + g.service + "//" + g.id)
-	if err := g.client.call(ctx, &request{path: "/v3/kv/range", body: object{"key": key}}, &found); err != nil || len(found.Kvs) == 0 {
-		return nil, err
-	}
-	return &found.Kvs[0], nil
-}
-
-func (g *Registration) explainAbort(err error) error {
-	if codeOf(err) == codeAborted {
-		return g.replaced()
-	}
-	return err
-}
-
-func (g *Registration) replaced() error {
-	return fmt.Errorf("%w: another lease has the instance %q", ErrReplaced, g.id)
-}
+func (g *Registration) key() []byte { return []byte("/conclave/service/" + g.service + "//" + g.id) }

@@ -134,20 +134,25 @@ class Registration {
   async #register(instance, lease, scope) {
     const body = { name: this.#name, lease: lease.id, owner: this.#cluster.settings.owner, instance };
     const call = { signals: [scope], writes: true };
+    const key = encode(`/conclave/service/${this.#name}//${instance.id}`, "the id");
     try {
       await this.#cluster.call(REGISTER, { ...body, resume: Boolean(this.#confirmedOn) || undefined }, call);
     } catch (error) {
+      if (this.#confirmedOn && this.#confirmedOn !== lease && hasCode(causeOf(error), "not-acquired", "replaced")) {
+        // A restore may have brought back a predecessor. The transaction compares, because a successor may register at any moment.
+        const isOlder = { key, target: "MOD", result: "LESS", mod_revision: String(this.#confirmedOn.grantRevision + 1n) };
+        const deletion = { compare: [isOlder], success: [{ request_delete_range: { key } }] };
+        await this.#cluster.call("/v3/kv/txn", deletion, { signals: [scope] });
+        await this.#cluster.call(REGISTER, { ...body, resume: true }, call);
+        return;
+      }
+      if (!/unknown field.*resume/.test(messageOf(error))) throw error;
       // Members of 0.3.0 overwrite any successor, so the client looks first, and writes only if it must.
-      const lacksResume = /unknown field.*resume/.test(messageOf(error));
-      // After a restore, the other lease may be that of a predecessor.
-      const mayBeRestored = hasCode(causeOf(error), "not-acquired", "replaced") && this.#confirmedOn !== lease;
-      if (!this.#confirmedOn || !(lacksResume || mayBeRestored)) throw error;
-      const key = encode(`/conclave/service/${this.#name}//${instance.id}`, "the id");
-      const entry = (await this.#cluster.call("/v3/kv/range", { key }, { signals: [scope] })).kvs?.[0];
-      if (entry && entry.lease !== lease.id && BigInt(entry.mod_revision) > this.#confirmedOn.grantRevision)
-        throw lacksResume ? new ConclaveError("replaced", `another instance has the id "${instance.id}"`) : error;
-      const isCurrent = entry?.lease === lease.id && !this.#isInDoubt && isDeepStrictEqual(instance, this.#instance);
-      if (!isCurrent) await this.#cluster.call(REGISTER, lacksResume || entry ? body : { ...body, resume: true }, call);
+      const { kvs } = await this.#cluster.call("/v3/kv/range", { key }, { signals: [scope] });
+      if (kvs?.length && kvs[0].lease !== lease.id)
+        throw new ConclaveError("replaced", `another instance has the id "${instance.id}"`);
+      const isCurrent = kvs?.length && !this.#isInDoubt && isDeepStrictEqual(instance, this.#instance);
+      if (!isCurrent) await this.#cluster.call(REGISTER, body, call);
     }
   }
 }

@@ -452,9 +452,22 @@ scenario("a registration returns only after its old lease is gone, and yields to
   await mock.seen("revoke", ({ body }) => body.ID === "2");
 });
 
+scenario("a registration yields to a successor that follows the deletion of its predecessor", async ({ mock, clock, client }) => {
+  const registration = await client.register("web", { id: "web-1", address: "127.0.0.1" });
+  mock.on("register", refuse(409, 10, "conclave: replaced: another lease has the id"));
+  mock.on("txn", (call) => call.reply({ succeeded: true }));
+  clock.wallOffsetMs += GRANTED_MS;
+  await failsWith("replaced", registration.update({ port: 80 }));
+  assert.equal(mock.calls("txn").length, 1);
+  assert.deepEqual(
+    mock.calls("register").map(({ body }) => body.resume),
+    [undefined, true, true],
+  );
+});
+
 scenario("a registration looks for a successor itself at a member of 0.3.0", async ({ mock, clock, client }) => {
   mock.on("register", (call) => (call.body.resume ? call.refuse(400, 3, "unknown field resume") : call.reply({})));
-  mock.first("range", ...["1", "1", "9"].map((lease) => (call) => call.reply({ kvs: [{ lease, mod_revision: "9000" }] })));
+  mock.first("range", ...["1", "1", "9"].map((lease) => (call) => call.reply({ kvs: [{ lease }] })));
   const registration = await client.register("web", { id: "web-1", address: "127.0.0.1", port: 80 });
   await registration.update({ port: 81 });
   await clock.fire(REOPEN_MS);
