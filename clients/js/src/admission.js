@@ -112,4 +112,5 @@ class Admission {
   }
 }
 
-module.exports = { Admission, kindOf };
+exports.Admission = Admission;
+exports.kindOf = kindOf;

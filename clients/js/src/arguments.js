@@ -57,4 +57,10 @@ function toJson(body) {
   });
 }
 
-module.exports = { check, fields, encode, wholeDelay, decode, decodeGuard, toJson };
+exports.check = check;
+exports.fields = fields;
+exports.encode = encode;
+exports.wholeDelay = wholeDelay;
+exports.decode = decode;
+exports.decodeGuard = decodeGuard;
+exports.toJson = toJson;

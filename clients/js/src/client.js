@@ -162,4 +162,4 @@ function instancesOf({ instances = [] }) {
   return instances.map((/** @type {Message} */ instance) => ({ ...defaults(), ...instance }));
 }
 
-module.exports = { connect };
+exports.connect = connect;

@@ -100,7 +100,7 @@ class Cluster {
     if (call.withoutId) return this.#writes.send(path, body, call, call.withoutId);
     const fixedJson = typeof body === "function" ? "" : toJson(body);
     const { signals = [], timeoutMs = this.settings.timeoutMs } = call;
-    const scope = new Scope(...signals, this.#scope);
+    using scope = new Scope(...signals, this.#scope);
     const ticket = { kind: kindOf(path, call), scope };
     const endpoints = this.#endpoints;
     const wrongEndpoints = new Set();
@@ -163,8 +163,6 @@ class Cluster {
     } catch (cause) {
       if (!uncertain || !call.writes) throw cause;
       throw new ConclaveError("unknown-outcome", `${path} may or may not take effect: ${messageOf(cause)}`, { cause });
-    } finally {
-      scope.end();
     }
   }
 
@@ -209,7 +207,7 @@ class Cluster {
   async #send(attempt, headers, { onResult, onSlow, probe }) {
     const { member, link, path, json, ticket, place, limitMs } = attempt;
     const lasts = ticket.kind === "wait" || ticket.kind === "stream";
-    const scope = lasts ? new Scope(ticket.scope, link.scope, member.waits) : new Scope(ticket.scope);
+    using scope = lasts ? new Scope(ticket.scope, link.scope, member.waits) : new Scope(ticket.scope);
     const unanswered = ticket.kind === "stream" ? new Scope(scope) : scope;
     const sentAt = performance.now();
     const progress = { at: sentAt };
@@ -245,19 +243,15 @@ class Cluster {
       this.#endpoints.listIfDue();
       return Boolean(result && onResult?.(result));
     };
-    try {
-      const noteRevision = this.#rollbacks.beforeRequest(path);
-      const response = await member.send(link, { path, json, headers, scope, onSent, onMoved }, onResult && onLine);
-      this.#endpoints.noteSuccess(member);
-      if (!lasts) {
-        const tookMs = performance.now() - sentAt;
-        this.#earlyLimitMs = Math.max(ELECTIONS_AWAITED * member.electionTimeoutMs, RESPONSE_TIMES_AWAITED * tookMs);
-      }
-      noteRevision(response);
-      return response;
-    } finally {
-      scope.end();
+    const noteRevision = this.#rollbacks.beforeRequest(path);
+    const response = await member.send(link, { path, json, headers, scope, onSent, onMoved }, onResult && onLine);
+    this.#endpoints.noteSuccess(member);
+    if (!lasts) {
+      const tookMs = performance.now() - sentAt;
+      this.#earlyLimitMs = Math.max(ELECTIONS_AWAITED * member.electionTimeoutMs, RESPONSE_TIMES_AWAITED * tookMs);
     }
+    noteRevision(response);
+    return response;
   }
 
   /** @param {Call} call @returns {Promise<string>} */
@@ -297,4 +291,4 @@ function throwAsNotSent(error) {
   throw new AttemptError(error.code, error.message, false, error instanceof AttemptError ? error.fault : undefined);
 }
 
-module.exports = { Cluster };
+exports.Cluster = Cluster;

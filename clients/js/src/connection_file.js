@@ -85,4 +85,4 @@ function followPassword(name, path) {
   };
 }
 
-module.exports = { readConnectionFile };
+exports.readConnectionFile = readConnectionFile;

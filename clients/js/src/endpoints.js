@@ -111,7 +111,7 @@ class Endpoints {
       const { members = [] } = await this.#cluster.call("/v3/cluster/member/list", { linearizable: true }, call);
       const { protocol } = this.configured[0].url;
       const addresses = members.flatMap((/** @type {Message} */ member) => member.clientURLs ?? []);
-      this.#members = this.#at(addresses.filter(isUrl).map((/** @type {string} */ address) => new URL(address)));
+      this.#members = this.#at(addresses.flatMap((/** @type {string} */ address) => URL.parse(address) ?? []));
       this.#members = this.#members.filter(({ url }) => url.protocol === protocol);
     } catch {
       // The last list stays.
@@ -218,13 +218,4 @@ class Endpoints {
   }
 }
 
-/** @param {string} text */
-function isUrl(text) {
-  try {
-    return Boolean(new URL(text));
-  } catch {
-    return false;
-  }
-}
-
-module.exports = { Endpoints };
+exports.Endpoints = Endpoints;

@@ -46,4 +46,9 @@ const causeOf = (error) => (error instanceof ConclaveError ? (error.cause ?? err
 /** @param {unknown} error */
 const messageOf = (error) => (error instanceof Error ? error.message : format("%s", error));
 
-module.exports = { ConclaveError, AttemptError, hasCode, hasFault, causeOf, messageOf };
+exports.ConclaveError = ConclaveError;
+exports.AttemptError = AttemptError;
+exports.hasCode = hasCode;
+exports.hasFault = hasFault;
+exports.causeOf = causeOf;
+exports.messageOf = messageOf;

@@ -49,4 +49,4 @@ class Gate {
   }
 }
 
-module.exports = { Gate };
+exports.Gate = Gate;

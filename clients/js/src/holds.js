@@ -244,9 +244,12 @@ class Item extends Hold {
     const { delayMs, reason } = fields(options, "delayMs", "reason");
     check(typeof (reason ?? "") === "string", "the reason must be a string, such as error.message");
     // Neither its length nor half a surrogate pair may make the rejection fail.
-    const text = Buffer.from((reason ?? "").slice(0, REASON_LENGTH_MAX)).toString();
+    const text = (reason ?? "").slice(0, REASON_LENGTH_MAX).toWellFormed();
     await this.settle("reject", { delay_ms: wholeDelay(delayMs ?? 0), reason: text });
   }
 }
 
-module.exports = { Hold, Leadership, Item, RETRY_DELAY_MS };
+exports.Hold = Hold;
+exports.Leadership = Leadership;
+exports.Item = Item;
+exports.RETRY_DELAY_MS = RETRY_DELAY_MS;

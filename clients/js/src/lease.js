@@ -116,4 +116,5 @@ class Lease {
   }
 }
 
-module.exports = { RECEIPT_MS, Lease };
+exports.RECEIPT_MS = RECEIPT_MS;
+exports.Lease = Lease;

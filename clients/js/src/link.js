@@ -195,4 +195,6 @@ function eventOf(source, event) {
   });
 }
 
-module.exports = { FRAME_BYTES, Link, eventOf };
+exports.FRAME_BYTES = FRAME_BYTES;
+exports.Link = Link;
+exports.eventOf = eventOf;

@@ -33,25 +33,21 @@ async function* holds(session, wanted, Kind, stop) {
 /** @param {Session} session @param {Wanted} wanted @param {Parameters<api.Client["lead"]>[2]} work @param {AbortSignal} [signal] */
 async function lead(session, wanted, work, signal) {
   check(typeof work === "function", "the third argument of lead must be a function");
-  const stop = new Scope(signal).keepProcessRunning();
-  try {
-    for await (const leadership of holds(session, wanted, Leadership, stop)) {
-      const term = new Scope(stop, leadership.signal);
-      try {
-        await work(leadership, term.signal);
-        await Hold.finishWrites(leadership);
-        if (leadership.held) return;
-      } catch (error) {
-        if (stop.ended && (error === stop.reason || (error instanceof Error && error.cause === stop.reason))) return;
-        if (leadership.held) throw error;
-      } finally {
-        term.end();
-        await leadership.release().catch(() => {}); // After a loss there is nothing to give back.
-      }
-      session.cluster.settings.log(`the leadership of "${wanted.name}" has ended: ${messageOf(leadership.signal.reason)}`);
+  using stop = new Scope(signal).keepProcessRunning();
+  for await (const leadership of holds(session, wanted, Leadership, stop)) {
+    const term = new Scope(stop, leadership.signal);
+    try {
+      await work(leadership, term.signal);
+      await Hold.finishWrites(leadership);
+      if (leadership.held) return;
+    } catch (error) {
+      if (stop.ended && (error === stop.reason || (error instanceof Error && error.cause === stop.reason))) return;
+      if (leadership.held) throw error;
+    } finally {
+      term.end();
+      await leadership.release().catch(() => {}); // After a loss there is nothing to give back.
     }
-  } finally {
-    stop.end();
+    session.cluster.settings.log(`the leadership of "${wanted.name}" has ended: ${messageOf(leadership.signal.reason)}`);
   }
 }
 
@@ -69,7 +65,7 @@ async function work(session, name, handle, options) {
   /** @param {Item} item */
   async function settle(item) {
     Hold.setRetryDelay(item, delayMs);
-    const limit = new Scope().keepProcessRunning();
+    using limit = new Scope().keepProcessRunning();
     if (itemTimeoutMs !== Infinity) limit.after(itemTimeoutMs, () => limit.end(new Error(`not done within ${itemTimeoutMs} ms`)));
     limit.onEnd(stop.onEnd(() => limit.after(stopTimeoutMs, () => limit.end(STOPPED))));
     try {
@@ -85,8 +81,6 @@ async function work(session, name, handle, options) {
       }
       // If this fails, the item is settled or lost already, or the client gives it back in the background.
       await (error === STOPPED ? item.release() : item.reject({ delayMs, reason: messageOf(error) })).catch(() => {});
-    } finally {
-      limit.end();
     }
   }
 
@@ -99,4 +93,5 @@ async function work(session, name, handle, options) {
   await Promise.all(workers);
 }
 
-module.exports = { lead, work };
+exports.lead = lead;
+exports.work = work;

@@ -239,4 +239,4 @@ class Member {
   }
 }
 
-module.exports = { Member };
+exports.Member = Member;

@@ -54,4 +54,6 @@ async function readPrefix(send, range, onWhole) {
   throw new ConclaveError("unavailable", "the history was compacted during each read of the prefix");
 }
 
-module.exports = { entryOf, rangeOf, readPrefix };
+exports.entryOf = entryOf;
+exports.rangeOf = rangeOf;
+exports.readPrefix = readPrefix;

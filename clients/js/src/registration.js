@@ -73,7 +73,7 @@ class Registration {
   /** The repeats show whether there is a successor, and undo an older attempt that arrived late. */
   async #maintain() {
     const { reopenMs, backoffMsMax } = this.#cluster.settings;
-    for (let failed = false; !this.#scope.ended; ) {
+    for (let failed = false; !this.#scope.ended;) {
       await (failed ? this.#scope.sleep(backoffMsMax) : this.#lease?.scope.sleep(reopenMs));
       try {
         await this.update({});
@@ -157,4 +157,4 @@ class Registration {
   }
 }
 
-module.exports = { Registration };
+exports.Registration = Registration;

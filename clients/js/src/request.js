@@ -25,7 +25,7 @@ const LATE_WITHDRAWALS = 15;
  */
 async function acquire(session, wanted, Hold, signal) {
   check(typeof wanted.name === "string", "the name must be a string");
-  const scope = new Scope(signal, session.scope).keepProcessRunning();
+  using scope = new Scope(signal, session.scope).keepProcessRunning();
   const { timeoutMs, backoffMsMax } = session.cluster.settings;
   if (wanted.tries) scope.expireAfter(timeoutMs, () => `no member served the ${wanted.kind} "${wanted.name}"`);
   try {
@@ -48,8 +48,6 @@ async function acquire(session, wanted, Hold, signal) {
     if (trouble && hasCode(error, "unavailable")) throw new ConclaveError("unavailable", message);
     if (!trouble || error !== scope.reason || scope.reason?.name !== "TimeoutError") throw error;
     throw Object.assign(new DOMException(message, "TimeoutError"), { cause: error });
-  } finally {
-    scope.end();
   }
 }
 
@@ -134,28 +132,24 @@ class Request {
 
   /** @param {(call: Call) => Promise<unknown>} step */
   async #confirm(step) {
-    const scope = new Scope(this.lease.scope).keepProcessRunning();
+    using scope = new Scope(this.lease.scope).keepProcessRunning();
     // Only the end of the lease can free what the client fails to give back.
     const giveUp = (/** @type {string} */ why) => this.lease.giveUp(`cannot give back the ${this.kind} "${this.name}": ${why}`);
     scope.after(STEP_MS_MAX, () => giveUp("no member confirmed it"));
-    try {
-      while (!scope.ended) {
-        try {
-          await step({ signals: [scope], timeoutMs: Infinity });
-          break;
-        } catch (error) {
-          if (scope.ended || (this.#wasRefused && !this.#wasGranted) || hasCode(error, "not-acquired")) break;
-          if (hasCode(error, "lost")) return error;
-          const isInvalid = hasCode(error, "invalid") && !hasFault(error, "endpoint", "unsupported");
-          if (isInvalid && !this.#wasGranted) break; // Nothing is held under an invalid name.
-          if (isInvalid || hasCode(error, "denied")) giveUp(messageOf(error));
-        }
-        await scope.sleep(this.session.cluster.settings.backoffMsMax);
+    while (!scope.ended) {
+      try {
+        await step({ signals: [scope], timeoutMs: Infinity });
+        break;
+      } catch (error) {
+        if (scope.ended || (this.#wasRefused && !this.#wasGranted) || hasCode(error, "not-acquired")) break;
+        if (hasCode(error, "lost")) return error;
+        const isInvalid = hasCode(error, "invalid") && !hasFault(error, "endpoint", "unsupported");
+        if (isInvalid && !this.#wasGranted) break; // Nothing is held under an invalid name.
+        if (isInvalid || hasCode(error, "denied")) giveUp(messageOf(error));
       }
-      return undefined;
-    } finally {
-      scope.end();
+      await scope.sleep(this.session.cluster.settings.backoffMsMax);
     }
+    return undefined;
   }
 
   /** @param {Call} call */
@@ -168,4 +162,5 @@ class Request {
   }
 }
 
-module.exports = { acquire, Request };
+exports.acquire = acquire;
+exports.Request = Request;

@@ -52,4 +52,4 @@ class RollbackDetector {
   }
 }
 
-module.exports = { RollbackDetector };
+exports.RollbackDetector = RollbackDetector;

@@ -1,5 +1,4 @@
 "use strict";
-const { setMaxListeners } = require("./node.js").events;
 const { check } = require("./arguments.js");
 const { ConclaveError } = require("./errors.js");
 
@@ -37,7 +36,7 @@ class Scope {
   }
 
   /**
-   * All scopes share one listener on a caller's signal, because Node warns of more than ten.
+   * All scopes share one listener on a caller's signal, because each further one takes longer to add.
    * @param {AbortSignal} signal
    */
   #follow(signal) {
@@ -57,7 +56,6 @@ class Scope {
   get signal() {
     if (this.#signal) return this.#signal;
     const controller = new AbortController();
-    setMaxListeners(0, controller.signal);
     this.onEnd(() => controller.abort(this.reason));
     return (this.#signal = controller.signal);
   }
@@ -69,6 +67,10 @@ class Scope {
     this.reason = reason;
     for (const action of this.#actions) action();
     this.#actions.clear();
+  }
+
+  [Symbol.dispose]() {
+    this.end();
   }
 
   throwIfEnded() {
@@ -155,4 +157,5 @@ function waitAtMost(promise, ms) {
   return Promise.race([promise, scope.sleep(ms)]).finally(() => scope.end());
 }
 
-module.exports = { Scope, waitAtMost };
+exports.Scope = Scope;
+exports.waitAtMost = waitAtMost;

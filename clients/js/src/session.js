@@ -70,4 +70,4 @@ class Session {
   }
 }
 
-module.exports = { Session };
+exports.Session = Session;

@@ -58,11 +58,9 @@ function readEndpoint(endpoint, hasTls) {
   const problem = `invalid endpoint "${endpoint}": expected HOST:PORT, or an http or https URL without a path`;
   check(/^(https?:\/\/[^/?#]+\/?|[^/?#]+:\d+)$/.test(endpoint), problem);
   check(!hasTls || !endpoint.startsWith("http://"), `the option tls is set, but ${endpoint} is not encrypted`);
-  try {
-    return new URL(endpoint.includes("://") ? endpoint : `${hasTls ? "https" : "http"}://${endpoint}`);
-  } catch {
-    throw new ConclaveError("invalid", problem);
-  }
+  const url = URL.parse(endpoint.includes("://") ? endpoint : `${hasTls ? "https" : "http"}://${endpoint}`);
+  check(url, problem);
+  return url;
 }
 
 /** @typedef {NonNullable<ConnectOptions["tls"]>} Tls */
@@ -106,4 +104,4 @@ function readPem(tls, name) {
   return pem;
 }
 
-module.exports = { readSettings };
+exports.readSettings = readSettings;

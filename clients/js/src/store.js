@@ -105,4 +105,6 @@ function encodeItem(item) {
   return { body: encode(body, "the body"), id, priority, max_attempts: maxAttempts, delay_ms: wholeDelay(delayMs ?? 0) };
 }
 
-module.exports = { once, Store, encodePut };
+exports.once = once;
+exports.Store = Store;
+exports.encodePut = encodePut;

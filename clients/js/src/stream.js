@@ -12,7 +12,7 @@ const { Scope } = require("./scope.js");
  * @returns {AsyncGenerator<Message, never, void>}
  */
 async function* states(session, path, body, { signals = [], timeoutMs = Infinity }) {
-  const scope = new Scope(...signals, session.scope);
+  using scope = new Scope(...signals, session.scope);
   /** @type {Message | undefined} */
   let newest;
   let delivered;
@@ -25,20 +25,16 @@ async function* states(session, path, body, { signals = [], timeoutMs = Infinity
   };
   const call = { signals: [scope], timeoutMs, background: true, onResult };
   session.cluster.call(path, body, call).catch((error) => scope.end(error));
-  try {
-    for (;;) {
-      scope.throwIfEnded();
-      if (newest && !isDeepStrictEqual(newest, delivered)) {
-        delivered = newest;
-        yield structuredClone(newest); // The reader may change its copy.
-      } else {
-        idle = new Scope(scope).keepProcessRunning();
-        await idle.untilEnd();
-      }
+  for (;;) {
+    scope.throwIfEnded();
+    if (newest && !isDeepStrictEqual(newest, delivered)) {
+      delivered = newest;
+      yield structuredClone(newest); // The reader may change its copy.
+    } else {
+      idle = new Scope(scope).keepProcessRunning();
+      await idle.untilEnd();
     }
-  } finally {
-    scope.end();
   }
 }
 
-module.exports = { states };
+exports.states = states;

@@ -145,4 +145,4 @@ class Timelines {
   }
 }
 
-module.exports = { Timelines };
+exports.Timelines = Timelines;

@@ -175,4 +175,4 @@ class View {
   }
 }
 
-module.exports = { View };
+exports.View = View;

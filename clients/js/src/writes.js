@@ -32,36 +32,32 @@ class Writes {
    */
   async send(path, body, options, withoutId) {
     const cluster = this.#cluster;
-    const scope = new Scope(...(options.signals ?? [])).keepProcessRunning();
+    using scope = new Scope(...(options.signals ?? [])).keepProcessRunning();
     scope.expireAfter(cluster.settings.timeoutMs, () => `${path}: ${cluster.trouble ?? "no response"}`);
     const call = { ...options, withoutId: undefined, signals: [scope], timeoutMs: Infinity, background: true };
-    try {
-      for (;;) {
-        scope.throwIfEnded();
-        call.onAttempt?.();
-        const session = this.#session;
-        const [first = session.next] = session.outstanding;
-        if (performance.now() >= session.useUntil || session.next - first === WINDOW) {
-          await scope.race((this.#opening ??= this.#open().finally(() => (this.#opening = undefined))));
-          continue;
-        }
-        if (!session.name) break;
-        const id = { session: session.name, sequence: session.next++, first_outstanding: first };
-        session.outstanding.add(id.sequence);
-        try {
-          return await cluster.call(path, { ...body, write_id: id }, { ...call, optional: true });
-        } catch (error) {
-          if (hasFault(causeOf(error), "session")) session.useUntil = 0;
-          if (hasFault(error, "unsupported")) break;
-          if (!hasFault(error, "session")) throw error;
-        } finally {
-          session.outstanding.delete(id.sequence);
-        }
+    for (;;) {
+      scope.throwIfEnded();
+      call.onAttempt?.();
+      const session = this.#session;
+      const [first = session.next] = session.outstanding;
+      if (performance.now() >= session.useUntil || session.next - first === WINDOW) {
+        await scope.race((this.#opening ??= this.#open().finally(() => (this.#opening = undefined))));
+        continue;
       }
-      return await cluster.call(withoutId.path, withoutId.body, { ...call, probe: withoutId.probe });
-    } finally {
-      scope.end();
+      if (!session.name) break;
+      const id = { session: session.name, sequence: session.next++, first_outstanding: first };
+      session.outstanding.add(id.sequence);
+      try {
+        return await cluster.call(path, { ...body, write_id: id }, { ...call, optional: true });
+      } catch (error) {
+        if (hasFault(causeOf(error), "session")) session.useUntil = 0;
+        if (hasFault(error, "unsupported")) break;
+        if (!hasFault(error, "session")) throw error;
+      } finally {
+        session.outstanding.delete(id.sequence);
+      }
     }
+    return await cluster.call(withoutId.path, withoutId.body, { ...call, probe: withoutId.probe });
   }
 
   async #open() {
@@ -79,4 +75,4 @@ class Writes {
   }
 }
 
-module.exports = { Writes };
+exports.Writes = Writes;

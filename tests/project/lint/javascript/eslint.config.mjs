@@ -7,7 +7,6 @@ export default [
   { files: ["**/page/*.js"], languageOptions: { globals: globals.browser } },
   // It parses escape sequences.
   { files: ["**/page/terminal.js"], rules: { "no-control-regex": "off" } },
-  // The syntax of Node 18.
-  { ignores: ["**/page/*.js"], languageOptions: { ecmaVersion: 2023, globals: globals.nodeBuiltin } },
+  { ignores: ["**/page/*.js"], languageOptions: { globals: globals.nodeBuiltin } },
   { files: ["tests/**/*.js", "clients/js/**/*.js"], languageOptions: { sourceType: "commonjs", globals: globals.node } },
 ];
