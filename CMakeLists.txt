@@ -1,11 +1,9 @@
-cmake_minimum_required(VERSION 3.24)
+cmake_minimum_required(VERSION 4.4)
 project(conclave VERSION 0.6.0 LANGUAGES CXX C)
 
 # In a build of one's own (FetchContent, add_subdirectory) only the client and the recipes are built, with the targets that
 # find_package gives: conclave::client, conclave::client_asio and conclave::c. Nothing is set outside of this folder.
-set(CMAKE_CXX_STANDARD 20)
-set(CMAKE_CXX_STANDARD_REQUIRED ON)
-set(CMAKE_CXX_EXTENSIONS OFF)
+include(cmake/compiler.cmake)
 if(PROJECT_IS_TOP_LEVEL)
   set(CMAKE_RUNTIME_OUTPUT_DIRECTORY "${CMAKE_BINARY_DIR}/bin")
   if(NOT CMAKE_BUILD_TYPE)

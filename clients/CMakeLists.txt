@@ -17,6 +17,13 @@ target_sources(conclave_shared PRIVATE $<TARGET_OBJECTS:conclave_client_c>
 target_link_libraries(conclave_shared PRIVATE conclave_recipes conclave_testing)
 set(symbol_map "${CMAKE_CURRENT_SOURCE_DIR}/c/libconclave.map")
 target_link_options(conclave_shared PRIVATE "LINKER:--version-script=${symbol_map}" LINKER:--no-undefined)
+# A program in C or Python may run where libstdc++ is older than the compiler's, or may have loaded such a one already. The version
+# script hides the copy. Sanitizers must see the shared library's allocations.
+include(CheckLinkerFlag)
+check_linker_flag(CXX -static-libstdc++ CONCLAVE_HAS_STATIC_LIBSTDCXX)
+if(CONCLAVE_HAS_STATIC_LIBSTDCXX AND NOT CONCLAVE_SANITIZE AND NOT CONCLAVE_FUZZ)
+  target_link_options(conclave_shared PRIVATE -static-libstdc++)
+endif()
 # The soname changes when a program that was linked before would no longer work: tests/clients/c compares with the recorded interface.
 set_target_properties(conclave_shared PROPERTIES OUTPUT_NAME conclave EXPORT_NAME c LINKER_LANGUAGE CXX
   VERSION ${PROJECT_VERSION} SOVERSION 0 LINK_DEPENDS "${symbol_map}" LIBRARY_OUTPUT_DIRECTORY "${conclave_BINARY_DIR}/lib")

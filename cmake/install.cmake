@@ -48,8 +48,6 @@ target_sources(conclave_package PUBLIC FILE_SET HEADERS BASE_DIRS ${api_dirs} FI
 set_target_properties(conclave_package PROPERTIES OUTPUT_NAME conclave-client EXPORT_NAME client LINKER_LANGUAGE CXX
   VERIFY_INTERFACE_HEADER_SETS ON)
 target_compile_features(conclave_package PUBLIC cxx_std_20)
-# The archive is compiled as C++20. A program that is compiled as C++23 must not take std::expected where the archive has tl::expected.
-target_compile_definitions(conclave_package INTERFACE CONCLAVE_TL_EXPECTED)
 target_link_libraries(conclave_package INTERFACE OpenSSL::SSL OpenSSL::Crypto Threads::Threads)
 
 # For programs that include conclave/client_asio.hpp: they bring their own Asio, with their own settings.

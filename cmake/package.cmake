@@ -14,8 +14,8 @@ set(CPACK_COMPONENTS_ALL server client library development locksmith scheduler d
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS_PRIVATE_DIRS "${conclave_BINARY_DIR}/lib")
-set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS ON)
-set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS_POLICY ">=")
+execute_process(COMMAND "${CMAKE_CXX_COMPILER}" -print-file-name=libstdc++.so.6 OUTPUT_VARIABLE CPACK_CONCLAVE_LIBSTDCXX
+  OUTPUT_STRIP_TRAILING_WHITESPACE)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "")
 set(CPACK_DEBIAN_PACKAGE_SECTION net)
@@ -75,7 +75,9 @@ foreach(program locksmith discovery scheduler)
   install(FILES ${pages} DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/conclave-client/examples/${program} COMPONENT client EXCLUDE_FROM_ALL)
 endforeach()
 conclave_debian(library libconclave0 "coordination service: client library for C and other languages")
-set(CPACK_DEBIAN_LIBRARY_PACKAGE_CONTROL_EXTRA "${conclave_SOURCE_DIR}/deploy/debian/triggers")
+# CPack would also write such a file for each package's own libstdc++, and so offer that to other packages.
+file(CONFIGURE OUTPUT "${conclave_BINARY_DIR}/debian/shlibs" CONTENT "libconclave 0 libconclave0 (>= ${PROJECT_VERSION})\n")
+set(CPACK_DEBIAN_LIBRARY_PACKAGE_CONTROL_EXTRA "${conclave_SOURCE_DIR}/deploy/debian/triggers" "${conclave_BINARY_DIR}/debian/shlibs")
 conclave_debian(development libconclave-dev "coordination service: development files for C++ and C"
   DEPENDS "libconclave0 (= ${PROJECT_VERSION})" libssl-dev libexpected-dev)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SUGGESTS "libasio-dev, conclave-server")

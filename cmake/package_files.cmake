@@ -9,6 +9,23 @@ foreach(folder clients/cpp clients/c recipes)
   file(COPY "${tree}/${folder}/examples/" DESTINATION "${development}/examples/${name}" NO_SOURCE_PERMISSIONS)
 endforeach()
 
+# Debian's libstdc++ is older than the compiler's. Each package has its own copy, so that none depends on another.
+file(REAL_PATH "${CPACK_CONCLAVE_LIBSTDCXX}" libstdcxx)
+file(GLOB components RELATIVE "${CPACK_TEMPORARY_DIRECTORY}" "${CPACK_TEMPORARY_DIRECTORY}/*")
+foreach(component IN LISTS components)
+  set(usr "${CPACK_TEMPORARY_DIRECTORY}/${component}/usr")
+  file(GLOB programs "${usr}/bin/*")
+  if(programs)
+    set(copy "${usr}/lib/conclave-${component}/libstdc++.so.6")
+    file(MAKE_DIRECTORY "${usr}/lib/conclave-${component}")
+    execute_process(COMMAND strip --strip-unneeded -o "${copy}" "${libstdcxx}" COMMAND_ERROR_IS_FATAL ANY)
+    file(CHMOD "${copy}" PERMISSIONS OWNER_READ OWNER_WRITE GROUP_READ WORLD_READ)
+  endif()
+  foreach(program IN LISTS programs)  # without the folders that a compiler may have added
+    file(RPATH_SET FILE "${program}" NEW_RPATH "$ORIGIN/../lib/conclave-${component}")
+  endforeach()
+endforeach()
+
 file(GLOB_RECURSE files LIST_DIRECTORIES true "${CPACK_TEMPORARY_DIRECTORY}/*")
 foreach(file IN LISTS files)
   if(IS_DIRECTORY "${file}")  # whatever the umask is

@@ -1,6 +1,5 @@
 # The standard library is precompiled once for all layers, and once with Catch2 for the tests. That saves each batch about a second.
-# g++ 12 accepts one file for every level of optimisation, but not with and without -fPIC. g++ 14 refuses it below -O2, and then reads
-# the headers as text.
+# g++ refuses the file if -fPIC differs or below -O2, and then reads the headers as text.
 # Only headers that most batches need belong here: each batch instantiates the templates that the precompiled ones use.
 set(CONCLAVE_STANDARD_HEADERS <algorithm> <array> <atomic> <charconv> <chrono> <condition_variable> <deque> <functional> <map> <memory>
   <mutex> <optional> <set> <span> <sstream> <string> <thread> <unordered_map> <variant> <vector> <tl/expected.hpp>)
@@ -18,7 +17,7 @@ function(conclave_precompiled_sum target)
   list(TRANSFORM include_path PREPEND -isystem)
   separate_arguments(flags UNIX_COMMAND "${CMAKE_CXX_FLAGS}")
   add_custom_command(OUTPUT "${sum}"
-    COMMAND "${CMAKE_CXX_COMPILER}" ${sysroot} ${flags} ${include_path} -std=c++20 -E -P -dD -MD -MT "${sum}" -MF "${sum}.d" -o "${sum}" "${folder}/headers.cpp"
+    COMMAND "${CMAKE_CXX_COMPILER}" ${sysroot} ${flags} ${include_path} -std=c++${CMAKE_CXX_STANDARD} -E -P -dD -MD -MT "${sum}" -MF "${sum}.d" -o "${sum}" "${folder}/headers.cpp"
     DEPENDS "${folder}/headers.cpp" DEPFILE "${sum}.d" COMMENT "Preprocessing ${target}")
   add_custom_target(${target}_sum DEPENDS "${sum}")
 endfunction()

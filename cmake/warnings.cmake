@@ -1,8 +1,10 @@
-# Warnings of g++ are errors in our own code; clang, which only fuzz targets are built with, has others.
+# Warnings of g++ are errors in our own code; clang has others.
 function(conclave_warnings target)
   target_compile_options(${target} PRIVATE -Wall -Wextra -Wpedantic -Wconversion -Wsign-conversion -Wshadow
     -Wnon-virtual-dtor -Woverloaded-virtual -Wold-style-cast -Wcast-align -Wimplicit-fallthrough
     -Wswitch)
+  # Debian's Abseil includes <ciso646>, which has a #warning.
+  target_compile_options(${target} PRIVATE -Wno-cpp)
   if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     return()
   endif()
@@ -14,7 +16,7 @@ function(conclave_warnings target)
   if(CONCLAVE_UNITY)
     target_compile_options(${target} PRIVATE -Wno-subobject-linkage -Wno-shadow)
   endif()
-  # g++ 12 reports false positives of these inside the standard library when it inlines at -O2, and of the second one in Asio's coroutines
+  # g++ reports false positives of these inside the standard library when it inlines at -O2, and of the second one in Asio's coroutines
   # when it inlines less. Batches inline the most, and would print pages of them; builds without batches show them.
   foreach(warning maybe-uninitialized mismatched-new-delete array-bounds stringop-overflow stringop-overread restrict dangling-pointer)
     target_compile_options(${target} PRIVATE -Wno-$<$<NOT:$<BOOL:${CONCLAVE_UNITY}>>:error=>${warning})

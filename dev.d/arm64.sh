@@ -4,18 +4,28 @@
 # provide_wiredtiger ROOT: cmake/arm64.cmake finds the result.
 provide_wiredtiger() { deploy/archive/build_libraries.py --architecture arm64 --root "$1" build/arm64-libraries wiredtiger; }
 
+# add_gcc_runtime ROOT: GCC's headers and libraries for arm64, which are newer than Debian's.
+add_gcc_runtime() {
+  conda_install "the arm64 libraries of GCC $GCC_VERSION" gcc-arm64 --platform linux-aarch64 {libstdcxx,libgcc}-devel_linux-aarch64="$GCC_VERSION" \
+    "libstdcxx=$GCC_VERSION"
+  mkdir -p "$1/usr/lib/gcc"
+  cp -rL "$TOOLCHAIN"/gcc-arm64/lib/gcc/aarch64-conda-linux-gnu "$1/usr/lib/gcc"
+  cp --remove-destination "$TOOLCHAIN/gcc-arm64/lib/libstdc++.so.6" "$1/usr/lib/aarch64-linux-gnu"
+}
+
 # Some of Debian's arm64 libraries cannot be installed beside their x86-64 twins, so the cross build unpacks all into a directory.
 provide_cross_root() {
   local libraries versions
   mapfile -t libraries < <(printf '%s\n' "${BUILD_PACKAGES[@]}" | grep -E -- '-dev$|^catch2$' | grep -vx libwiredtiger-dev)
-  libraries+=("${STATIC_LIBRARIES[@]}" libc6-dev "libstdc++-$(aarch64-linux-gnu-g++ -dumpversion)-dev" tar coreutils)
+  libraries+=("${STATIC_LIBRARIES[@]}" libc6-dev tar coreutils)
   # The root is renewed when the builder's own libraries are upgraded, so both archives get a security update together.
-  versions=$(dpkg-query --show "${libraries[@]}")
+  versions=$(dpkg-query --show "${libraries[@]}"; say "GCC $GCC_VERSION")
   [ ! -d "$build_dir/root" ] || [ "$versions" != "$(cat "$build_dir/root.versions" 2>/dev/null)" ] || return 0
   say "unpacking Debian's arm64 libraries into $build_dir/root" >&2
   # The objects go too. Files keep the dates of their packages, so ninja would not notice a new header.
   rm -rf "$build_dir"
   deploy/archive/apt.py --architecture arm64 "$build_dir/root" "${libraries[@]}"
+  add_gcc_runtime "$build_dir/root"
   say "$versions" >"$build_dir/root.versions"
 }
 
@@ -24,7 +34,7 @@ select_architecture() {
   [ $# -gt 0 ] && [ "$*" != "$DEBIAN_ARCHITECTURE" ] || return 0
   [ "$*" = arm64 ] || die "cannot build for '$*': give arm64, or nothing for this machine's architecture"
   require_debian
-  install_packages "${BUILD_PACKAGES[@]}" "${STATIC_PACKAGES[@]}" g++-aarch64-linux-gnu
+  install_packages "${BUILD_PACKAGES[@]}" "${STATIC_PACKAGES[@]}" g++-aarch64-linux-gnu "clang-$CLANG_VERSION"
   build_dir=build/arm64
   provide_cross_root
   provide_wiredtiger "$build_dir/root"

@@ -1,21 +1,21 @@
 # ./dev fuzz: the fuzz targets under libFuzzer.
 
-# The version of the test `tidy`, which so keeps the sources valid for this compiler. Debian 12's default clang lacks parts of C++20.
-readonly FUZZ_CLANG=22
-readonly FUZZ_PACKAGES=("clang-$FUZZ_CLANG" "libclang-rt-$FUZZ_CLANG-dev" "llvm-$FUZZ_CLANG")  # llvm names the functions in reports
+readonly FUZZ_PACKAGES=("clang-$CLANG_VERSION" "libclang-rt-$CLANG_VERSION-dev" "llvm-$CLANG_VERSION")  # llvm names the functions in reports
 
 # fuzz [TARGET|all [SECONDS]]: what a fuzzer found stays in build/fuzz/found, and its inputs in build/fuzz/inputs for the next time.
 verb_fuzz() {
-  local dir=build/fuzz chosen=${1:-all} seconds=${2:-60} names=() name
+  local dir=build/fuzz chosen=${1:-all} seconds=${2:-60} names=() name runtime
   for name in tests/fuzz/corpus/*; do names+=("${name##*/}"); done
   if [ "$chosen" != all ]; then
     [ -d "tests/fuzz/corpus/$chosen" ] || die "there is no fuzz target $chosen; there are ${names[*]}"
     names=("$chosen")
   fi
   install_packages "${BUILD_PACKAGES[@]}" "${FUZZ_PACKAGES[@]}"
-  grep -qsF "clang++-$FUZZ_CLANG" "$dir/CMakeFiles/rules.ninja" ||
+  runtime=$(dirname "$(c++ -print-libgcc-file-name)")  # GCC's standard library need not be where clang looks
+  grep -qsF "clang++-$CLANG_VERSION" "$dir/CMakeFiles/rules.ninja" && grep -qsF "$runtime" "$dir/CMakeCache.txt" ||
     cmake --fresh -S . -B "$dir" -G Ninja -DCMAKE_BUILD_TYPE=RelWithDebInfo -DCMAKE_CXX_FLAGS_RELWITHDEBINFO="-O1 -gline-tables-only" \
-      -DCONCLAVE_FUZZ=ON -DCMAKE_C_COMPILER="clang-$FUZZ_CLANG" -DCMAKE_CXX_COMPILER="clang++-$FUZZ_CLANG"
+      -DCONCLAVE_FUZZ=ON -DCMAKE_C_COMPILER="clang-$CLANG_VERSION" -DCMAKE_CXX_COMPILER="clang++-$CLANG_VERSION" \
+      -DCMAKE_CXX_FLAGS="--gcc-install-dir=$runtime" -DCMAKE_BUILD_RPATH="$runtime"
   "${NINJA[@]}" -C "$dir" "${names[@]/#/fuzz_}"
   for name in "${names[@]}"; do
     mkdir -p "$dir/found/$name" "$dir/inputs/$name"

@@ -5,17 +5,14 @@ The answer comes from tests/needs.txt, and from the file of the same format in w
 """
 import fnmatch
 import pathlib
-import platform
 import re
 import shutil
 import sys
 from collections.abc import Iterator
 from typing import NamedTuple
 
-# Debian's packages of these programs conflict with those of Docker and of Node.js, which bring their own.
-UNLESS_ON_PATH = {"runc": "runc", "npm": "npm", "nodejs": "node"}
-# Later releases lack these, and the test that needs them shows as skipped there.
-ONLY_IN_DEBIAN_12 = {"g++-11", "clang-14"}
+# Debian's package conflicts with that of Docker, which brings its own.
+UNLESS_ON_PATH = {"runc"}
 
 
 class Rule(NamedTuple):
@@ -41,9 +38,7 @@ def main(section: str, build: str) -> None:
     tests = [name for test in sys.stdin.read().split() for name in (test, test.partition(".")[0])]
     rules = [rule for folder in ("tests", build) for rule in read_rules(pathlib.Path(folder, "needs.txt")) if rule.section == section]
     needs = {need for rule in rules if any(fnmatch.filter(tests, pattern) for pattern in rule.patterns) for need in rule.needs}
-    if needs & ONLY_IN_DEBIAN_12 and platform.freedesktop_os_release().get("VERSION_CODENAME") != "bookworm":
-        needs -= ONLY_IN_DEBIAN_12
-    print(*sorted(needs - {package for package, program in UNLESS_ON_PATH.items() if shutil.which(program)}))
+    print(*sorted(needs - set(filter(shutil.which, UNLESS_ON_PATH))))
 
 
 if __name__ == "__main__":

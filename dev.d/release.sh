@@ -26,6 +26,7 @@ key_of() {
     git ls-files --stage -- . "${ignored[@]/#/:!}"
     [ ${#inputs[@]} = 1 ] || git ls-files --stage --error-unmatch -- "${inputs[@]:1}"
     dpkg-query --show "${BUILD_PACKAGES[@]}" 2>/dev/null || true
+    "${CXX:-c++}" -dumpfullversion 2>/dev/null || true
   } | sha256sum | cut -d' ' -f1
 }
 

@@ -39,7 +39,7 @@ verb_test_machines() {
 verb_test_upgrade() {
   local commit programs=(conclaved conclavectl locksmithd locksmithctl conclave-discovery conclave-scheduler libconclave.so)
   [ $# != 0 ] || die "name the commit of a release; dev.d/release_runs.txt has some"
-  install_packages golang-go nodejs
+  install_packages golang-go node
   build_quietly "${programs[@]}" cpp_driver
   export PYTHONPATH=$PWD/tests/support:$PWD/tests/clients/scenarios:$PWD/dev.d PYTHONDONTWRITEBYTECODE=1
   for commit; do

@@ -33,7 +33,7 @@ def documents(build: StaticBuild) -> dict[str, bytes]:
     files = {"copyright": TREE / "deploy/debian/copyright", "CHANGELOG.md": TREE / "CHANGELOG.md",
              **{f"licences/{package.source}": pathlib.Path(package.licence) for package in packages},
              **{f"licences/common-licenses/{path.name}": path for path in pathlib.Path("/usr/share/common-licenses").iterdir()}}
-    versions = ["# The libraries in the programs: Debian's source package and its version. licences/ has the licence of each.\n",
+    versions = ["# The libraries in the programs: the source package and its version. licences/ has the licence of each.\n",
                 *sorted({f"{package.source} {package.source_version}\n" for package in packages})]
     return {f"{DOCUMENTS}/libraries.txt": "".join(versions).encode(), **{f"{DOCUMENTS}/{name}": path.read_bytes() for name, path in files.items()}}
 

@@ -110,7 +110,7 @@ def main() -> None:
         return
     # The programs are linked again when this file changes. The times of libraries would not do: dpkg gives a file the time at which its
     # package was built, so a security update can look older than the programs.
-    packages = {*installed(root, "*-dev"), *installed(BUILDER, "*-dev-*-cross"), *(built_package(library.prefix) for library in libraries)}
+    packages = {*installed(root, "*-dev"), *(built_package(library.prefix) for library in libraries)}
     versions, text = directory / "versions", "".join(f"{' '.join(package)}\n" for package in sorted(packages))
     if not versions.exists() or versions.read_text() != text:
         versions.write_text(text)

@@ -30,7 +30,7 @@ def documents(packages: set[Package]) -> dict[str, bytes]:
     # Debian's files refer to these instead of repeating them.
     files |= {f"licenses/common-licenses/{path.name}": path.read_bytes() for path in sorted(pathlib.Path("/usr/share/common-licenses").iterdir())
               if any(bytes(path) in text for text in files.values())}
-    versions = ["# The libraries in libconclave.so: Debian's source package and its version. licenses/ has the licence of each.\n",
+    versions = ["# The libraries in libconclave.so: the source package and its version. licenses/ has the licence of each.\n",
                 *sorted({f"{package.source} {package.source_version}\n" for package in packages})]
     return files | {"libraries.txt": "".join(versions).encode()}
 

@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 BUILDER = pathlib.Path("/")
 TRIPLETS = {"amd64": "x86_64-linux-gnu", "arm64": "aarch64-linux-gnu"}
+GCC_RUNTIME = {"libstdc++.a", "libgcc.a", "libgcc_eh.a"}
 
 
 class BuildError(Exception):
@@ -53,6 +54,13 @@ def installed(root: pathlib.Path, *names: str) -> set[Package]:
             for name, version, source, source_version, _ in rows}
 
 
+def gcc_runtime(library: pathlib.Path) -> Package:
+    """Describes a library of a GCC that is not Debian's. Every version has the same licence, so Debian's text serves."""
+    found = re.search(r"/gcc/[^/]+/([\d.]+)/", str(library))
+    version = found[1] if found else run("c++", "-dumpfullversion").strip()
+    return Package("gcc", version, "gcc", version, "/usr/share/doc/libstdc++6/copyright")
+
+
 def owners(root: pathlib.Path, files: Collection[pathlib.Path]) -> set[Package]:
     if not files:
         return set()
@@ -60,7 +68,8 @@ def owners(root: pathlib.Path, files: Collection[pathlib.Path]) -> set[Package]:
     names = {f"/{file.resolve().relative_to(root.resolve())}".removeprefix("/usr"): file for file in files}
     listing = query(root, "--search", *names, *(f"/usr{name}" for name in names))
     found = {name.removeprefix("/usr"): package for package, name in re.findall(r"^([^\s,]+)(?:, \S+)*: (/.*)$", listing, re.MULTILINE)}
-    unknown = sorted(str(file) for name, file in names.items() if name not in found)
-    if unknown:
+    others = {file for name, file in names.items() if name not in found}
+    runtime = {file for file in others if file.name in GCC_RUNTIME}
+    if unknown := sorted(map(str, others - runtime)):
         raise BuildError(f"no Debian package has {', '.join(unknown)}, so the licence is unknown; build with Debian's libraries")
-    return installed(root, *found.values())
+    return (installed(root, *found.values()) if found else set()) | set(map(gcc_runtime, runtime))

@@ -65,7 +65,7 @@ conclave_script_test(dev_elsewhere dev/elsewhere_test.py ARGS "${tree}")
 conclave_script_test(dev_nothing_static dev/nothing_static.sh ARGS "${conclave_BINARY_DIR}")
 conclave_script_test(deploy_units packaging/units.py ARGS "${tree}")
 conclave_script_test(deploy_maintainer_scripts packaging/maintainer_scripts.py ARGS "${tree}")
-foreach(part progress one_build arm64 selection skipped release_cache simulation_cache)
+foreach(part progress one_build arm64 toolchain selection skipped release_cache simulation_cache)
   conclave_script_test(dev_${part} dev/${part}.sh ARGS "${tree}")
 endforeach()
 

@@ -16,7 +16,7 @@ namespace {
 
 asio::awaitable<std::string> work(recipes::WorkQueue& queue) {
   const recipes::Wait wait{10s, {}};
-  const recipes::PushOptions options;  // not made in the await expression: g++ 12 would destroy it twice
+  const recipes::PushOptions options;
   auto pushed = co_await recipes::async_push(queue, "a", options, wait, asio::use_awaitable);
   if (!pushed) co_return pushed.error().message();
   auto item = co_await recipes::async_take(queue, recipes::TakeOptions{}, wait, asio::use_awaitable);

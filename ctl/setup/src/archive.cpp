@@ -1,7 +1,6 @@
 #include "archive.hpp"
 
 #include <absl/strings/ascii.h>
-#include <absl/strings/match.h>
 #include <absl/strings/str_split.h>
 #include <sys/wait.h>
 
@@ -45,7 +44,7 @@ Result<Report> run_installer(const char* action, const Arguments& arguments) {
 bool runs_from_archive() {
   const Path checksums = shipped_file("SHA256SUMS");
   if (checksums.empty()) return false;
-  return !shipped_file(installer_script).empty() || absl::StrContains(read_file(checksums).value_or(""), installer_script);
+  return !shipped_file(installer_script).empty() || read_file(checksums).value_or("").contains(installer_script);
 }
 
 Result<Report> install_archive(const Arguments& arguments) {

@@ -1,7 +1,6 @@
 #include "etcd_config_file.hpp"
 
 #include <absl/strings/ascii.h>
-#include <absl/strings/match.h>
 #include <absl/strings/numbers.h>
 #include <absl/strings/str_split.h>
 #include <yaml-cpp/yaml.h>
@@ -103,8 +102,8 @@ bool may_demand_protection(const std::string& key, const YAML::Node& value) {
   constexpr std::array words = {"allow", "auth", "ca",  "cert",   "cipher", "client", "cn",    "crl",   "enable",
                                 "file",  "host", "key", "requir", "ssl",    "tls",    "trust", "verif", "version"};
   if (bool on = false; YAML::convert<bool>::decode(value, on)) return on;
-  return !value.IsScalar() || absl::StrContains(key, "transport") ||
-         std::ranges::any_of(words, [&](const char* word) { return absl::StrContains(key, word); });
+  return !value.IsScalar() || key.contains("transport") ||
+         std::ranges::any_of(words, [&](const char* word) { return key.contains(word); });
 }
 
 /// yaml-cpp accepts an open quote and a last line without a colon, and valid YAML can hide a line in a value or in a second
@@ -154,8 +153,7 @@ class EtcdFileReader {
       reject_yaml_line(line, section + " has no setting '" + key + "'; " +
                                  (name == "ca-file" ? "rename it to trusted-ca-file" : "correct or remove it"));
     const bool is_anchor = std::ranges::any_of(sections_, [&](const YAML::Node& read) { return read.is(unknown.value); });
-    const bool is_of_tls =
-        is_key_of_any_section(name) || absl::StrContains(name, "transport") || absl::StrContains(name, "security");
+    const bool is_of_tls = is_key_of_any_section(name) || name.contains("transport") || name.contains("security");
     if (is_of_tls && !is_anchor && may_demand_protection(name, value))
       reject_yaml_line(line,
                        "unknown setting '" + key + "'; TLS is set below client-transport-security and peer-transport-security");
@@ -175,7 +173,7 @@ class EtcdFileReader {
       // A list that is continued here may have "proxy=URL" or "metrics:80", so a single word proves nothing.
       const bool is_whole = line[sign] == ':' && (begin == 1 ? sign > end : line.find_first_not_of(" \t", sign + 1) != sign + 1);
       if (is_whole) found.push_back(number);
-      if (!is_whole && begin == 0 && absl::StrContains(key, '-')) reject_yaml_line(number, expected_yaml_line);
+      if (!is_whole && begin == 0 && key.contains('-')) reject_yaml_line(number, expected_yaml_line);
     }
     return found;
   }

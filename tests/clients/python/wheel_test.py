@@ -179,7 +179,7 @@ class Refusals(unit.TestCase):
         return error
 
     def test_a_library_that_needs_the_openssl_of_the_machine(self):
-        self.assertIn("needs libcrypto.so.3, libssl.so.3, libstdc++.so.6,", self.refusal(LIBRARY))
+        self.assertIn("needs libcrypto.so.3, libssl.so.3,", self.refusal(LIBRARY))
 
     def test_a_library_that_needs_one_particular_glibc(self):
         self.assertIn("GLIBC_PRIVATE", self.refusal(run("cc", "-print-file-name=libm.so.6").stdout.strip()))

@@ -118,11 +118,11 @@ TEST_CASE("conclavectl status names the leader and a member that is gone") {
   const auto following = json_of(follower);
 
   SECTION("the LEADER column has a name, also if the leader is not an endpoint; MEMBER and JSON keep the ID") {
-    CHECK(column(cluster.ctl({"status"}).out, 10) == leading["name"]);
+    CHECK(column(cluster.ctl({"status"}).out, 10) == leading["name"].get<std::string>());
     const std::string table = status_of(follower, "simple");
-    CHECK(column(table, 2) == following["name"]);
-    CHECK(column(table, 3) == following["member_id_str"]);
-    CHECK(column(table, 10) == leading["name"]);
+    CHECK(column(table, 2) == following["name"].get<std::string>());
+    CHECK(column(table, 3) == following["member_id_str"].get<std::string>());
+    CHECK(column(table, 10) == leading["name"].get<std::string>());
     CHECK(following["leader"] == leading["member_id"]);
   }
   SECTION("status still needs no user, and shows the leader's ID if it may not list the members") {
@@ -130,8 +130,9 @@ TEST_CASE("conclavectl status names the leader and a member that is gone") {
     REQUIRE(cluster.ctl({"user", "add", "root", "--password-file", cluster.directory() / "password"}).code == 0);
     REQUIRE(cluster.ctl({"user", "grant", "root", "root"}).code == 0);
     REQUIRE(cluster.ctl({"auth", "enable"}).code == 0);
-    CHECK(await(std::chrono::seconds(20), [&] { return column(status_of(follower, "simple"), 10) == leading["member_id_str"]; }));
-    CHECK(column(cluster.ctl({"status"}).out, 10) == leading["name"]);
+    CHECK(await(std::chrono::seconds(20),
+                [&] { return column(status_of(follower, "simple"), 10) == leading["member_id_str"].get<std::string>(); }));
+    CHECK(column(cluster.ctl({"status"}).out, 10) == leading["name"].get<std::string>());
   }
   SECTION("below the table it names the dead voter and says that no spare can replace it") {
     cluster.kill(follower);

@@ -1,5 +1,5 @@
 #!/bin/bash
-# first_build.sh up|test|both: how long a newcomer waits, with the parts: a clone of the last commit in a minimal Debian tree (needs root and mmdebstrap).
+# first_build.sh up|test|both: how long a newcomer waits, with the parts: a clone of the last commit in a minimal Debian tree (needs root, mmdebstrap and micromamba).
 #   up    until three members are healthy
 #   test  until the quick suite has run
 #   both  one after the other, as in the README
@@ -33,6 +33,8 @@ parts() {
 }
 
 "$tree/tests/project/dev/bare_debian.sh" "$root" --quiet --include=git,mount
+# Debian has no compiler that is new enough, so ./dev installs one with this.
+cp "$(command -v micromamba)" "$root/usr/bin"
 git clone --quiet "file://$tree" "$root/conclave"
 
 # Not chroot, in which tests could make no namespaces of their own. Mounts and processes end with the command.

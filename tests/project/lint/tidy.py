@@ -20,6 +20,8 @@ from typing import Iterator, NamedTuple
 TIDY = "clang-tidy-22"  # unlike 19, it does not search system headers, which saves a third of the time
 # Warnings are the compiler's business, and the Asio of Debian 12 does not know that clang has coroutines.
 FLAGS = ["-w", "-DASIO_HAS_CO_AWAIT", "-DASIO_HAS_STD_COROUTINE"]
+# The standard library of the default compiler, which need not be where clang looks.
+FLAGS.append(f"--gcc-install-dir={os.path.dirname(subprocess.check_output(['c++', '-print-libgcc-file-name'], text=True))}")
 TREE = pathlib.Path(__file__).resolve().parents[3]
 PASSED = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "conclave/tidy"
 

@@ -95,15 +95,22 @@ start
 [ "$(ctl get greeting --print-value-only)" = hello ] || fail "the data is gone after an upgrade"
 
 echo "the program of docs/use/cpp.md builds with the packages and finds the member"
-apt install "$(package libconclave0)" "$(package libconclave-dev)" g++ cmake make
+apt install "$(package libconclave0)" "$(package libconclave-dev)"
 mkdir "$root/first"
 block() { awk -v fence="\`\`\`$1" '$0 == fence { inside = !found++; next } /^```/ { inside = 0 } inside' "$tree/docs/use/cpp.md"; }
 block cpp >"$root/first/first.cpp"
 block cmake >"$root/first/CMakeLists.txt"
-quietly inside cmake -S /first -B /first/build
-quietly inside cmake --build /first/build
+# The archive needs a newer compiler than the tree has, so the builder's takes its headers and libraries from there.
+apt install libc6-dev
+quietly cmake -G Ninja -S "$root/first" -B "$root/first/build" -DCMAKE_SYSROOT="$root" -DCMAKE_EXE_LINKER_FLAGS=-static-libstdc++ \
+  -DCMAKE_FIND_ROOT_PATH_MODE_{PACKAGE,LIBRARY,INCLUDE}=ONLY -DCMAKE_FIND_ROOT_PATH_MODE_PROGRAM=NEVER
+quietly cmake --build "$root/first/build"
 said=$(nsenter --net --target "$(conclaved_pid)" chroot "$root" /first/build/first)
 [[ $said == "hello at revision "* ]] || fail "the program says: $said"
+
+echo "the C library works with the tree's own libstdc++"
+unresolved=$(inside ldd -r "${shared#"$scratch/contents"}" 2>&1 | grep -E 'not found|undefined' || true)
+[ -z "$unresolved" ] || fail "$unresolved"
 stop
 
 echo "the others install beside it"

@@ -15,8 +15,6 @@
 /// They complete on the token's associated executor. Cancelling through the token's slot is the same as CallOptions::stop. The client
 /// must exist when an operation starts. Afterwards the client and the execution context may be destroyed in either order: without
 /// the client the operation completes with an error, and without the context it is cancelled and its handler is destroyed.
-///
-/// g++ 12 destroys an aggregate that is built inside a co_await expression twice. Give requests and options a name first.
 namespace conclave {
 
 /// Any request. Completes with Result<Response<T>>.

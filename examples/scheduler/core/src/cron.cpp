@@ -1,7 +1,6 @@
 #include "conclave/scheduler_core/cron.hpp"
 
 #include <absl/strings/ascii.h>
-#include <absl/strings/match.h>
 #include <absl/strings/str_cat.h>
 #include <absl/strings/str_join.h>
 #include <absl/strings/str_split.h>
@@ -188,7 +187,7 @@ Result<Cron> Cron::parse(std::string_view text) {
     if (cron) cron->spelling_ = shorthand;
     return cron;
   }
-  if (!fields.empty() && absl::StrContains(fields.front(), "TZ="))
+  if (!fields.empty() && fields.front().contains("TZ="))
     return fail(Errc::invalid_argument, "cron: '" + fields.front() + "' is not a field; give the zone with --time-zone");
   if (fields.size() != std::size(field_rules))
     return fail(Errc::invalid_argument, "cron: '" + std::string(text) + "' has " + std::to_string(fields.size()) +

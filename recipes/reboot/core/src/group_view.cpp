@@ -121,8 +121,7 @@ std::vector<WaiterView> candidates(const GroupView& view, WallMillis now) {
   }
   std::erase_if(order, [&](const WaiterView& waiter) { return !exempt.contains(waiter.claim.machine); });
   // A daemon of 0.5.0 takes its turn in a freeze only if it is failing, so it must not stand in the way of those that are.
-  // Not the algorithm of std::ranges: clang 14 cannot compile the subrange that it returns.
-  std::stable_partition(order.begin(), order.end(), [&](const WaiterView& waiter) { return failing.contains(waiter.claim.machine); });
+  std::ranges::stable_partition(order, [&](const WaiterView& waiter) { return failing.contains(waiter.claim.machine); });
   return order;
 }
 

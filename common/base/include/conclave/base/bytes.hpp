@@ -29,11 +29,7 @@ class Bytes {
   /// `size` bytes that `fill(char*)` writes, in one piece of memory with their owner, at an address that is a multiple of 8.
   template <class Fill>
   [[nodiscard]] static Bytes filled(std::size_t size, Fill fill) {
-#ifdef __cpp_lib_smart_ptr_for_overwrite
     auto owner = std::make_shared_for_overwrite<std::uint64_t[]>((size + 7) / 8);
-#else  // The library of g++ 11 cannot share an allocation between an array and its owner.
-    std::shared_ptr<std::uint64_t[]> owner(new std::uint64_t[(size + 7) / 8]);
-#endif
     char* const at = reinterpret_cast<char*>(owner.get());
     fill(at);
     return Bytes(std::move(owner), ByteView(at, size));

@@ -2,28 +2,17 @@
 
 #include <string>
 #include <utility>
-#include <version>
+
+#include <tl/expected.hpp>
 
 #include "conclave/base/error.hpp"
 
-#if defined(__cpp_lib_expected) && !defined(CONCLAVE_TL_EXPECTED)
-#include <expected>
-#else
-#include <tl/expected.hpp>
-#endif
-
 namespace conclave {
 
-#if defined(__cpp_lib_expected) && !defined(CONCLAVE_TL_EXPECTED)
-template <class T>
-using Result = std::expected<T, Error>;
-using Unexpected = std::unexpected<Error>;
-#else
-/// A value or an Error. Only has_value, *, ->, error and construction from Unexpected are used.
+/// A value or an Error. It is not std::expected, so that programs in C++20 can use the same library as those in C++23.
 template <class T>
 using Result = tl::expected<T, Error>;
 using Unexpected = tl::unexpected<Error>;
-#endif
 
 /// `return fail(Errc::too_large, "a key of 70000 bytes; the limit is 4096");`
 [[nodiscard]] inline Unexpected fail(Errc code, std::string context = {}) {

@@ -1,7 +1,6 @@
 #include "service_file.hpp"
 
 #include <absl/strings/ascii.h>
-#include <absl/strings/match.h>
 #include <toml++/toml.h>
 
 #include <algorithm>
@@ -182,7 +181,7 @@ constexpr std::uint64_t results_max = 1000;
 
 bool is_header_name(const std::string& name) {
   return !name.empty() && std::ranges::all_of(name, [](char c) {
-    return absl::ascii_isalnum(static_cast<unsigned char>(c)) || absl::StrContains("!#$%&'*+-.^_`|~", c);
+    return absl::ascii_isalnum(static_cast<unsigned char>(c)) || std::string_view("!#$%&'*+-.^_`|~").contains(c);
   });
 }
 
@@ -203,7 +202,7 @@ void read_tls(TomlFields& fields, HttpCheck& check) {
   check.server_name = fields.text("server_name");
   if (fields.has("key") && !fields.has("cert")) fields.reject("key", "needs cert");
   if (fields.has("cacert") && !check.verify) fields.reject("cacert", "has no effect with verify = false");
-  if (fields.has("server_name") && (dns_address_problem(check.server_name) || absl::StrContains(check.server_name, ':')))
+  if (fields.has("server_name") && (dns_address_problem(check.server_name) || check.server_name.contains(':')))
     fields.reject("server_name", "must be a host name");
 }
 
@@ -326,7 +325,7 @@ Result<ServiceFile> service_file_from(std::string_view text, const FileDefaults&
 }
 
 Result<std::string> service_address(std::string text) {
-  if (text.starts_with('[') && text.ends_with(']') && absl::StrContains(text, ':')) text = text.substr(1, text.size() - 2);
+  if (text.starts_with('[') && text.ends_with(']') && text.contains(':')) text = text.substr(1, text.size() - 2);
   if (const auto problem = dns_address_problem(text))
     return fail(Errc::invalid_argument, "'" + text + "' must be the IP address or host name that clients connect to: " + *problem);
   return text;
