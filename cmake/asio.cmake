@@ -7,6 +7,10 @@ target_compile_definitions(conclave_asio PUBLIC ASIO_STANDALONE ASIO_SEPARATE_CO
 target_compile_definitions(conclave_asio PUBLIC asio=conclave_asio asio_signal_handler=conclave_asio_signal_handler
   asio_detail_posix_thread_function=conclave_asio_thread_function)
 target_link_libraries(conclave_asio PUBLIC OpenSSL::SSL OpenSSL::Crypto Threads::Threads)
+# The Asio of Debian 12 does not know that clang has coroutines.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  target_compile_definitions(conclave_asio PUBLIC ASIO_HAS_CO_AWAIT ASIO_HAS_STD_COROUTINE)
+endif()
 # Thread sanitizer cannot see fences; the locks that Asio takes anyway are enough for it.
 if(CONCLAVE_SANITIZE STREQUAL "thread")
   target_compile_definitions(conclave_asio PUBLIC ASIO_DISABLE_FENCED_BLOCK)

@@ -43,6 +43,8 @@ list(TRANSFORM api_headers PREPEND "${conclave_SOURCE_DIR}/")
 add_library(conclave_package STATIC)
 foreach(layer base posix net protocol session_core client asio recipes_core locksmith_core locksmith_fleet recipes testing)
   target_sources(conclave_package PRIVATE $<TARGET_OBJECTS:conclave_${layer}>)
+  # A batch is one object, of which a program uses little. With this the linker can leave out the rest (--gc-sections).
+  target_compile_options(conclave_${layer} PRIVATE -ffunction-sections)
 endforeach()
 target_sources(conclave_package PUBLIC FILE_SET HEADERS BASE_DIRS ${api_dirs} FILES ${api_headers})
 set_target_properties(conclave_package PROPERTIES OUTPUT_NAME conclave-client EXPORT_NAME client LINKER_LANGUAGE CXX

@@ -77,7 +77,7 @@ endforeach()
 conclave_debian(library libconclave0 "coordination service: client library for C and other languages")
 # CPack would also write such a file for each package's own libstdc++, and so offer that to other packages.
 file(CONFIGURE OUTPUT "${conclave_BINARY_DIR}/debian/shlibs" CONTENT "libconclave 0 libconclave0 (>= ${PROJECT_VERSION})\n")
-set(CPACK_DEBIAN_LIBRARY_PACKAGE_CONTROL_EXTRA "${conclave_SOURCE_DIR}/deploy/debian/triggers" "${conclave_BINARY_DIR}/debian/shlibs")
+set(CPACK_DEBIAN_LIBRARY_PACKAGE_CONTROL_EXTRA "${conclave_BINARY_DIR}/debian/shlibs")
 conclave_debian(development libconclave-dev "coordination service: development files for C++ and C"
   DEPENDS "libconclave0 (= ${PROJECT_VERSION})" libssl-dev libexpected-dev)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SUGGESTS "libasio-dev, conclave-server")

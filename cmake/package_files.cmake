@@ -21,8 +21,8 @@ foreach(component IN LISTS components)
     execute_process(COMMAND strip --strip-unneeded -o "${copy}" "${libstdcxx}" COMMAND_ERROR_IS_FATAL ANY)
     file(CHMOD "${copy}" PERMISSIONS OWNER_READ OWNER_WRITE GROUP_READ WORLD_READ)
   endif()
-  foreach(program IN LISTS programs)  # without the folders that a compiler may have added
-    file(RPATH_SET FILE "${program}" NEW_RPATH "$ORIGIN/../lib/conclave-${component}")
+  foreach(program IN LISTS programs)  # without $ORIGIN, which needs /proc, and the folders that a compiler may have added
+    file(RPATH_SET FILE "${program}" NEW_RPATH "/usr/lib/conclave-${component}")
   endforeach()
 endforeach()
 
