@@ -51,7 +51,11 @@ function(conclave_layer name)
     conclave_optimise(${target} ${L_OPTIMISE})
   endif()
   conclave_warnings(${target})
-  conclave_use_precompiled(${target} layers)
+  if(L_OPTIMISE MATCHES "^-O[01g]$")
+    conclave_use_precompiled(${target} layers_below_O2)
+  else()
+    conclave_use_precompiled(${target} layers)
+  endif()
 endfunction()
 
 # conclave_program(PROGRAM LAYER [NO_INSTALL] [ARGUMENT of conclave_layer ...]): the layer, which is all of the program that tests can

@@ -1,5 +1,5 @@
-# The standard library is precompiled once for all layers, and once with Catch2 for the tests. That saves each batch about a second.
-# g++ refuses the file if -fPIC differs or below -O2, and then reads the headers as text.
+# The standard library is precompiled for the layers, and with Catch2 for the tests. That saves each batch a few seconds.
+# g++ refuses the file, and reads the headers as text, if -fPIC differs or only one of the two is optimised with -O2 or more.
 # Only headers that most batches need belong here: each batch instantiates the templates that the precompiled ones use.
 set(CONCLAVE_STANDARD_HEADERS <algorithm> <array> <atomic> <charconv> <chrono> <condition_variable> <deque> <functional> <map> <memory>
   <mutex> <optional> <set> <span> <sstream> <string> <thread> <unordered_map> <variant> <vector> <tl/expected.hpp>)
@@ -46,4 +46,6 @@ function(conclave_use_precompiled target name)
 endfunction()
 
 conclave_precompile(layers ${CONCLAVE_STANDARD_HEADERS})
-set_target_properties(conclave_precompiled_layers PROPERTIES POSITION_INDEPENDENT_CODE ON)
+conclave_precompile(layers_below_O2 ${CONCLAVE_STANDARD_HEADERS})
+conclave_optimise(conclave_precompiled_layers_below_O2 -O1)
+set_target_properties(conclave_precompiled_layers conclave_precompiled_layers_below_O2 PROPERTIES POSITION_INDEPENDENT_CODE ON)

@@ -5,6 +5,10 @@ function(conclave_warnings target)
     -Wswitch)
   # Debian's Abseil includes <ciso646>, which has a #warning.
   target_compile_options(${target} PRIVATE -Wno-cpp)
+  # In a batch the sources count as headers of one another, so this and -Wsubobject-linkage speak of what is right in each file.
+  if(CONCLAVE_UNITY)
+    target_compile_options(${target} PRIVATE -Wno-shadow)
+  endif()
   if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     return()
   endif()
@@ -12,9 +16,8 @@ function(conclave_warnings target)
   if(CONCLAVE_WERROR AND NOT CONCLAVE_SANITIZE)
     target_compile_options(${target} PRIVATE -Werror)
   endif()
-  # In a batch the sources count as headers of one another, so these speak of what is right in each file; builds without batches have them.
   if(CONCLAVE_UNITY)
-    target_compile_options(${target} PRIVATE -Wno-subobject-linkage -Wno-shadow)
+    target_compile_options(${target} PRIVATE -Wno-subobject-linkage)
   endif()
   # g++ reports false positives of these inside the standard library when it inlines at -O2, and of the second one in Asio's coroutines
   # when it inlines less. Batches inline the most, and would print pages of them; builds without batches show them.

@@ -8,8 +8,8 @@ provide_wiredtiger() { deploy/archive/build_libraries.py --architecture arm64 --
 add_gcc_runtime() {
   conda_install "the arm64 libraries of GCC $GCC_VERSION" gcc-arm64 --platform linux-aarch64 {libstdcxx,libgcc}-devel_linux-aarch64="$GCC_VERSION" \
     "libstdcxx=$GCC_VERSION"
-  mkdir -p "$1/usr/lib/gcc"
   cp -rL "$TOOLCHAIN"/gcc-arm64/lib/gcc/aarch64-conda-linux-gnu "$1/usr/lib/gcc"
+  ln -sr "$1"/usr/lib/gcc/aarch64-linux-gnu/*/libatomic.a "$1"/usr/lib/gcc/aarch64-conda-linux-gnu/*/  # Abseil asks for it
   cp --remove-destination "$TOOLCHAIN/gcc-arm64/lib/libstdc++.so.6" "$1/usr/lib/aarch64-linux-gnu"
 }
 
@@ -17,7 +17,7 @@ add_gcc_runtime() {
 provide_cross_root() {
   local libraries versions
   mapfile -t libraries < <(printf '%s\n' "${BUILD_PACKAGES[@]}" | grep -E -- '-dev$|^catch2$' | grep -vx libwiredtiger-dev)
-  libraries+=("${STATIC_LIBRARIES[@]}" libc6-dev tar coreutils)
+  libraries+=("${STATIC_LIBRARIES[@]}" libc6-dev "libgcc-$(aarch64-linux-gnu-g++ -dumpversion)-dev" tar coreutils)
   # The root is renewed when the builder's own libraries are upgraded, so both archives get a security update together.
   versions=$(dpkg-query --show "${libraries[@]}"; say "GCC $GCC_VERSION")
   [ ! -d "$build_dir/root" ] || [ "$versions" != "$(cat "$build_dir/root.versions" 2>/dev/null)" ] || return 0
