@@ -4,6 +4,12 @@ project(conclave VERSION 0.6.0 LANGUAGES CXX C)
 # In a build of one's own (FetchContent, add_subdirectory) only the client and the recipes are built, with the targets that
 # find_package gives: conclave::client, conclave::client_asio and conclave::c. Nothing is set outside of this folder.
 include(cmake/compiler.cmake)
+
+# A libstdc++ that was built for a glibc before 2.30, as conda-forge's is, waits on a condition variable by the time of day. If that
+# is set back by an hour, a timed wait lasts an hour longer. The code is all in headers, so this macro chooses the monotonic clock.
+set(CONCLAVE_MONOTONIC_WAITS _GLIBCXX_USE_PTHREAD_COND_CLOCKWAIT=1)
+add_compile_definitions(${CONCLAVE_MONOTONIC_WAITS})
+
 if(PROJECT_IS_TOP_LEVEL)
   set(CMAKE_RUNTIME_OUTPUT_DIRECTORY "${CMAKE_BINARY_DIR}/bin")
   if(NOT CMAKE_BUILD_TYPE)

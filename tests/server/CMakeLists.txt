@@ -76,6 +76,7 @@ conclave_test_program(archive_probe archive/probe/main.cpp LIBS conclave_archive
 conclave_test(restore restore UNIT LAYERS restore gateway_core INTERNALS restore)
 conclave_man_test(restore_man server/restore/man)
 add_library(wrong_clock MODULE backup/wrong_clock.c)
+conclave_test_program(timed_wait backup/programs/timed_wait.cpp)
 file(GLOB scripts CONFIGURE_DEPENDS backup/*_test.py)
 list(FILTER scripts EXCLUDE REGEX "/continuous_test.py$")
 foreach(script IN LISTS scripts)

@@ -59,6 +59,14 @@ class ClocksTest(BackupTest):
         self.set_ahead(wrong, 0)
         await_alarm_at()
 
+    def test_a_timed_wait_does_not_follow_the_time_of_day(self):
+        """The kernel's clock is not ahead, so a deadline by the time of day would be an hour away, as after a step back."""
+        environment = {"LD_PRELOAD": str(self.programs.parent / "tests/server/libwrong_clock.so"), "CONCLAVE_TEST_CLOCKS": str(self.folder),
+                       "ASAN_OPTIONS": "verify_asan_link_order=0"}
+        ran = subprocess.run([self.programs / "timed_wait"], env=environment, capture_output=True, text=True, timeout=TIMEOUT, check=True,
+                             preexec_fn=lambda: (self.folder / str(os.getpid())).symlink_to(str(HOUR)))
+        self.assertGreater(int(ran.stdout), time.time() + HOUR / 2)
+
     def test_a_scrub_reads_the_files_again_after_the_clock_was_ahead(self):
         cluster = self.serve(1)
         self.set_ahead(cluster[0], HOUR)
