@@ -117,6 +117,8 @@ class ReturningDisks(Timelines):
     def test_the_founder_tells_the_outcome_although_it_is_no_endpoint(self):
         self.found()
         self.group.kill(self.n2)
+        # n2 returns as a spare. As a voter it would take the new cluster's quorum with it, if it joined before it is killed.
+        self.group.ctl("member", "remove", "n2")
         self.put("old", self.n1)
         self.group.kill(self.n1, self.n3)
         self.n2.launch()
@@ -126,7 +128,8 @@ class ReturningDisks(Timelines):
             self.group.kill(self.n2)
         self.group.flags[1] = self.group.member_list([self.n2])
         self.group.start(self.n2)
-        self.group.flags[1] = self.group.member_list()
+        self.group.flags[1] = self.group.member_list([self.n1, self.n3])
+        self.n1.flags = ["--standby-members", self.group.member_list([self.n2])]
         self.n1.launch()
         wait_for("n2 knows of n1", lambda: '"keep":"n1"' in self.group.ctl("-w", "json", "doctor", endpoints=self.n2.endpoint, code=None).stdout)
         with ThreadPoolExecutor() as pool:
