@@ -117,9 +117,9 @@ class ReturningDisks(Timelines):
     def test_the_founder_tells_the_outcome_although_it_is_no_endpoint(self):
         self.found()
         self.group.kill(self.n2)
+        self.put("old", self.n1)
         # n2 returns as a spare. As a voter it would take the new cluster's quorum with it, if it joined before it is killed.
         self.group.ctl("member", "remove", "n2")
-        self.put("old", self.n1)
         self.group.kill(self.n1, self.n3)
         self.n2.launch()
         with self.n2.short_elections():
