@@ -50,6 +50,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   add_compile_options("-fmacro-prefix-map=${conclave_SOURCE_DIR}/=" "$<$<COMPILE_LANGUAGE:CXX>:${HEAP}>")
 endif()
 
+include(cmake/search_path.cmake)
 include(cmake/arm64.cmake)
 include(cmake/dependencies.cmake)
 include(GNUInstallDirs)

@@ -21,8 +21,13 @@ target_link_options(conclave_shared PRIVATE "LINKER:--version-script=${symbol_ma
 # script hides the copy. Sanitizers must see the shared library's allocations.
 include(CheckLinkerFlag)
 check_linker_flag(CXX -static-libstdc++ CONCLAVE_HAS_STATIC_LIBSTDCXX)
+set(runtime_dir ${CONCLAVE_LIBSTDCXX_DIR})
 if(CONCLAVE_HAS_STATIC_LIBSTDCXX AND NOT CONCLAVE_SANITIZE AND NOT CONCLAVE_FUZZ)
   target_link_options(conclave_shared PRIVATE -static-libstdc++)
+  set(runtime_dir "")
+endif()
+if(PROJECT_IS_TOP_LEVEL)
+  conclave_search_path(conclave_shared ${runtime_dir})
 endif()
 # The soname changes when a program that was linked before would no longer work: tests/clients/c compares with the recorded interface.
 set_target_properties(conclave_shared PROPERTIES OUTPUT_NAME conclave EXPORT_NAME c LINKER_LANGUAGE CXX

@@ -72,7 +72,7 @@ function(conclave_program program layer)
   conclave_optimise(${program} -O1)
   if(NOT P_NO_INSTALL)
     # The Debian package has its copy of libstdc++ there (package_files.cmake).
-    set_target_properties(${program} PROPERTIES INSTALL_RPATH "$ORIGIN/../lib/conclave-${CMAKE_INSTALL_DEFAULT_COMPONENT_NAME}")
+    conclave_search_path(${program} "$ORIGIN/../lib/conclave-${CMAKE_INSTALL_DEFAULT_COMPONENT_NAME}" ${CONCLAVE_LIBSTDCXX_DIR})
     install(TARGETS ${program} RUNTIME)
   endif()
 endfunction()

@@ -15,7 +15,7 @@ verb_fuzz() {
   grep -qsF "clang++-$CLANG_VERSION" "$dir/CMakeFiles/rules.ninja" && grep -qsF "$runtime" "$dir/CMakeCache.txt" ||
     cmake --fresh -S . -B "$dir" -G Ninja -DCMAKE_BUILD_TYPE=RelWithDebInfo -DCMAKE_CXX_FLAGS_RELWITHDEBINFO="-O1 -gline-tables-only" \
       -DCONCLAVE_FUZZ=ON -DCMAKE_C_COMPILER="clang-$CLANG_VERSION" -DCMAKE_CXX_COMPILER="clang++-$CLANG_VERSION" \
-      -DCMAKE_CXX_FLAGS="--gcc-install-dir=$runtime" -DCMAKE_BUILD_RPATH="$runtime"
+      -DCMAKE_CXX_FLAGS="--gcc-install-dir=$runtime"
   "${NINJA[@]}" -C "$dir" "${names[@]/#/fuzz_}"
   for name in "${names[@]}"; do
     mkdir -p "$dir/found/$name" "$dir/inputs/$name"

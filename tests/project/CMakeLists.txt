@@ -89,6 +89,8 @@ conclave_command_test(headers IDLE SKIP_IF CONCLAVE_SANITIZE "it only compiles"
   COMMAND "${CMAKE_COMMAND}" --build "${conclave_BINARY_DIR}" --target ${alone_headers})
 conclave_script_test(tidy lint/lint.sh IDLE ${only_in_release} ARGS --tidy "${conclave_BINARY_DIR}")
 
+conclave_script_test(search_path packaging/search_path.py ARGS "${bin}" "${CMAKE_CXX_COMPILER}")
+
 # Programs use what is installed.
 set(installs SKIP_IF CONCLAVE_SANITIZE "it checks installed files, which must not depend on a sanitizer's libraries")
 conclave_script_test(packaging_library packaging/library.sh TIMEOUT 3600 ${installs}
