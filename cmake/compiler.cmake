@@ -1,5 +1,4 @@
-# The compilers that conclave needs, and the standards in which it is written. The installed headers stay valid as C++20 and C11, because
-# programs that were written for earlier releases choose those standards (install.cmake).
+# The compilers that conclave needs, and the standards in which it is written. The installed C headers stay valid as C11.
 set(oldest_GNU 16)
 set(oldest_Clang 22)
 set(oldest "${oldest_${CMAKE_CXX_COMPILER_ID}}")

@@ -49,7 +49,7 @@ endforeach()
 target_sources(conclave_package PUBLIC FILE_SET HEADERS BASE_DIRS ${api_dirs} FILES ${api_headers})
 set_target_properties(conclave_package PROPERTIES OUTPUT_NAME conclave-client EXPORT_NAME client LINKER_LANGUAGE CXX
   VERIFY_INTERFACE_HEADER_SETS ON)
-target_compile_features(conclave_package PUBLIC cxx_std_20)
+target_compile_features(conclave_package PUBLIC cxx_std_23)
 # The linker may take the program's copy of a template for the archive too.
 target_compile_definitions(conclave_package INTERFACE ${CONCLAVE_MONOTONIC_WAITS})
 target_link_libraries(conclave_package INTERFACE OpenSSL::SSL OpenSSL::Crypto Threads::Threads)

@@ -78,7 +78,7 @@ conclave_debian(library libconclave0 "coordination service: client library for C
 file(CONFIGURE OUTPUT "${conclave_BINARY_DIR}/debian/shlibs" CONTENT "libconclave 0 libconclave0 (>= ${PROJECT_VERSION})\n")
 set(CPACK_DEBIAN_LIBRARY_PACKAGE_CONTROL_EXTRA "${conclave_BINARY_DIR}/debian/shlibs")
 conclave_debian(development libconclave-dev "coordination service: development files for C++ and C"
-  DEPENDS "libconclave0 (= ${PROJECT_VERSION})" libssl-dev libexpected-dev)
+  DEPENDS "libconclave0 (= ${PROJECT_VERSION})" libssl-dev)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SUGGESTS "libasio-dev, conclave-server")
 conclave_debian(locksmith conclave-locksmith "coordination service: reboot manager"
   DEPENDS tzdata "default-dbus-system-bus | dbus-system-bus"

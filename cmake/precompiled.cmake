@@ -1,8 +1,8 @@
 # The standard library is precompiled for the layers, and with Catch2 for the tests. That saves each batch a few seconds.
 # g++ refuses the file, and reads the headers as text, if -fPIC differs or only one of the two is optimised with -O2 or more.
 # Only headers that most batches need belong here: each batch instantiates the templates that the precompiled ones use.
-set(CONCLAVE_STANDARD_HEADERS <algorithm> <array> <atomic> <charconv> <chrono> <condition_variable> <deque> <functional> <map> <memory>
-  <mutex> <optional> <set> <span> <sstream> <string> <thread> <unordered_map> <variant> <vector> <tl/expected.hpp>)
+set(CONCLAVE_STANDARD_HEADERS <algorithm> <array> <atomic> <charconv> <chrono> <condition_variable> <deque> <expected> <functional> <map>
+  <memory> <mutex> <optional> <set> <span> <sstream> <string> <thread> <unordered_map> <variant> <vector>)
 
 # g++ never writes the same precompiled file twice, so ccache would find nothing that was compiled with another one. It hashes the file
 # beside it that ends in .sum instead, and the target <TARGET>_sum fills that with the preprocessed headers.

@@ -7,7 +7,7 @@ WIREDTIGER_PACKAGE=libwiredtiger-dev
 readonly DEBIAN_ARCHITECTURE WIREDTIGER_PACKAGE
 readonly BUILD_PACKAGES=(g++ cmake ninja-build ccache pkg-config openssl python3
   libasio-dev libssl-dev libflatbuffers-dev flatbuffers-compiler "$WIREDTIGER_PACKAGE" libhttp-parser-dev libnghttp2-dev libprotobuf-dev
-  protobuf-compiler prometheus-cpp-dev libexpected-dev libabsl-dev libjemalloc-dev libcli11-dev libtomlplusplus-dev nlohmann-json3-dev
+  protobuf-compiler prometheus-cpp-dev libabsl-dev libjemalloc-dev libcli11-dev libtomlplusplus-dev nlohmann-json3-dev
   catch2 libsystemd-dev libcurl4-openssl-dev libpugixml-dev libldns-dev libkainjow-mustache-dev libcrypt-dev libyaml-cpp-dev
   libminizip-dev zlib1g-dev)
 # One compiler for each processor, also in the builds that tests make. ninja would start more, which only take each other's caches.

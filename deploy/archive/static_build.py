@@ -7,7 +7,7 @@ from dpkg import BUILDER, BuildError, Package, installed, owners
 
 TREE = pathlib.Path(__file__).resolve().parents[2]
 # These are compiled from their headers, so the linker sees no file of theirs.
-COMPILED_IN = ("libasio-dev", "libcli11-dev", "libexpected-dev", "libflatbuffers-dev", "libkainjow-mustache-dev", "libtomlplusplus-dev", "nlohmann-json3-dev")
+COMPILED_IN = ("libasio-dev", "libcli11-dev", "libflatbuffers-dev", "libkainjow-mustache-dev", "libtomlplusplus-dev", "nlohmann-json3-dev")
 
 
 class StaticBuild:

@@ -75,7 +75,7 @@ class RefusingStore final : public ForwardingStore {
 template <class T>
 Task<Result<bool>> without_value(Task<Result<T>> task) {
   const Result<T> result = co_await std::move(task);
-  co_return result.map([](const T&) { return true; });
+  co_return result.transform([](const T&) { return true; });
 }
 
 /// One caller, and two members at which it may hang up. All objects are named "a".

@@ -28,7 +28,7 @@ KNOWN_KEYS = {"name", "description", "readme", "requires-python", "dynamic", "cl
 
 # The Debian packages that the build needs, each with a program or a header that shows it is installed.
 PROGRAMS = {"g++": "c++", "binutils": "strip", "cmake": "cmake", "ninja-build": "ninja", "flatbuffers-compiler": "flatc"}
-HEADERS = {"libasio-dev": "asio.hpp", "libexpected-dev": "tl/expected.hpp", "libflatbuffers-dev": "flatbuffers/flatbuffers.h",
+HEADERS = {"libasio-dev": "asio.hpp", "libflatbuffers-dev": "flatbuffers/flatbuffers.h",
            "libssl-dev": "openssl/ssl.h", "nlohmann-json3-dev": "nlohmann/json.hpp"}
 INCLUDE_DIRECTORY = Path("/usr/include")
 

@@ -103,7 +103,7 @@ Result<void> Server::Parts::bind(const ListenAddress& address) {
   const std::string port = std::to_string(address.port);
   tcp::acceptor& acceptor = sockets.emplace_back(shared->io, certificates != nullptr && !address.plain).acceptor;
   if (host.starts_with(unix_prefix))
-    return listen_on_unix_socket(host.substr(unix_prefix.size())).map([&](int descriptor) { acceptor.assign(tcp::v4(), descriptor); });
+    return listen_on_unix_socket(host.substr(unix_prefix.size())).transform([&](int descriptor) { acceptor.assign(tcp::v4(), descriptor); });
   std::error_code failed;
   tcp::resolver resolver(shared->io);
   const auto found = resolver.resolve(host, port, tcp::resolver::passive, failed);

@@ -146,7 +146,7 @@ Result<void> Resources::delete_unwanted(const rollout::Values& values) {
   const std::string path = "/apis/policy/v1/namespaces/" + namespace_ + "/poddisruptionbudgets/" + name_ + "-spare";
   auto budget = call("GET", path);
   if (budget && field(*budget, "/spec/selector/matchLabels/app.kubernetes.io~1component") == "spare") budget = call("DELETE", path);
-  return budget.map([](const Json&) {});
+  return budget.transform([](const Json&) {});
 }
 
 Result<void> Resources::check_fleetlock(bool wanted) {
@@ -181,7 +181,7 @@ Result<void> Resources::restart(const std::string& pod, bool force) {
   const Json options{{"preconditions", {{"uid", field(pods_.at(pod), "/metadata/uid")}}}};
   const Json eviction{{"apiVersion", "policy/v1"}, {"kind", "Eviction"}, {"metadata", {{"name", pod}}}, {"deleteOptions", options}};
   const std::string path = path_of("pods/") + pod;
-  return (force ? call("DELETE", path, options) : call("POST", path + "/eviction", eviction)).map([](const Json&) {});
+  return (force ? call("DELETE", path, options) : call("POST", path + "/eviction", eviction)).transform([](const Json&) {});
 }
 
 Result<std::map<std::string, std::string>> Resources::volume_zones(const rollout::PodSet& set) {

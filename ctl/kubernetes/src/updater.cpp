@@ -69,7 +69,7 @@ void update(Resources& resources, const program::ConnectionFlags& login, const J
     const rollout::RestartStep step = rollout::next_restart(*seen, context);
     if (step.pod.empty()) return step.text;
     context.previous = step.pod;
-    return restart_uninterrupted(resources, step.pod, context.allow_downtime).map([&] { return step.text; });
+    return restart_uninterrupted(resources, step.pod, context.allow_downtime).transform([&] { return step.text; });
   };
   for (std::string last;; std::this_thread::sleep_for(milliseconds(is_updating ? 500 : 2000))) {
     const auto text = round();

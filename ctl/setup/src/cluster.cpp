@@ -85,7 +85,7 @@ Result<void> Cluster::store(const Inventory& inventory, const std::string& ca_ke
 Result<void> Cluster::apply(const AccessChanges& changes) {
   for (const AccessChange& change : changes)
     if (auto done = client_.access_change(change); !done) return done;
-  return client_.access_list().map([&](const AccessList& rules) { rules_ = rules; });
+  return client_.access_list().transform([&](const AccessList& rules) { rules_ = rules; });
 }
 
 std::set<std::string> Cluster::revoked() const {
@@ -104,7 +104,7 @@ Result<std::string> Cluster::ask(const std::string& endpoint, const char* query)
   request.user = login_.user;
   request.password = *password;
   request.plan = query;
-  return call_member(endpoint, login_.tls, request, login_.request_timeout).map([](const auto& reply) { return reply.json; });
+  return call_member(endpoint, login_.tls, request, login_.request_timeout).transform([](const auto& reply) { return reply.json; });
 }
 
 Cluster::Revocations Cluster::revoked_anywhere() {

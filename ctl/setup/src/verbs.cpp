@@ -69,7 +69,7 @@ Result<std::set<std::string>> enter_machines(Inventory& inventory, const Argumen
     if (machine.programs.empty()) return invalid("pass --run to say what " + name + " runs");
     if (machine.is_member()) machine.aliases.insert(common.begin(), common.end());
   }
-  return enter_aliases(inventory, arguments.aliases, seen).map([&] { return seen; });
+  return enter_aliases(inventory, arguments.aliases, seen).transform([&] { return seen; });
 }
 
 Result<Report> save_with_users(Site& site, const Scope& scope, const std::set<std::string>& users, bool takes_over) {

@@ -93,7 +93,7 @@ Result<Entered> earlier_attempt_in(const HubPtr& hub, Entered entered, std::uint
   entered.reads.clear();
   CONCLAVE_RARE_BRANCH("recipes: a served attempt adopts the place of another");
   entered.is_repeat = true;
-  return adopt_place(hub, own[0], weight).map([&](PlacePtr place) {
+  return adopt_place(hub, own[0], weight).transform([&](PlacePtr place) {
     entered.place = std::move(place);
     return entered;
   });

@@ -110,7 +110,7 @@ Task<Result<bool>> extend(Attempt attempt, Guard claim) {
   check.guards.push_back(claim);
   auto checking = execute(*attempt.store, std::move(check), attempt.call);
   reply = co_await std::move(checking);
-  co_return reply.map([](const Reply&) { return true; });
+  co_return reply.transform([](const Reply&) { return true; });
 }
 
 /// A lease with a long `hold_for` would stay for that long after its last item.

@@ -121,7 +121,7 @@ class DirectoryArchive final : public Archive {
   }
   Result<std::vector<std::string>> list_folders(std::string_view prefix) override {
     return call_share(listing_, [directory = Directory(location()), prefix = std::string(prefix)](ShareProgress& progress) {
-      return directory.list(S_IFDIR, prefix, {}, progress).map(names_of);
+      return directory.list(S_IFDIR, prefix, {}, progress).transform(names_of);
     });
   }
   Result<void> put(const std::string& name, ByteView bytes) override {
@@ -150,7 +150,7 @@ class DirectoryArchive final : public Archive {
 
 std::unique_ptr<Archive> in_directory(const std::string& path) { return std::make_unique<DirectoryArchive>(path, nullptr); }
 
-Result<std::vector<std::string>> Archive::list() { return list_files().map(names_of); }
+Result<std::vector<std::string>> Archive::list() { return list_files().transform(names_of); }
 
 Result<std::unique_ptr<Archive>> open_archive(const std::string& location, const std::string& endpoint,
                                               const std::atomic<bool>* over) {

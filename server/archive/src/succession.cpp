@@ -119,7 +119,7 @@ Result<TimelineChain> chain_of(TimelineId id, const std::string& location, const
 Result<Index> end_of_backup(const std::string& location, const std::string& endpoint, const std::atomic<bool>* over) {
   const auto archive = open_archive(location, endpoint, over);
   if (!archive) return fail(archive.error());
-  return newest_index_in(**archive).map([](const std::optional<Index>& index) { return index.value_or(Index()); });
+  return newest_index_in(**archive).transform([](const std::optional<Index>& index) { return index.value_or(Index()); });
 }
 
 Result<void> mark_as_outdated(const std::string& location, const std::string& endpoint, ClusterId cluster,
@@ -320,7 +320,7 @@ Result<std::string> continue_at(const std::string& location, const std::string& 
   if (!lifecycle::may_continue(chain->timelines, lineage)) {
     const auto all = timelines_at(location, endpoint, over);
     if (!all) return fail(all.error());
-    return mark_as_outdated(all->newest_place(), endpoint, lineage.cluster, over).map([&] { return location; });
+    return mark_as_outdated(all->newest_place(), endpoint, lineage.cluster, over).transform([&] { return location; });
   }
   const auto end = end_of_backup(newest.place, endpoint, over);
   if (!end) return fail(end.error());

@@ -18,7 +18,7 @@ struct SnapshotCheck::Parts {
   Result<void> count(codec::Table table, ByteView key, ByteView value) {
     if (table == codec::Table::keys) {
       ++totals.keys;
-      return codec::view_key_row(value).map(
+      return codec::view_key_row(value).transform(
           [&](const codec::KeyRowView& row) { totals.data_bytes += key.size() + row.value.size(); });
     }
     const auto row = codec::decode_row(table, key, value);

@@ -192,7 +192,7 @@ std::string history_key(Revision revision, std::uint32_t part) {
 
 Result<Revision> last_revision_of(ByteView history_row_key) {
   if (history_row_key.size() == 8 + part_bytes) history_row_key.remove_suffix(part_bytes);
-  return number_of(history_row_key).map([](std::uint64_t number) { return Revision(number); });
+  return number_of(history_row_key).transform([](std::uint64_t number) { return Revision(number); });
 }
 
 RowBytes encode_row(const mvcc::Row& row) {

@@ -37,21 +37,21 @@ std::vector<mvcc::Guard> engine_guards(const std::vector<GuardFields>& guards) {
 
 void carry_out(const CallContext& context, const Identity& identity, const mvcc::CommandBody& command,
                std::function<void(const Outcome&)> then, EngineLink::Rows rows) {
-  if (!identity.guards) return then(tl::make_unexpected(api_error(identity.guards.error().code, identity.guards.error().context)));
+  if (!identity.guards) return then(std::unexpected(api_error(identity.guards.error().code, identity.guards.error().context)));
   // Decoded again as if it had come from the network: one place decides what may go into the log.
   const Bytes bytes = codec::encode_command(command, engine_guards(*identity.guards));
   if (bytes.size() > context.settings.command_bytes_max)
-    return then(tl::make_unexpected(request_too_large));
+    return then(std::unexpected(request_too_large));
   auto decoded = codec::decode_request(protocol::FrameKind::write, bytes, context.settings.limits);
-  if (!decoded.has_value()) return then(tl::make_unexpected(undecodable(decoded.error(), bytes.size(), context.settings.limits)));
+  if (!decoded.has_value()) return then(std::unexpected(undecodable(decoded.error(), bytes.size(), context.settings.limits)));
   std::get<engine::WriteRequest>(*decoded).streamed = true;  // one previous value may be more than a frame holds
   std::get<engine::WriteRequest>(*decoded).must_compact = std::holds_alternative<mvcc::Compact>(command);
   context.link.ask_patiently(
       identity, [request = std::get<engine::WriteRequest>(std::move(*decoded))] { return engine::ClientBody(request); },
       [context, then = std::move(then)](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
-        if (const auto* refused = refused_in(body)) return then(tl::make_unexpected(api_error(*refused)));
+        if (const auto* refused = refused_in(body)) return then(std::unexpected(api_error(*refused)));
         const mvcc::Response* response = response_in(body);
-        if (response == nullptr) return then(tl::make_unexpected(unexpected_reply()));
+        if (response == nullptr) return then(std::unexpected(unexpected_reply()));
         then(Applied{context.head(header, response->revision), response->body, std::get<mvcc::ResponsePtr>(body)});
       },
       rows);

@@ -1,9 +1,9 @@
 #pragma once
 
+#include <expected>
 #include <functional>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 
 #include "conclave/base/prng.hpp"
 #include "conclave/gateway/etcd_version.hpp"
@@ -79,7 +79,7 @@ struct Applied {
   const mvcc::ResponseBody& body;
   const mvcc::ResponsePtr& response;  ///< which has `body`
 };
-using Outcome = tl::expected<Applied, ApiError>;
+using Outcome = std::expected<Applied, ApiError>;
 /// The result points into `guards`.
 [[nodiscard]] std::vector<mvcc::Guard> engine_guards(const std::vector<GuardFields>& guards);
 

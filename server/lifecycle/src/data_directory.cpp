@@ -44,9 +44,9 @@ Result<Administrators> administrators_in(const restore::RestoredState& state) {
   Administrators administrators;
   const auto read = state.rows([&](codec::Table table, ByteView key, ByteView value) {
     if (table != codec::Table::access) return Result<void>();
-    return codec::decode_row(table, key, value).map([&](const mvcc::Row& row) { note_access_row(row, administrators); });
+    return codec::decode_row(table, key, value).transform([&](const mvcc::Row& row) { note_access_row(row, administrators); });
   });
-  return read.map([&] { return administrators; });
+  return read.transform([&] { return administrators; });
 }
 
 Administrators administrators_in(const engine::Engine& engine) {
@@ -107,7 +107,7 @@ action::Inspect::Outcome inspect(const Options& options, LogSink& log) {
 action::GiveUp::Outcome give_up(const Options& options, const action::GiveUp& request) {
   if (!request.copy) return storage::give_up_damaged_data(options.data_dir, request.damage, request.keeps_files);
   if (!request.keeps_files) return storage::discard_data(options.data_dir);
-  return storage::set_data_aside(options.data_dir).map([&] { summarize_set_aside(options, *request.copy); });
+  return storage::set_data_aside(options.data_dir).transform([&] { summarize_set_aside(options, *request.copy); });
 }
 
 /// A container may have no other writable place than the data directory.

@@ -141,7 +141,7 @@ void Doctor::run() {
     Task task = std::move(tasks_.front());
     tasks_.pop_front();
     lock.unlock();
-    task.call.reply.set_value(answer(task).map([](std::string json) { return protocol::OperatorReply{std::move(json)}; }));
+    task.call.reply.set_value(answer(task).transform([](std::string json) { return protocol::OperatorReply{std::move(json)}; }));
   }
 }
 
@@ -162,7 +162,7 @@ Result<std::string> Doctor::answer(const Task& task) {
   if (action == OperatorAction::clients && task.call.request.plan == setup_records::revoked_query)
     return std::to_string(net::revoked_for_good_count());
   if (action == OperatorAction::clients && task.call.request.plan == setup_records::listed_query)
-    return net::summarize_revocations(options_.client_tls.rules).map([](const net::RevocationSummary& file) {
+    return net::summarize_revocations(options_.client_tls.rules).transform([](const net::RevocationSummary& file) {
       return nlohmann::json{{setup_records::listed_query, file.serials}}.dump();
     });
   if (action == OperatorAction::clients) return task.clients.as_json<nlohmann::ordered_json>();
@@ -224,7 +224,7 @@ Result<std::string> Doctor::accept_plan(const Task& task) {
   const uploader::Plan plan = backup_of(options_, view.membership);
   if (diagnosis.step == DiagnosedStep::reclaim) {
     log_.warning("backup", {{"warning", "marking the backup so that a restore uses this cluster's data again: " + order->reason}});
-    return archive::reclaim(plan.to, plan.endpoint, {diagnosis.newest->cluster, diagnosis.newest->timeline}).map([] {
+    return archive::reclaim(plan.to, plan.endpoint, {diagnosis.newest->cluster, diagnosis.newest->timeline}).transform([] {
       return std::string("{}");
     });
   }

@@ -60,7 +60,7 @@ void list_stored_copies(const Options& options, const OwnView& view, Survey& sur
   if (!restore_from.empty() && restore_from != plan.to && check_responds(restore_from) && !restore::is_etcd_source(restore_from)) {
     const auto copies =
         std::filesystem::is_regular_file(restore_from, ignored)
-            ? restore::copy_in_snapshot(restore_from).map([](StateCopy copy) { return std::vector{std::move(copy)}; })
+            ? restore::copy_in_snapshot(restore_from).transform([](StateCopy copy) { return std::vector{std::move(copy)}; })
         : key ? restore::copies_in_backup(restore_from, plan.endpoint, key->get())
               : fail(key.error());
     for (const StateCopy& copy : copies.value_or(std::vector<StateCopy>()))
@@ -111,7 +111,7 @@ Result<bool> holds_backup(const std::string& location, const std::string& endpoi
     if (!archive) return fail(archive.error());
     for (const std::string_view prefix : {backup::snapshot_prefix, archive::successor_prefix}) {
       const auto files = (*archive)->list_files(prefix);
-      if (!files || !files->empty()) return files.map([](const auto&) { return true; });
+      if (!files || !files->empty()) return files.transform([](const auto&) { return true; });
     }
     return false;
   });

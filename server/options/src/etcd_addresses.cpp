@@ -22,7 +22,7 @@ std::string address_to_bind(const std::string& address) {
   return address.starts_with(localhost) ? "127.0.0.1:" + address.substr(localhost.size()) : address;
 }
 
-bool is_wildcard_address(const std::string& address) { return parse_address(address, true).map(is_wildcard).value_or(false); }
+bool is_wildcard_address(const std::string& address) { return parse_address(address, true).transform(is_wildcard).value_or(false); }
 
 }  // namespace
 

@@ -43,7 +43,7 @@ std::string native_address_of_client_url(const Options& options) {
   const std::size_t scheme = url.find("://");
   std::string address = scheme == std::string::npos ? url : url.substr(scheme + 3);
   if (scheme != std::string::npos && url.starts_with("unix")) return "unix://" + address;
-  const auto is_one_host = [](const std::string& text) { return !parse_address(text, true).map(is_wildcard).value_or(true); };
+  const auto is_one_host = [](const std::string& text) { return !parse_address(text, true).transform(is_wildcard).value_or(true); };
   if (is_one_host(address)) return address;
   const std::string& reachable = is_one_host(options.listen_http) ? options.listen_http : options.advertise_peer;
   return reachable.substr(0, reachable.rfind(':')) + address.substr(address.rfind(':'));

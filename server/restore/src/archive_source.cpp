@@ -103,7 +103,7 @@ Result<std::optional<std::string>> next_location_of(archive::Archive& archive) {
 }
 
 Result<std::string> discontinuation_of(archive::Archive& archive) {
-  return next_location_of(archive).map([&](const std::optional<std::string>& next) {
+  return next_location_of(archive).transform([&](const std::optional<std::string>& next) {
     if (!next) return std::string();
     return archive.location() + " lacks the cluster's later writes: " +
            (next->empty() ? "its backup was turned off" : "its backup was moved to " + *next);

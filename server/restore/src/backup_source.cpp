@@ -58,7 +58,7 @@ Result<Source> read_archive(const Flags& flags, const backup::Key* key, const Re
     until.millis = time->time_since_epoch().count();
   }
   if (std::ranges::count(flags.skip, archive::successor_prefix) != 0)
-    return state_at_place(flags.from, until, flags, key).map([](RestoredState state) { return Source{std::move(state)}; });
+    return state_at_place(flags.from, until, flags, key).transform([](RestoredState state) { return Source{std::move(state)}; });
   const auto timelines =
       archive::location_of_place(flags.from) == flags.from ? listed : archive::timelines_at(flags.from, flags.endpoint);
   const auto place = timelines ? place_for(until, *timelines, flags.endpoint) : fail(timelines.error());

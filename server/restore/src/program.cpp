@@ -112,7 +112,7 @@ Result<Source> read_source(const Flags& flags, const backup::Key* key, LogSink& 
   if (is_archive) return fit_to_backup(flags, key, std::nullopt);
   const auto as_source = [](RestoredState state) { return Source{std::move(state)}; };
   auto source =
-      is_member ? read_survivor(flags, key, log) : state_of_snapshot(flags.from, key, flags.allow_unencrypted).map(as_source);
+      is_member ? read_survivor(flags, key, log) : state_of_snapshot(flags.from, key, flags.allow_unencrypted).transform(as_source);
   if (!source || !flags.writes_directories()) return source;
   if (!flags.configured_backup.empty()) return fit_to_backup(flags, key, *source);
   if (!is_member && source->state.totals.value_or(StateTotals()).access_control &&

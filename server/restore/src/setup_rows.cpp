@@ -36,11 +36,11 @@ Result<SetupRows> setup_rows_of(const RestoredState& state) {
     if (table == codec::Table::access && key.starts_with(roles)) rows[{table, std::string(key)}] = value;
     if (!is_inventory_row(table, key)) return {};
     // With a revision that every restored state has reached, and without a lease.
-    return codec::view_key_row(value).map([&](const codec::KeyRowView& row) {
+    return codec::view_key_row(value).transform([&](const codec::KeyRowView& row) {
       rows[{table, std::string(key)}] = codec::encode_key_value(codec::KeyRowView{{Revision(1), Revision(1), 1, {}}, row.value});
     });
   });
-  return read.map([&] { return std::move(rows); });
+  return read.transform([&] { return std::move(rows); });
 }
 
 RestoredState with_setup_rows(RestoredState state, SetupRows newest) {

@@ -40,7 +40,7 @@ Result<RestoredState> state_of_snapshot(const std::filesystem::path& file, const
   const auto labels =
       read_snapshot(file, key, allow_unencrypted, [&](codec::Table table, ByteView row_key, ByteView value) -> Result<void> {
         if (auto added = totals.add(table, row_key, value); !added) return added;
-        if (table == codec::Table::keys) return codec::view_key_row(value).map([](const codec::KeyRowView&) {});
+        if (table == codec::Table::keys) return codec::view_key_row(value).transform([](const codec::KeyRowView&) {});
         const auto row = codec::decode_row(table, row_key, value);
         if (!row) return fail(row.error());
         if (const auto* found = std::get_if<mvcc::MetaRow>(&*row)) meta = *found;

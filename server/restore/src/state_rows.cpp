@@ -27,7 +27,7 @@ Result<void> StateTotals::add(codec::Table table, ByteView key, ByteView value) 
 Result<StateTotals> totals_of(const RestoredState& state) {
   if (state.totals) return *state.totals;
   StateTotals totals;
-  return state.rows(std::bind_front(&StateTotals::add, &totals)).map([&] { return totals; });
+  return state.rows(std::bind_front(&StateTotals::add, &totals)).transform([&] { return totals; });
 }
 
 RestoredState renewed(RestoredState state, std::uint64_t margin) {

@@ -111,7 +111,7 @@ Result<Identity> identity_in(const std::filesystem::path& directory) {
 
 Result<void> check_directory(const std::filesystem::path& directory, const engine::BatchCodec& batches, LogSink& log,
                              const std::function<void(const std::string&)>& say) {
-  const auto owner = identity_in(directory).map([](const Identity& identity) { return identity.owner; });
+  const auto owner = identity_in(directory).transform([](const Identity& identity) { return identity.owner; });
   if (!owner.has_value()) return fail(owner.error());
   const auto copy = ScratchCopy::of(directory);
   if (!copy.has_value()) return fail(copy.error());

@@ -200,7 +200,7 @@ Result<bool> mend_identity(DataDirectory& directory) {
   if (!stored.has_value()) return fail(stored.error());
   const std::string text = encode(directory.identity);
   if (*stored == text) return false;
-  return write_file_atomically(path, text).map([] { return true; });
+  return write_file_atomically(path, text).transform([] { return true; });
 }
 
 Result<void> raise_format(DataDirectory& directory, MachineVersion version) {

@@ -136,7 +136,7 @@ Result<void> replace_data(const std::filesystem::path& directory, const std::str
 }
 
 Result<bool> is_recovery_used(const std::filesystem::path& directory, const std::string& recovery_id) {
-  return used_recoveries(directory).map(
+  return used_recoveries(directory).transform(
       [&](const std::string& used) { return ("\n" + used).find("\n" + recovery_id + "\n") != std::string::npos; });
 }
 

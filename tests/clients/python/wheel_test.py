@@ -109,7 +109,7 @@ class Wheel(unit.TestCase):
     def test_it_has_the_licences_of_what_it_contains(self):
         info, = self.environment.site_packages.glob("*.dist-info")
         listed = dict(line.split() for line in (info / "libraries.txt").read_text().splitlines()[1:])
-        self.assertLessEqual({"asio", "flatbuffers", "gcc", "nlohmann-json3", "openssl", "tl-expected"}, {re.sub(r"-\d+$", "", name) for name in listed})
+        self.assertLessEqual({"asio", "flatbuffers", "gcc", "nlohmann-json3", "openssl"}, {re.sub(r"-\d+$", "", name) for name in listed})
         library = (self.environment.site_packages / "conclave/libconclave.so").read_bytes()
         self.assertTrue(listed["openssl"].split("-")[0].encode() in library, listed)
         for name in (*listed, "common-licenses/Apache-2.0"):

@@ -53,12 +53,12 @@ class Dependencies(TestCase):
 
     def test_a_header_in_another_prefix_reaches_the_compiler(self):
         prefix = self.folder / "my libraries"
-        (prefix / "include/tl").mkdir(parents=True)
-        (prefix / "include/tl/expected.hpp").write_text("#error the header of the prefix\n")
+        (prefix / "include").mkdir(parents=True)
+        (prefix / "include/asio.hpp").write_text("#error the header of the prefix\n")
         done = self.configure("-DCONCLAVE_PROGRAMS=OFF", f"-DCMAKE_PREFIX_PATH={prefix}")
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertIn(f"{prefix}/include", (self.folder / "build/compile_commands.json").read_text())
-        self.assertIn("the header of the prefix", run("ninja", "-C", self.folder / "build", "conclave_precompiled_layers_sum").stdout)
+        self.assertIn("the header of the prefix", run("ninja", "-C", self.folder / "build", "conclave_asio").stdout)
 
 
 if __name__ == "__main__":

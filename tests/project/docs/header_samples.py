@@ -69,7 +69,7 @@ def check_syntax(command, source):
 
 
 def check_cpp(source, *flags):
-    return check_syntax([CXX, "-std=c++20", "-xc++", *flags, *(f"-I{folder}" for folder in INCLUDES)], source)
+    return check_syntax([CXX, "-std=c++23", "-xc++", *flags, *(f"-I{folder}" for folder in INCLUDES)], source)
 
 
 class Headers(unittest.TestCase):

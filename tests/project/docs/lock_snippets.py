@@ -170,6 +170,6 @@ class Builder:
             cases += f"if (std::atoi(words[1]) == {number}) return snippet_{number}::main();\n"
         source += f"int main(int, char** words) {{\nauto opened = TestCluster{{}}.client();\nclient = &opened.value();\n{cases}}}\n"
         folders = [f"-I{folder}" for part in ("common/base", "clients/cpp", "recipes") for folder in (TREE / part).glob("**/include")]
-        subprocess.run(["c++", "-std=c++20", "-Werror=return-type", *folders, self._save("snippets.cpp", source),
+        subprocess.run(["c++", "-std=c++23", "-Werror=return-type", *folders, self._save("snippets.cpp", source),
                         self.build / "libconclave-client.a", "-lssl", "-lcrypto", "-pthread", "-o", self.folder / "snippets"], check=True)
         return self.folder / "snippets"

@@ -65,10 +65,10 @@ def check_sample(build, cxx, prefix):
     environment = {**os.environ, "PKG_CONFIG_PATH": str(next(prefix.rglob("conclave.pc")).parent)}
     flags = output_of("pkg-config", "--cflags", "--libs", "conclave", env=environment).split()
     program, page = prefix / "own_recipe", prefix / "page.md"
-    read = output_of(cxx, "-std=c++20", "-M", SAMPLE, *flags)
+    read = output_of(cxx, "-std=c++23", "-M", SAMPLE, *flags)
     heavy = re.findall(r"\S*/(?:asio|openssl|flatbuffers|nlohmann)\S*", read)
     assert not heavy, f"a recipe's headers need {heavy[:3]}"
-    output_of(cxx, "-std=c++20", "-Wall", "-Wextra", "-Werror", SAMPLE, *flags, "-o", program)
+    output_of(cxx, "-std=c++23", "-Wall", "-Wextra", "-Werror", SAMPLE, *flags, "-o", program)
     page.write_text(f"```sh\n./dev up\n{program} | grep '^received: hello$'\n./dev down\n```\n")
     subprocess.run([sys.executable, TREE / "tests/project/docs/page.py", build / "bin", page], check=True)
 

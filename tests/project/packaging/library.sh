@@ -43,7 +43,7 @@ echo "with pkg-config"
 export PKG_CONFIG_PATH
 PKG_CONFIG_PATH=$(dirname "$(find "$prefix" -name conclave.pc)")
 # shellcheck disable=SC2046  # the flags are words
-"$cxx" -std=c++20 -O0 "$scratch/first/first.cpp" $(pkg-config --cflags --libs conclave) -o "$scratch/first/first"
+"$cxx" -std=c++23 -O0 "$scratch/first/first.cpp" $(pkg-config --cflags --libs conclave) -o "$scratch/first/first"
 
 echo "each finds the cluster of ./dev up"
 {
@@ -60,22 +60,22 @@ timeout 20 "$scratch/refused"
 
 echo "what most programs include is light: no Asio, no OpenSSL, no FlatBuffers"
 # shellcheck disable=SC2046
-heavy=$("$cxx" -std=c++20 -M "$sources/refused.cpp" $(pkg-config --cflags conclave) | grep -oE '[^ ]*/(asio|openssl|flatbuffers)[^ ]*' | head -3 || true)
+heavy=$("$cxx" -std=c++23 -M "$sources/refused.cpp" $(pkg-config --cflags conclave) | grep -oE '[^ ]*/(asio|openssl|flatbuffers)[^ ]*' | head -3 || true)
 [ -z "$heavy" ] || fail "included by mistake: $heavy"
 
 echo "with a recipe: the lock of docs/use/cpp.md, and one that nobody can be asked for"
 block cpp 1 <(sed -n '/^### Take a lock/,$p' "$page") >"$scratch/lock.cpp"
 grep -q Mutex "$scratch/lock.cpp" || fail "docs/use/cpp.md has no lock"
 # shellcheck disable=SC2046
-"$cxx" -std=c++20 -O0 -Wall -Wextra -Werror "$scratch/lock.cpp" $(pkg-config --cflags --libs conclave) -o "$scratch/lock"
+"$cxx" -std=c++23 -O0 -Wall -Wextra -Werror "$scratch/lock.cpp" $(pkg-config --cflags --libs conclave) -o "$scratch/lock"
 # shellcheck disable=SC2046
-"$cxx" -std=c++20 -O0 "$sources/locks.cpp" $(pkg-config --cflags --libs conclave) -o "$scratch/locks"
+"$cxx" -std=c++23 -O0 "$sources/locks.cpp" $(pkg-config --cflags --libs conclave) -o "$scratch/locks"
 timeout 20 "$scratch/locks"
 
 echo "with the program's own Asio, and with Boost.Asio"
 for flavour in -DASIO_ENABLE_BUFFER_DEBUGGING -DWITH_BOOST; do
   # shellcheck disable=SC2046
-  "$cxx" -std=c++20 -O0 $flavour "$sources/awaits.cpp" $(pkg-config --cflags --libs conclave-asio) -o "$scratch/awaits"
+  "$cxx" -std=c++23 -O0 $flavour "$sources/awaits.cpp" $(pkg-config --cflags --libs conclave-asio) -o "$scratch/awaits"
   timeout 20 "$scratch/awaits"
 done
 
@@ -126,4 +126,4 @@ for source in "$old"/clients/cpp/examples/*.cpp "$old"/recipes/examples/*.cpp; d
   printf 'namespace example%d {\n#include "%s"\n}\n' $((count += 1)) "$source"
 done >"$old/all.cpp"
 # shellcheck disable=SC2046
-"$cxx" -std=c++20 -fsyntax-only -include "$old/includes.hpp" "$old/all.cpp" $(pkg-config --cflags conclave-asio)
+"$cxx" -std=c++23 -fsyntax-only -include "$old/includes.hpp" "$old/all.cpp" $(pkg-config --cflags conclave-asio)

@@ -37,7 +37,7 @@ class Quick(TestCase):
         source.write_text("".join(f"#include <{header}>\n" for header in headers))
         for compiler in (["c++"], clang()):
             with self.subTest(compiler[0]):
-                run(*compiler, "-std=c++20", "-pedantic-errors", "-fsyntax-only", f"-I{include}", source)
+                run(*compiler, "-std=c++23", "-pedantic-errors", "-fsyntax-only", f"-I{include}", source)
 
     def test_an_older_compiler_is_refused_and_the_oldest_is_not(self) -> None:
         for name, version, refused in (("GNU", "15.3", True), ("GNU", "16.1", False), ("Clang", "21.1", True), ("Clang", "22.1", False)):
@@ -59,7 +59,7 @@ class Libraries(TestCase):
         run("tar", "-C", folder, "-xf", folder / "examples.tar")
         examples = [(["cc"], "conclave-c", source) for source in sorted(folder.glob("clients/c/examples/*.c"))]
         self.assertGreater(len(examples), 10)
-        examples += [([*compiler, "-std=c++20"], "conclave", folder / f"recipes/examples/{name}.cpp") for name in ("mutex", "work_queue")]
+        examples += [([*compiler, "-std=c++23"], "conclave", folder / f"recipes/examples/{name}.cpp") for name in ("mutex", "work_queue")]
         for command, package, source in examples:
             flags = run("pkg-config", "--cflags", "--libs", package, PKG_CONFIG_PATH=str(folder / "lib/pkgconfig"))
             run(*command, source, *shlex.split(flags), "-o", folder / "example")

@@ -43,7 +43,7 @@ def build(folder, cmake, bin_dir, cxx, cc, *flags):
 
     if "-fsanitize=thread" in flags:
         flags = *flags, HERE / "programs/interruptible.c"
-    cpp = [cxx, "-std=c++20"], package("--cflags", "--libs", "conclave")
+    cpp = [cxx, "-std=c++23"], package("--cflags", "--libs", "conclave")
     c = [cc, "-std=c11", "-pthread"], package("--cflags", "--libs", "conclave-c")
     late = [cc, "-std=c11", "-DLOAD_LATE"], [*package("--cflags", "conclave-c"), *package("--cflags", "--libs", "openssl"), "-ldl"]
     for name, source, (compiler, libraries) in [

@@ -66,7 +66,7 @@ Result<std::string> MarkerCheck::check_unannounced(archive::Archive& root, bool 
   if (!claims) return fail(claims.error());
   // A location that has vanished is written again, like any lost file. If another history is left, the operator may have chosen it.
   if (claims->empty() && !has_successors && !own_file_.empty())
-    return root.put(own_file_, "The backup continues in " + backup_.place + "\n").map([] { return std::string(); });
+    return root.put(own_file_, "The backup continues in " + backup_.place + "\n").transform([] { return std::string(); });
   const std::string remedy = own_file_.empty() ? "restart the leader" : "create the file " + paths_in(home_, {own_file_});
   return "no successor file in " + home_ + " names " + backup_.place +
          ", so a restore would give another cluster's state; if this cluster is a test, stop it; otherwise " + remedy;

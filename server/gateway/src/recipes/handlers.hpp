@@ -48,7 +48,7 @@ template <class Id>
 }
 template <class T>
 [[nodiscard]] Result<api::Empty> emptied(const Result<T>& result) {
-  return result.map([](const T&) { return api::Empty(); });
+  return result.transform([](const T&) { return api::Empty(); });
 }
 
 }  // namespace conclave::gateway::served

@@ -74,7 +74,7 @@ Served<api::ReleaseResponse> release(std::string_view kind, RecipeCall& call, co
     if (!guard) co_return fail(guard.error());
     const Result<bool> released = co_await core::served::release(call.attempt, directory, *guard);
     response.set_found(true);
-    co_return released.map([&](bool) { return response; });
+    co_return released.transform([&](bool) { return response; });
   }
   const core::RwLock lock(nullptr, {}, directory, {});
   std::vector<std::string> directories(1, kind == core::kind::rw_lock ? lock.writers().enter : directory);
@@ -144,7 +144,7 @@ Served<api::RebootSlot> acquire_reboot_slot(RecipeCall& call, const api::Acquire
   if (auto valid = core::check_reboot_slots(wanted.slots); !valid) co_return fail(valid.error());
   if (request.boot().empty()) co_return fail(Errc::invalid_argument, "boot is missing");
   const Result<core::RebootHolding> holding = co_await core::served::acquire_reboot_slot(call.attempt, wanted);
-  co_return holding.map(slot_of);
+  co_return holding.transform(slot_of);
 }
 
 Served<api::Empty> release_reboot_slot(RecipeCall& call, const api::ReleaseRebootSlotRequest& request) {

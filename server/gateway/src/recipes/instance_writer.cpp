@@ -22,7 +22,7 @@ Served<bool> InstanceWriter::run() {
       Write write{transaction(), {}};
       auto writing = core::execute(*attempt_.store, std::move(write), attempt_.call);
       const Result<Reply> reply = co_await std::move(writing);
-      step = reply.map([](const Reply& done) { return core::txn_succeeded(done).value_or(false); });
+      step = reply.transform([](const Reply& done) { return core::txn_succeeded(done).value_or(false); });
       if (step && !*step) continue;
     }
     // In 0.3.0 a role without the marker's prefix could register.

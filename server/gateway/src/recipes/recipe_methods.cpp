@@ -44,7 +44,7 @@ Result<void> read_guard_header(const Identity& identity, RecipeCall& call) {
   if (!std::is_same_v<Request, api::PushRequest> && !std::is_same_v<Request, api::AcknowledgeRequest> &&
       !std::is_same_v<Request, api::RegisterRequest> && !is_single_write)
     return {};
-  return identity.guards.map([&](const std::vector<GuardFields>& guards) { call.store->guard_writes(guards); });
+  return identity.guards.transform([&](const std::vector<GuardFields>& guards) { call.store->guard_writes(guards); });
 }
 
 /// A program that takes a lock in a loop may still send the guard of its previous turn. That guard cannot be meant as a condition,

@@ -74,7 +74,7 @@ class HashJob : public std::enable_shared_from_this<HashJob> {
         done_(std::move(done)) {}
 
   void read_next() {
-    reader_->next([self = shared_from_this()](const tl::expected<StateReader::Page, ApiError>& page) {
+    reader_->next([self = shared_from_this()](const std::expected<StateReader::Page, ApiError>& page) {
       if (!page.has_value()) return self->caller_->refuse(page.error());
       self->add(page->rows);
       if (page->last) return self->done_(page->head, self->hash_);

@@ -108,7 +108,7 @@ void SnapshotTask::on_piece(const engine::CopyPiece& piece) {
 }
 
 void SnapshotTask::read_keys(const std::shared_ptr<StateReader>& reader) {
-  reader->next([self = shared_from_this(), reader](const tl::expected<StateReader::Page, ApiError>& page) {
+  reader->next([self = shared_from_this(), reader](const std::expected<StateReader::Page, ApiError>& page) {
     constexpr int attempts_max = 5;
     if (self->out_ == nullptr) return;
     if (!page && page.error().text == api_error(Errc::compacted, {}).text) {

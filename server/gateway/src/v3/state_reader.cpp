@@ -12,7 +12,7 @@ void StateReader::next(Done done) {
   // The pages are ordinary range reads, which need no special role. A hash request checks for the root role first.
   context_.link.ask(identity_, engine::HashRequest{},
                     [self = shared_from_this(), done = std::move(done)](const engine::ReplyHeader&, const engine::ReplyBody& body) {
-                      if (const auto* refused = refused_in(body)) return done(tl::make_unexpected(api_error(*refused)));
+                      if (const auto* refused = refused_in(body)) return done(std::unexpected(api_error(*refused)));
                       self->read_page(done);
                     });
 }
@@ -27,7 +27,7 @@ void StateReader::read_page(Done done) {
   context_.link.ask_patiently(
       identity_, [keep, op, serializable = begun_] { return read_of(keep, op, serializable); },
       [self = shared_from_this(), done = std::move(done)](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
-        if (const auto* refused = refused_in(body)) return done(tl::make_unexpected(api_error(*refused)));
+        if (const auto* refused = refused_in(body)) return done(std::unexpected(api_error(*refused)));
         const mvcc::Response* response = response_in(body);
         const auto& rows = std::get<mvcc::RangeResult>(response->body);
         if (self->at_.is_zero()) self->at_ = response->revision;

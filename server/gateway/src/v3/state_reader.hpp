@@ -23,7 +23,7 @@ class StateReader : public std::enable_shared_from_this<StateReader> {
     const mvcc::RangeResult& rows;
     bool last = false;
   };
-  using Done = std::function<void(const tl::expected<Page, ApiError>& page)>;
+  using Done = std::function<void(const std::expected<Page, ApiError>& page)>;
   /// Reads the next page. Only one read may be pending.
   void next(Done done);
 

@@ -215,7 +215,7 @@ Result<start::DirectStep> StartPlan::decide(std::span<const PeerAnswer> answers)
     if (lost == nullptr && !answer.known_incarnation.is_zero()) lost = &answer;
   }
   // A member that lags may still have the entry that an operator has replaced.
-  if (vacant != nullptr) return join(*vacant).map([](start::Join step) { return start::DirectStep(std::move(step)); });
+  if (vacant != nullptr) return join(*vacant).transform([](start::Join step) { return start::DirectStep(std::move(step)); });
   if (lost != nullptr)
     return fail(Errc::wrong_member,
                 "member " + lost->name + " knows this member with another data directory (" + to_string(lost->known_incarnation) +
@@ -238,7 +238,7 @@ Result<start::DirectStep> StartPlan::decide_at_endpoint(const PeerAnswer& answer
   const bool must_confirm = has_vacant_entry(answer) && !options_.is_admitted;
   if (!answer.report->asker_listed || must_confirm)
     return start::RequestAdmission{.cluster = answer.cluster, .endpoints = {}, .move = must_confirm};
-  return join(answer).map([](start::Join step) { return start::DirectStep(std::move(step)); });
+  return join(answer).transform([](start::Join step) { return start::DirectStep(std::move(step)); });
 }
 
 bool StartPlan::has_say(const PeerAnswer& answer) const {

@@ -178,7 +178,7 @@ Result<void> HistoryFiles::open_for_patches(std::uint64_t number) {
   in_.erase(number);
   if (const auto at = std::ranges::lower_bound(files_, number); at == files_.end() || *at != number) files_.insert(at, number);
   if (!is_appended_to(number)) return {};
-  return File::open(path_of(number), File::Mode::write_direct).map([&](File out) { out_ = std::move(out); });
+  return File::open(path_of(number), File::Mode::write_direct).transform([&](File out) { out_ = std::move(out); });
 }
 
 /// Crash argument: a torn write leaves the neighbours in its blocks as they were, and this place as damaged as it was.

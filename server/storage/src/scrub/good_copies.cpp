@@ -33,7 +33,7 @@ Result<std::string> stored_row_copy(StateTable& table, const std::deque<mvcc::Hi
   const auto scanned = table.scan_stored(state_key(codec::Table::history, codec::history_key(name.first, name.part)),
                                          [&](codec::Table kind, ByteView key, ByteView value) -> Result<bool> {
                                            if (kind != codec::Table::history) return false;
-                                           return codec::decode_stored_row(kind, key, value).map([&](const mvcc::Row& row) {
+                                           return codec::decode_stored_row(kind, key, value).transform([&](const mvcc::Row& row) {
                                              return add(std::get<mvcc::HistoryRow>(row));
                                            });
                                          });

@@ -33,7 +33,7 @@ class Scrubber::DatabaseJob final : public Job {
       checked_ =
           std::async(std::launch::async, check_database, parts.directory.root / "db", parts.state.writer().table().generation());
     if (checked_.wait_for(milliseconds(2)) != std::future_status::ready)
-      return parts.state.write_history_early().map([] { return true; });
+      return parts.state.write_history_early().transform([] { return true; });
     if (scrubber_.resume(token_)) scrubber_.on_database_checked(checked_.get());
     return false;
   }
@@ -268,7 +268,7 @@ void Scrubber::ask_peer() {
 
 Result<void> Scrubber::scrub_log() {
   Round& round = pass_->round;
-  if (!round.log->done()) return round.log->step(parts_.step_bytes).map([&](std::uint64_t bytes) { status_.read_bytes += bytes; });
+  if (!round.log->done()) return round.log->step(parts_.step_bytes).transform([&](std::uint64_t bytes) { status_.read_bytes += bytes; });
   if (const auto& damage = round.log->damage()) {
     note_found(damage->problem);
     parts_.abandon_log(damage->segment);

@@ -41,11 +41,11 @@ Result<bool> mend_row(StateTable& table, const PieceName& name, const HistoryPla
   if (!bytes) return fail(bytes.error());
   const auto mended = [] { return true; };
   if (bytes->size() == place.bytes && crc32c(*bytes) == place.checksum)
-    return table.history_files().patch(place, *bytes).map(mended);
+    return table.history_files().patch(place, *bytes).transform(mended);
   // The oldest row may begin with revisions that are compacted, and that nobody has any more.
   const bool is_rest_of_oldest = name.part == 0 && name.first == compacted && row.batches.size() == name.last.minus(compacted) + 1;
   if (!is_rest_of_oldest || bytes->empty() || bytes->size() >= place.bytes) return false;
-  return table.shorten_history_row(key, place, *bytes).map(mended);
+  return table.shorten_history_row(key, place, *bytes).transform(mended);
 }
 
 }  // namespace
@@ -94,7 +94,7 @@ Result<std::uint64_t> StateScrub::read_places(StateTable& table, Revision compac
   const auto verified = files.verify(places, [&](std::size_t index, const Error& why) {
     found.push_back({names[index], why.context});
   });
-  return verified.map([&] { return taken; });
+  return verified.transform([&] { return taken; });
 }
 
 /// The open file would hide that its name is gone, and its index is in memory. A run that was merged meanwhile has been read by
@@ -133,7 +133,7 @@ Result<bool> mend_piece(StateTable& table, const PieceName& name, ByteView copy,
   if (!place || copy.empty()) return !place;
   if (!is_value) return mend_row(table, name, *place, copy, compacted);
   if (copy.size() != place->bytes || crc32c(copy) != place->checksum) return false;
-  return table.values().files().patch(*place, copy).map([] { return true; });
+  return table.values().files().patch(*place, copy).transform([] { return true; });
 }
 
 }  // namespace conclave::storage

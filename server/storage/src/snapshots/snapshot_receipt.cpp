@@ -24,7 +24,7 @@ void SnapshotReceipt::append(ByteView bytes) {
     rows_.emplace_back(state_key(kind, key), value);
     if (rows_.back().first <= last_key_) return fail(Errc::corruption, "the snapshot's rows are out of order");
     last_key_ = rows_.back().first;
-    if (kind == codec::Table::keys && !has_keys()) return codec::view_key_row(value).map([](const codec::KeyRowView&) {});
+    if (kind == codec::Table::keys && !has_keys()) return codec::view_key_row(value).transform([](const codec::KeyRowView&) {});
     if (kind != codec::Table::history) return loader_.add(kind, key, value);
     const auto row = reader_.has_references() ? codec::decode_stored_row(kind, key, value) : codec::decode_row(kind, key, value);
     return row.has_value() ? Result<void>() : fail(row.error());

@@ -89,7 +89,7 @@ class WtSnapshotStore::ImageJob final : public Job {
   }
 
   Result<bool> finish(const std::shared_ptr<SnapshotImage>& image) {
-    return store_.send_chunk(image, store_.waiting_.extract(peer_).mapped()).map([] { return false; });
+    return store_.send_chunk(image, store_.waiting_.extract(peer_).mapped()).transform([] { return false; });
   }
 
   WtSnapshotStore& store_;
@@ -165,7 +165,7 @@ class WtSnapshotStore::LoadJob final : public Job {
     if (!store_.receipt_ || !store_.receipt_->has_all()) return false;  // a newer receipt began
     // A checkpoint takes in all tables, so the current state must be whole as well.
     if (!store_.state_.has_room())
-      return store_.refuse(store_.receipt_->meta().last, Error{Errc::no_space, "its checkpoint does not fit on the disk"}).map([] { return false; });
+      return store_.refuse(store_.receipt_->meta().last, Error{Errc::no_space, "its checkpoint does not fit on the disk"}).transform([] { return false; });
     const auto more = store_.state_.step_to_clean();
     if (!more.has_value() || *more) return more;
     return finish(*std::exchange(store_.receipt_, nullptr));

@@ -200,7 +200,7 @@ Result<bool> Runs::merge(std::size_t bytes, std::uint64_t data_bytes, const Disk
   if (!merge_) {
     if (const auto begun = begin_merge(data_bytes, room); !begun.has_value() || !*begun) return begun;
   }
-  if (merge_->bytes_left > room.for_accepted) return discard_merge().map([] { return false; });
+  if (merge_->bytes_left > room.for_accepted) return discard_merge().transform([] { return false; });
   const auto until = merge_->rows.passed() + bytes;
   while (merge_->there && merge_->rows.passed() < until) {
     if (auto done = merge_row(); !done.has_value()) return fail(done.error());

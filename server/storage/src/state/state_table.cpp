@@ -311,7 +311,7 @@ Result<void> StateTable::scan_changes(const mvcc::KeyRange& keys, Revision at, c
 Result<void> StateTable::scan(ByteView from, const Visit& visit) {
   ResolvedRows rows(values_, visit);
   auto stored = scan_stored(from, [&](codec::Table table, ByteView key, ByteView value) { return rows.add(table, key, value); });
-  return stored.has_value() ? rows.flush().map([](bool) {}) : stored;
+  return stored.has_value() ? rows.flush().transform([](bool) {}) : stored;
 }
 
 /// The rows of keys are the first ones.

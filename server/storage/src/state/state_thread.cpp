@@ -89,7 +89,7 @@ void StateThread::run() {
     if (now < next_background_) continue;
     next_background_ = next_tick_;
     if (background_)
-      execute([&] { return background_().map([&](Duration pause) { next_background_ = std::min(next_tick_, Clock::now() + pause); }); });
+      execute([&] { return background_().transform([&](Duration pause) { next_background_ = std::min(next_tick_, Clock::now() + pause); }); });
   }
   if (last_) execute(last_);
 }

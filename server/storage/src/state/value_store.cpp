@@ -133,7 +133,7 @@ Result<mvcc::KeyValuePtr> ValueStore::refer_to(const mvcc::KeyValuePtr& kv) {
 }
 
 Result<bool> ValueStore::has(const mvcc::KeyValue& kv) {
-  return find(own_rows::value_place + id_of(kv)).map([](const std::optional<HistoryPlace>& place) { return place.has_value(); });
+  return find(own_rows::value_place + id_of(kv)).transform([](const std::optional<HistoryPlace>& place) { return place.has_value(); });
 }
 
 Result<std::string> ValueStore::read(Revision mod_revision, ByteView key) {
@@ -151,7 +151,7 @@ Result<Revision> ValueStore::last_use_of(const std::set<std::pair<Revision, std:
     last = Revision(*codec::number_of(key.substr(0, 8)));
     return --left != 0;
   });
-  return read.map([&] { return left == 0 ? last : newest; });
+  return read.transform([&] { return left == 0 ? last : newest; });
 }
 
 Result<bool> ValueStore::store(mvcc::HistoryRow& row) {

@@ -132,7 +132,7 @@ class WtStateStore::IndexJob final : public Job {
   explicit IndexJob(WtStateStore& store) : store_(store) {}
   Result<bool> step() override {
     const auto more = store_.writer().table().index_some(store_.parts_.chunk_bytes);
-    if (!more.has_value()) return store_.completions_.survive(more.error()).map([] { return false; });
+    if (!more.has_value()) return store_.completions_.survive(more.error()).transform([] { return false; });
     store_.merge();
     if (store_.writer().is_due(store_.parts_.dirty_bytes_max)) store_.thread_.add(std::make_unique<EarlyJob>(store_));
     if (*more) store_.thread_.add(std::make_unique<IndexJob>(store_));
@@ -248,7 +248,7 @@ void WtStateStore::read_overlay(std::uint64_t token, mvcc::OverlayQuery query) {
   thread_.post([this, token, query = std::move(query)]() -> Result<void> {
     auto answer = storage::read_overlay(writer(), token, query, read_ahead_.versions_for(writer(), query));
     if (!answer.has_value())
-      return completions_.survive(answer.error()).map([&] { completions_.report(engine::OverlayRead{token, {}, false, true}); });
+      return completions_.survive(answer.error()).transform([&] { completions_.report(engine::OverlayRead{token, {}, false, true}); });
     const std::size_t rows = answer->overlay.cut_at ? 0 : answer->overlay.rows.size();
     completions_.report(std::move(*answer));
     const auto ahead = read_ahead_.after(writer(), query, rows);

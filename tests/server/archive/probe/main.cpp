@@ -29,7 +29,7 @@ Result<std::string> call(conclave::archive::Archive& archive, const std::string&
   if (verb == "get") return archive.get(first);
   if (verb == "remove") return without_value(archive.remove(first));
   if (verb == "folders")
-    return archive.list_folders(first).map([](const auto& names) {
+    return archive.list_folders(first).transform([](const auto& names) {
       std::string joined;
       for (const std::string& name : names) joined += name + "\t";
       return joined;
