@@ -2,8 +2,8 @@
 
 # Identifiers, errors, bytes and text.
 conclave_layer(base)
-# The one file of a pure layer that may write to standard error is an object of its own, so that the check can tell it apart.
-set_source_files_properties(base/src/assert.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+# The test `purity` makes exceptions for these two files, so each is an object of its own.
+set_source_files_properties(base/src/assert.cpp base/src/format.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # Small wrappers of system calls, which base may not make.
 conclave_layer(posix OPTIMISE -O1)

@@ -1,9 +1,8 @@
 #include "held.hpp"
 
-#include <absl/time/time.h>
-
 #include <cstdio>
 
+#include "conclave/base/format.hpp"
 #include "conclave/base/guard_text.hpp"
 #include "conclave/command_line/output.hpp"
 
@@ -192,7 +191,7 @@ long long millis_of(std::chrono::system_clock::time_point time) {
 }
 
 std::string time_text(std::chrono::system_clock::time_point time) {
-  return absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", absl::FromChrono(time), absl::UTCTimeZone());
+  return format_utc("{:%FT%TZ}", std::chrono::floor<std::chrono::seconds>(time));
 }
 
 }  // namespace conclave::ctl

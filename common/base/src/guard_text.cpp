@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "conclave/base/hex.hpp"
+#include "conclave/base/percent.hpp"
 
 namespace conclave {
 namespace {
@@ -52,18 +52,10 @@ bool starts_like_guard(std::string_view text) { return consume_guard_head(text).
 
 std::string format_guard_text(const GuardFields& guard) {
   const std::string numbers = to_string(guard.lease) + ":" + to_string(guard.create_revision) + ":";
-  // Programs of 0.3.0 read only the plain form, so it is kept wherever it works.
+  // People and scripts read guards, so a key is encoded only if a header would damage it.
   if (std::ranges::all_of(guard.key, is_printable_ascii) && !guard.key.ends_with(' ') && split_guard_texts(guard.key).size() == 1)
     return numbers + guard.key;
-  std::string text = std::string(encoded_guard_mark) + numbers;
-  for (const char c : guard.key) {
-    if (is_printable_ascii(c) && c != ' ' && c != ',' && c != '%') {
-      text.push_back(c);
-    } else {
-      text.append("%").append(to_hex({&c, 1}));
-    }
-  }
-  return text;
+  return std::string(encoded_guard_mark) + numbers + percent_encode(guard.key, " ,", HexCase::lower);
 }
 
 Result<GuardFields> parse_guard_text(std::string_view text) {

@@ -4,8 +4,8 @@
 #include <array>
 #include <chrono>
 
+#include "conclave/base/format.hpp"
 #include "conclave/base/text.hpp"
-#include "conclave/base/utc_text.hpp"
 
 namespace conclave::terminal {
 namespace {
@@ -119,12 +119,12 @@ std::string span_text(std::int64_t millis) {
 }
 
 std::string time_text(std::int64_t millis_since_1970) {
-  return has_four_digit_year(millis_since_1970) ? utc_text(millis_since_1970, ' ') + "Z" : "-";
+  return has_four_digit_year(millis_since_1970) ? format_utc("{:%F %TZ}", millis_since_1970) : "-";
 }
 
 std::optional<std::string> rfc3339(std::int64_t millis_since_1970) {
   if (!has_four_digit_year(millis_since_1970)) return std::nullopt;
-  return utc_text(millis_since_1970) + "Z";
+  return format_utc("{:%FT%TZ}", millis_since_1970);
 }
 
 std::string count_text(std::uint64_t count, std::string_view singular, std::string_view plural) {

@@ -1,9 +1,8 @@
 #include "conclave/recipes_core/keeper.hpp"
 
 #include <algorithm>
-#include <cinttypes>
-#include <cstdio>
 
+#include "conclave/base/format.hpp"
 #include "mutants.hpp"
 
 namespace conclave::recipes::core {
@@ -64,9 +63,7 @@ void KeptLease::give_up() {
 
 std::string KeptLease::unique_name() {
   if (is_borrowed_) return to_string(id_) + "-0-" + std::to_string(store_.random()) + "-";  // other members use it too
-  char name[32];
-  std::snprintf(name, sizeof name, "%016" PRIx64 "-%08" PRIx32, id_.value(), ++names_);
-  return name;
+  return formatted("{:016x}-{:08x}", id_.value(), ++names_);
 }
 
 // --- Keeper

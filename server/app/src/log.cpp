@@ -1,16 +1,15 @@
 #include "conclave/app/log.hpp"
 
-#include <absl/time/time.h>
-
 #include <chrono>
 #include <nlohmann/json.hpp>
 
+#include "conclave/base/format.hpp"
 #include "conclave/posix/queued_output.hpp"
 
 namespace conclave::app {
 
 std::string time_text(std::chrono::system_clock::time_point time) {
-  return absl::FormatTime("%Y-%m-%dT%H:%M:%E6SZ", absl::FromChrono(time), absl::UTCTimeZone());
+  return format_utc("{:%FT%TZ}", std::chrono::floor<std::chrono::microseconds>(time));
 }
 
 namespace {

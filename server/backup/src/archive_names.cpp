@@ -1,10 +1,9 @@
 #include "conclave/backup/archive_names.hpp"
 
-#include <absl/strings/str_cat.h>
-
 #include <algorithm>
 #include <charconv>
 
+#include "conclave/base/format.hpp"
 #include "conclave/base/text.hpp"
 
 namespace conclave::backup {
@@ -15,7 +14,7 @@ constexpr std::size_t digits = 16;
 constexpr std::uint64_t range_bit = std::uint64_t{1} << 63;
 constexpr std::uint64_t merged_bit = std::uint64_t{1} << 62;
 
-std::string hexadecimal(std::uint64_t number) { return absl::StrCat(absl::Hex(number, absl::kZeroPad16)); }
+std::string hexadecimal(std::uint64_t number) { return formatted("{:0{}x}", number, digits); }
 
 bool take_hexadecimal(std::string_view& text, std::uint64_t& number) {
   if (text.size() < digits) return false;

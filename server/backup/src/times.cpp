@@ -1,7 +1,6 @@
 #include "conclave/backup/times.hpp"
 
 #include <absl/strings/ascii.h>
-#include <absl/time/time.h>
 
 #include <algorithm>
 #include <array>
@@ -12,6 +11,7 @@
 #include <string_view>
 
 #include "conclave/base/duration_text.hpp"
+#include "conclave/base/format.hpp"
 
 namespace conclave::backup {
 namespace {
@@ -140,8 +140,7 @@ TimeOfDay time_now() { return std::chrono::floor<std::chrono::milliseconds>(std:
 
 std::string text_of_time(TimeOfDay time) {
   const std::int64_t millis = time.time_since_epoch().count();
-  const char* const format = millis % 1000 == 0 ? "%Y-%m-%dT%H:%M:%SZ" : "%Y-%m-%dT%H:%M:%E3SZ";
-  return absl::FormatTime(format, absl::FromUnixMillis(millis), absl::UTCTimeZone());
+  return millis % 1000 == 0 ? format_utc("{:%FT%TZ}", millis) : format_utc("{:%FT%TZ}", time);
 }
 
 Result<TimeOfDay> parse_time(const std::string& text, TimeOfDay now) {

@@ -2,8 +2,9 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <string>
+
+#include "conclave/base/format.hpp"
 
 namespace conclave::monitoring {
 namespace {
@@ -11,10 +12,7 @@ namespace {
 double as_sample(std::uint64_t value) { return static_cast<double>(value); }
 
 /// As `etcdctl member list` prints it.
-std::string etcd_id(MemberId member) {
-  std::array<char, 16> digits{};
-  return {digits.data(), std::to_chars(digits.data(), digits.data() + digits.size(), member.value(), 16).ptr};
-}
+std::string etcd_id(MemberId member) { return formatted("{:x}", member.value()); }
 
 /// Writes that the cluster did not commit, or not in time. As in etcd, one that was committed and then refused is no failure.
 std::uint64_t failed_proposals(const Sources& sources) {

@@ -27,11 +27,12 @@ FORBIDDEN = {
                          r"getaddrinfo", r"ioctl", r"fcntl(64)?", r"std::(__cxx11::)?basic_[io]?f(stream|ilebuf)\b.*",
                          r"std::filesystem::.*", r"asio::.*", r"WT_\w+", r"__wt_\w+", r"wiredtiger_\w+", r"SSL_\w+"],
     "the environment": [r"(secure_)?getenv", r"setenv", r"putenv", r"environ", r"getpid", r"gethostname", r"uname", r"setlocale",
-                        r"std::locale::.*", r"std::(cin|cout|cerr|clog|wcout)"],
+                        r"std::(cin|cout|cerr|clog|wcout)"],
+    "the locale": [r"std::locale::.*"],
     "standard output": [r"v?f?printf", r"f?puts", r"f?putc(har)?", r"fwrite", r"stdout", r"stderr", r"stdin"],
 }
-# The one place that may speak before it dies: common/base/src/assert.cpp.
-ALLOWED_OBJECTS = {"standard output": {("base", "assert.cpp.o")}}
+# An assertion prints before it aborts. std::format reads the locale only for a pattern with "L", which conclave does not use.
+ALLOWED_OBJECTS = {"standard output": {("base", "assert.cpp.o")}, "the locale": {("base", "format.cpp.o")}}
 # Names that a layer may ask for all the same. Protobuf's descriptions complete themselves once, when they are first read.
 ALLOWED_NAMES = {"gateway_core": {"std::__once_call", "std::__once_callable", "pthread_once"}}
 

@@ -1,9 +1,9 @@
 #include "conclave/http_core/grpc_wire.hpp"
 
-#include <absl/strings/str_format.h>
-
 #include <algorithm>
 #include <utility>
+
+#include "conclave/base/percent.hpp"
 
 namespace conclave::grpc {
 namespace {
@@ -100,18 +100,7 @@ std::optional<Duration> parse_timeout(std::string_view text) {
   return *unit * std::min(count, timeout_max / *unit);
 }
 
-std::string encode_text(std::string_view text) {
-  std::string encoded;
-  for (const char c : text.substr(0, text_bytes_max)) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (byte >= 0x20 && byte <= 0x7e && c != '%') {
-      encoded += c;
-    } else {
-      absl::StrAppendFormat(&encoded, "%%%02X", byte);
-    }
-  }
-  return encoded;
-}
+std::string encode_text(std::string_view text) { return percent_encode(text.substr(0, text_bytes_max), ""); }
 
 std::optional<MethodName> split_method(std::string_view path) {
   if (path.starts_with('/')) path.remove_prefix(1);

@@ -1,13 +1,11 @@
 #include "conclave/http_core/response.hpp"
 
-#include <absl/strings/str_format.h>
-
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <chrono>
 #include <nlohmann/json.hpp>
 
+#include "conclave/base/format.hpp"
 #include "conclave/base/text.hpp"
 
 namespace conclave::http {
@@ -114,28 +112,14 @@ std::string render_head(const ResponseHead& head) {
   return text;
 }
 
-std::string chunk_head(std::size_t bytes) {
-  std::array<char, 16> size{};
-  const auto [end, error] = std::to_chars(size.data(), size.data() + size.size(), bytes, 16);
-  static_cast<void>(error);  // sixteen digits are enough for every size
-  return std::string(size.data(), end).append("\r\n");
-}
+std::string chunk_head(std::size_t bytes) { return formatted("{:x}\r\n", bytes); }
 
 void append_chunk(std::string& to, std::string_view text) {
   if (!text.empty()) to.append(chunk_head(text.size())).append(text).append("\r\n");
 }
 
 std::string http_date(std::int64_t seconds_since_1970) {
-  namespace chrono = std::chrono;
-  constexpr std::array days = {"Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"};
-  constexpr std::array months = {"Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
-  const chrono::sys_seconds time{chrono::seconds(std::max<std::int64_t>(seconds_since_1970, 0))};
-  const auto day = chrono::floor<chrono::days>(time);
-  const chrono::year_month_day date(day);
-  const chrono::hh_mm_ss clock(time - day);
-  return absl::StrFormat("%s, %02d %s %d %02d:%02d:%02d GMT", days[chrono::weekday(day).c_encoding()], unsigned{date.day()},
-                         months[unsigned{date.month()} - 1], int{date.year()}, clock.hours().count(), clock.minutes().count(),
-                         clock.seconds().count());
+  return format_utc("{:%a, %d %b %Y %T GMT}", std::chrono::sys_seconds(std::chrono::seconds(std::max<std::int64_t>(seconds_since_1970, 0))));
 }
 
 std::string json_quote(std::string_view text) {

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "conclave/base/format.hpp"
 #include "conclave/base/lenient_json.hpp"
 
 namespace conclave::scheduler {
@@ -43,15 +44,7 @@ ScheduleRecord::Note note_from(const Json& json) {
 
 }  // namespace
 
-std::string run_stamp(std::int64_t at_ms) {
-  const std::chrono::sys_time<std::chrono::milliseconds> time{std::chrono::milliseconds(at_ms)};
-  const auto day = std::chrono::floor<std::chrono::days>(time);
-  const std::chrono::year_month_day date(day);
-  const auto minutes = static_cast<unsigned>(std::chrono::floor<std::chrono::minutes>(time - day).count());
-  const auto two = [](unsigned number) { return absl::Dec(number, absl::kZeroPad2); };
-  return absl::StrCat(static_cast<int>(date.year()), two(static_cast<unsigned>(date.month())),
-                      two(static_cast<unsigned>(date.day())), "T", two(minutes / 60), two(minutes % 60), "Z");
-}
+std::string run_stamp(std::int64_t at_ms) { return format_utc("{:%Y%m%dT%H%MZ}", at_ms); }
 
 std::string_view schedule_in_name(std::string_view spec) {
   constexpr std::string_view pattern = "-00000000T0000Z";

@@ -2,10 +2,10 @@
 
 #include <absl/strings/str_join.h>
 #include <absl/strings/str_split.h>
-#include <absl/time/time.h>
 
 #include <algorithm>
 
+#include "conclave/base/format.hpp"
 #include "conclave/command_line/table.hpp"
 #include "conclave/command_line/text.hpp"
 #include "conclave/scheduler_core/overruns.hpp"
@@ -102,8 +102,8 @@ std::string side_by_side(const std::string& left, const std::string& right) {
 
 std::string local_text(std::int64_t at_ms, const std::string& zone) {
   const auto offset = zone_of(zone);
-  const absl::Time local = absl::FromUnixMillis(at_ms) + absl::Seconds(offset ? (*offset)(at_ms / 1000) : 0);
-  return absl::FormatTime("%Y-%m-%d %H:%M ", local, absl::UTCTimeZone()) + (offset ? zone : "UTC");
+  const std::chrono::seconds local(at_ms / 1000 + (offset ? (*offset)(at_ms / 1000) : 0));
+  return format_utc("{:%F %R} ", std::chrono::sys_seconds(local)) + (offset ? zone : "UTC");
 }
 
 std::string why_no_next_run(const ScheduleSummary& summary) {

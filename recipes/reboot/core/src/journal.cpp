@@ -4,6 +4,7 @@
 #include <array>
 
 #include "conclave/base/crc32c.hpp"
+#include "conclave/base/format.hpp"
 #include "json_fields.hpp"
 
 namespace conclave::locksmith {
@@ -16,12 +17,7 @@ constexpr std::array<std::string_view, 14> stage_names{"idle",      "waiting",  
                                                        "warning",   "confirming", "rebooting", "checking",  "restoring",
                                                        "releasing", "undoing",    "returning", "verifying"};
 
-std::string checksum_of(std::string_view body) {
-  std::string digits(checksum_digits, '0');
-  std::uint32_t rest = crc32c(body);
-  for (auto digit = digits.rbegin(); rest != 0; ++digit, rest /= 16) *digit = "0123456789abcdef"[rest % 16];
-  return digits;
-}
+std::string checksum_of(std::string_view body) { return formatted("{:0{}x}", crc32c(body), checksum_digits); }
 
 Unexpected spoilt(const std::string& what) { return fail(Errc::corruption, what); }
 

@@ -1,7 +1,6 @@
 #include "signature.hpp"
 
 #include <absl/strings/ascii.h>
-#include <absl/time/time.h>
 #include <openssl/hmac.h>
 #include <openssl/sha.h>
 
@@ -10,6 +9,7 @@
 
 #include "aws_responses.hpp"
 #include "conclave/base/assert.hpp"
+#include "conclave/base/format.hpp"
 #include "conclave/base/hex.hpp"
 #include "url.hpp"
 
@@ -66,7 +66,7 @@ Result<std::vector<std::string>> signed_headers(const HttpRequest& request, Byte
   const Signing& signing = *request.signing;
   const auto target = target_of_url(request.url);
   if (!target) return fail(Errc::io_error, "'" + printable(request.url) + "' is not a valid URL");
-  const std::string time = absl::FormatTime("%Y%m%dT%H%M%SZ", absl::FromChrono(now), absl::UTCTimeZone());
+  const std::string time = format_utc("{:%Y%m%dT%H%M%SZ}", std::chrono::floor<std::chrono::seconds>(now));
   const std::string body_hash = sha256_hex(body);
 
   std::vector<std::string> headers = request.headers;

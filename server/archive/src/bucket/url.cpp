@@ -4,6 +4,8 @@
 
 #include <memory>
 
+#include "conclave/base/percent.hpp"
+
 namespace conclave::archive {
 namespace {
 
@@ -26,17 +28,9 @@ std::optional<std::string> url_part(CURLU* url, CURLUPart part, unsigned flags =
 }  // namespace
 
 std::string url_encode(std::string_view text, std::string_view keep) {
-  constexpr std::string_view unreserved = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~";
-  constexpr std::string_view digits = "0123456789ABCDEF";
-  std::string encoded;
-  for (const char character : text) {
-    const auto byte = static_cast<unsigned char>(character);
-    if (unreserved.find(character) != std::string_view::npos || keep.find(character) != std::string_view::npos)
-      encoded += character;
-    else
-      encoded += {'%', digits[byte / 16U], digits[byte % 16U]};
-  }
-  return encoded;
+  std::string reserved = R"( !"#$&'()*+,/:;<=>?@[\]^`{|})";
+  std::erase_if(reserved, [&](char c) { return keep.contains(c); });
+  return percent_encode(text, reserved);
 }
 
 std::string encode_query(const QueryParameters& parameters) {

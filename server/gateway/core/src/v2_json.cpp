@@ -1,10 +1,9 @@
-#include <absl/strings/str_format.h>
 
 #include <algorithm>
 #include <array>
 #include <span>
 
-#include "conclave/base/utc_text.hpp"
+#include "conclave/base/format.hpp"
 #include "conclave/gateway_core/json_writer.hpp"
 #include "conclave/gateway_core/v2_stats.hpp"
 #include "conclave/gateway_core/v2_tree.hpp"
@@ -62,7 +61,7 @@ bool shows_value(Action action) {
 }  // namespace
 
 std::string time_text(std::int64_t since_1970_ms) {
-  std::string out = absl::StrFormat("%s.%03d", utc_text(since_1970_ms), (since_1970_ms % 1000 + 1000) % 1000);
+  std::string out = format_utc("{:%FT%T}", std::chrono::sys_time<std::chrono::milliseconds>(std::chrono::milliseconds(since_1970_ms)));
   out.erase(out.find_last_not_of('0') + 1);
   if (out.back() == '.') out.pop_back();
   return out + "Z";

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
-#include "conclave/base/utc_text.hpp"
+#include "conclave/base/format.hpp"
 #include "mutants.hpp"
 
 namespace conclave::lifecycle {
@@ -137,7 +137,7 @@ std::string name_of(const StateCopy& copy) {
 std::string describe(const StateCopy& copy) {
   return name_of(copy) + " (" +
          (copy.revision.is_zero() ? "log entry " + to_string(copy.index) : "revision " + to_string(copy.revision)) +
-         (copy.millis == 0 ? "" : ", " + utc_text(copy.millis) + "Z") + ")";
+         (copy.millis == 0 ? "" : format_utc(", {:%FT%TZ}", copy.millis)) + ")";
 }
 
 std::string describe_loss(const StateCopy& chosen, const StateCopy& other) {

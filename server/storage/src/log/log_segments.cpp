@@ -5,6 +5,7 @@
 #include <system_error>
 #include <utility>
 
+#include "conclave/base/format.hpp"
 #include "conclave/base/parse_number.hpp"
 #include "removal.hpp"
 
@@ -48,10 +49,7 @@ Result<std::vector<std::uint64_t>> SegmentDirectory::numbers() const {
 }
 
 std::filesystem::path SegmentDirectory::path_of(std::uint64_t number) const {
-  constexpr std::string_view digits = "0123456789abcdef";
-  std::string name(name_digits, '0');
-  for (auto place = name.rbegin(); number != 0; number >>= 4) *place++ = digits[number & 15];
-  return path_ / name.append(extension);
+  return path_ / formatted("{:0{}x}{}", number, name_digits, extension);
 }
 
 Result<SegmentPtr> SegmentDirectory::open(std::uint64_t number, raft::EntryId after, std::uint32_t after_checksum,

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "conclave/base/format.hpp"
 #include "conclave/base/text.hpp"
 #include "conclave/discovery_core/dns_names.hpp"
 
@@ -16,11 +17,6 @@ constexpr std::size_t quoted_bytes_max = 100;
 
 bool is_label_character(char c) { return absl::ascii_isalnum(static_cast<unsigned char>(c)) || c == '-' || c == '_'; }
 bool is_capital_hex(char c) { return (c >= '0' && c <= '9') || (c >= 'A' && c <= 'F'); }
-
-void append_hex(std::string& output, std::uint32_t number, unsigned digits) {
-  constexpr std::string_view hex = "0123456789ABCDEF";
-  while (digits-- > 0) output += hex[(number >> (4 * digits)) & 0xFU];
-}
 
 /// Control characters, and the characters that YAML refuses or takes for line ends.
 bool needs_escape(char32_t point) {
@@ -38,8 +34,7 @@ std::string word_of(std::string_view text) {
     if ((is_label_character(c) || c == '.') && !looks_escaped) {
       word += c;
     } else {
-      word += '_';
-      append_hex(word, static_cast<unsigned char>(c), 2);
+      word += formatted("_{:02X}", static_cast<unsigned char>(c));
     }
   }
   return word;
@@ -51,8 +46,7 @@ void append_escaped(std::string& output, std::string_view text) {
     if (text.front() == '\n') {
       output += "\\n";
     } else if (character.valid && needs_escape(character.point)) {
-      output += "\\u";
-      append_hex(output, character.point, 4);
+      output += formatted("\\u{:04X}", std::uint32_t{character.point});
     } else {
       if (text.front() == '"' || text.front() == '\\') output += '\\';
       output += text.substr(0, character.bytes);
@@ -68,8 +62,7 @@ std::string in_quotes(std::string_view text) {
     if (character.valid) {
       append_escaped(result, text.substr(0, character.bytes));
     } else {
-      result += "\\x";
-      append_hex(result, static_cast<unsigned char>(text.front()), 2);
+      result += formatted("\\x{:02X}", static_cast<unsigned char>(text.front()));
     }
     text.remove_prefix(character.bytes);
   }

@@ -1,15 +1,13 @@
 #pragma once
 
-#include <charconv>
 #include <cstdint>
 #include <string>
+
+#include "conclave/base/format.hpp"
 
 namespace conclave::gateway {
 
 /// As etcd writes numbers of members and leases where they are text: without zeros in front.
-[[nodiscard]] inline std::string hex(std::uint64_t number) {
-  char digits[16];
-  return {digits, std::to_chars(digits, digits + sizeof digits, number, 16).ptr};
-}
+[[nodiscard]] inline std::string hex(std::uint64_t number) { return formatted("{:x}", number); }
 
 }  // namespace conclave::gateway
