@@ -9,8 +9,6 @@ conclave_layer(discovery_fleet ONE_BATCH PRIVATE_LIBS nlohmann_json::nlohmann_js
 # One program: the agent, the DNS server, the renderer and the operator commands.
 conclave_program(conclave-discovery discovery_program ONE_BATCH OPTIMISE -O2
   PUBLIC_LIBS nlohmann_json::nlohmann_json tomlplusplus::tomlplusplus ${LDNS} ${SYSTEMD} PRIVATE_LIBS CURL::libcurl absl::strings)
-# g++ 12 reports a false mismatch when it inlines only one of the custom new and delete of asio::awaitable's frames.
-target_compile_options(conclave_discovery_program PRIVATE -Wno-mismatched-new-delete)
 
 # The templates are part of the program.
 file(GLOB templates CONFIGURE_DEPENDS templates/*.mustache)

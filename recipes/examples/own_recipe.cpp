@@ -9,8 +9,7 @@ namespace core = conclave::recipes::core;
 /// Waits until `key` has a value, then deletes the key and returns the value. Of several receivers exactly one gets it.
 core::Task<Result<std::string>> receive(core::HubPtr hub, std::string key, core::Call call) {
   while (true) {
-    auto reading = core::execute<RangeResult>(hub->store(), core::newest(core::row_of(key)), call);
-    Result<Response<RangeResult>> found = co_await std::move(reading);
+    Result<Response<RangeResult>> found = co_await core::execute<RangeResult>(hub->store(), core::newest(core::row_of(key)), call);
     if (!found) co_return fail(found.error());
     if (found->kvs.empty()) {
       core::Waiting waiting(hub->store(), call);  // also ends at the call's deadline and when it is stopped
@@ -21,8 +20,7 @@ core::Task<Result<std::string>> receive(core::HubPtr hub, std::string key, core:
     }
     Txn txn;
     txn.when(Compare::mod_revision_is(key, found->kvs[0].mod_revision)).then(DeleteOp{Keys::one(key)});
-    auto deleting = core::execute(hub->store(), Write{std::move(txn)}, call);
-    Result<Reply> reply = co_await std::move(deleting);
+    Result<Reply> reply = co_await core::execute(hub->store(), Write{std::move(txn)}, call);
     if (!reply) co_return fail(reply.error());
     if (core::txn_succeeded(*reply) == true) co_return found->kvs[0].value;
   }

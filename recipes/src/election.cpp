@@ -18,11 +18,10 @@ core::Task<Result<bool>> work_as_leader(std::shared_ptr<CallingThread> thread, c
                                         std::shared_ptr<core::Signal> stop) {
   const LossStop source;
   const core::Subscription on_stop = stop->on_raise([&] { source.request(thread->loop()); });
-  auto working = CallingThread::call<bool>(thread, [work, guard, token = source.token()] {
+  Result<bool> worked = co_await CallingThread::call<bool>(thread, [work, guard, token = source.token()] {
     (*work)(token, guard);
     return Result<bool>(true);
   });
-  Result<bool> worked = co_await std::move(working);
   source.request(thread->loop());
   co_return worked;
 }

@@ -78,11 +78,10 @@ Result<locksmith::OffsetAt> read_zone(const std::string& name) {
 
 core::Task<Result<core::RebootHolding>> take_by_policy(core::RebootLock lock, locksmith::fleet::Group group, locksmith::Claim claim,
                                                        core::Call call) {
-  auto creating = lock.change({}, call);  // a new group gets the number of slots in the options
-  const Result<bool> created = co_await std::move(creating);
+  // a new group gets the number of slots in the options
+  const Result<bool> created = co_await lock.change({}, call);
   if (!created) co_return fail(created.error());
-  auto taking = group.take_in_window(std::move(claim), read_zone, call);
-  const Result<locksmith::SlotView> slot = co_await std::move(taking);
+  const Result<locksmith::SlotView> slot = co_await group.take_in_window(std::move(claim), read_zone, call);
   if (!slot) co_return fail(slot.error());
   const locksmith::Claim& held = slot->claim;
   const core::RebootHolding holding{{LeaseId{}, slot->key, slot->token},

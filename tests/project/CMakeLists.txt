@@ -37,9 +37,6 @@ endfunction()
 conclave_samples(cpp "clients/cpp/examples/*.cpp" conclave_client)
 conclave_samples(c "clients/c/examples/*.c" conclave_shared)
 conclave_samples(recipes "recipes/examples/*.cpp" "conclave_recipes;conclave_testing")
-# g++ 12 takes Asio's coroutine frames, which have their own new and delete, for a mismatch when it inlines only one.
-target_compile_options(example_cpp_awaits PRIVATE -Wno-mismatched-new-delete)
-target_compile_options(example_recipes_awaited PRIVATE -Wno-mismatched-new-delete)
 
 # Every command of the documentation, as it stands there.
 file(GLOB pages CONFIGURE_DEPENDS RELATIVE "${tree}" "${tree}/docs/*/*.md" "${tree}/examples/*/*.md")

@@ -9,9 +9,6 @@
 #include "conclave/recipes/asio.hpp"
 #include "conclave/test/catch.hpp"
 
-// Once it inlines it, g++ 12 takes the way in which Asio allocates the frames of coroutines for a mismatch.
-#pragma GCC diagnostic ignored "-Wmismatched-new-delete"
-
 using namespace conclave;
 using namespace conclave::test;
 using namespace std::chrono_literals;

@@ -138,8 +138,7 @@ recipes::core::Task<Result<bool>> lead_through(std::shared_ptr<Dialogue> dialogu
   const recipes::core::Subscription on_stop = stop->on_raise(tell_stop);
   dialogue->tell(term_completion(leadership.release()));
   if (stop->raised()) tell_stop();
-  auto answering = Dialogue::answer(dialogue);
-  const Dialogue::Answer answer = co_await std::move(answering);
+  const Dialogue::Answer answer = co_await Dialogue::answer(dialogue);
   if (answer) co_return true;
   tell_stop();
   co_return fail(answer.error());

@@ -59,8 +59,7 @@ recipes::core::Task<Dialogue::Answer> compute_through(std::shared_ptr<Dialogue> 
   Completion question(CONCLAVE_COMPLETION_COMPUTE);
   question.payload = std::make_unique<ReadValues>(std::move(values));
   stop->raised() ? cancel() : dialogue->tell(std::move(question));
-  auto answering = Dialogue::answer(dialogue);
-  Dialogue::Answer changes = co_await std::move(answering);
+  Dialogue::Answer changes = co_await Dialogue::answer(dialogue);
   co_return changes;
 }
 

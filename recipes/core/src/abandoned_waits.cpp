@@ -29,8 +29,7 @@ Task<Result<std::optional<Instant>>> check_wait(AbandonedWait& abandoned) {
   const std::string repeat = repeat_key(abandoned.wait.place);
   Read read;
   read.query = Txn().then(row_of(abandoned.wait.place)).then(row_of(repeat));
-  auto reading = execute<TxnResult>(*attempt.store, std::move(read), attempt.without_deadline());
-  auto seen = co_await std::move(reading);
+  auto seen = co_await execute<TxnResult>(*attempt.store, std::move(read), attempt.without_deadline());
   if (!seen) co_return fail(seen.error());
   const auto places = result_at<RangeResult>(seen->results, 0);
   const auto repeats = result_at<RangeResult>(seen->results, 1);
@@ -49,8 +48,7 @@ Task<Result<std::optional<Instant>>> check_wait(AbandonedWait& abandoned) {
   if (now < abandoned.ends_at) co_return std::min(abandoned.ends_at, now + check_interval_max);
 
   const Compare not_repeated = Compare::mod_revision_is(repeat, repeats->kvs.empty() ? Revision() : repeats->kvs[0].mod_revision);
-  auto ending = end_wait(attempt, abandoned.wait, places->kvs[0], not_repeated);
-  const Result<bool> ended = co_await std::move(ending);
+  const Result<bool> ended = co_await end_wait(attempt, abandoned.wait, places->kvs[0], not_repeated);
   if (!ended) co_return fail(ended.error());
   co_return *ended ? std::nullopt : std::optional(now);
 }
@@ -61,8 +59,8 @@ Task<bool> end_at_timeout(AbandonedWaits::OpenStore open, AbandonedWait abandone
   while (next) {
     const std::shared_ptr<Store> store = open();
     abandoned.attempt.store = store.get();
-    auto resting = pause(*store, std::max(*next - store->now(), Duration::zero()), abandoned.attempt.without_deadline());
-    const Result<bool> rested = co_await std::move(resting);
+    const Result<bool> rested =
+        co_await pause(*store, std::max(*next - store->now(), Duration::zero()), abandoned.attempt.without_deadline());
     if (!rested) co_return false;
     const Result<std::optional<Instant>> checked = co_await check_wait(abandoned);
     if (!checked && is_final(checked.error().code)) co_return false;

@@ -22,8 +22,7 @@ WatchOptions changes_of(Keys keys, Revision seen) {
 
 /// A write after which the key is as it should be, whether a compare held or not.
 Task<Result<bool>> send(Store& store, Request request, Call call) {
-  auto asked = execute(store, std::move(request), call);
-  Result<Reply> reply = co_await std::move(asked);
+  Result<Reply> reply = co_await execute(store, std::move(request), call);
   if (!reply) co_return fail(std::move(reply.error()));
   co_return true;
 }
@@ -59,24 +58,21 @@ Task<Result<bool>> await_event(Store& store, WatchOptions options, Ends ends, Ke
 Task<Result<bool>> Barrier::put_key(Barrier self, Call call) {
   Txn txn;
   txn.when(Compare::missing(self.key_)).then(put(self.key_, "closed"));
-  auto sending = send(self.hub_->store(), Request(Write{std::move(txn), {}}), call);
-  Result<bool> sent = co_await std::move(sending);
+  Result<bool> sent = co_await send(self.hub_->store(), Request(Write{std::move(txn), {}}), call);
   co_return sent;
 }
 
 Task<Result<bool>> Barrier::erase_key(Barrier self, Call call) {
   DeleteOp erase;
   erase.keys = Keys::one(self.key_);
-  auto sending = send(self.hub_->store(), Request(Write{std::move(erase), {}}), call);
-  Result<bool> sent = co_await std::move(sending);
+  Result<bool> sent = co_await send(self.hub_->store(), Request(Write{std::move(erase), {}}), call);
   co_return sent;
 }
 
 Task<Result<bool>> Barrier::await_open(Barrier self, Call call) {
   Store& store = self.hub_->store();
   for (bool is_closed = false;; is_closed = true) {
-    auto asked = execute<RangeResult>(store, newest(row_of(self.key_)), call);
-    auto row = co_await std::move(asked);
+    auto row = co_await execute<RangeResult>(store, newest(row_of(self.key_)), call);
     if (const auto going = may_go_on(store, call); is_closed && !row && !going) co_return fail(going.error());
     if (!row) co_return fail(std::move(row.error()));
     if (row->kvs.empty()) co_return true;
@@ -84,8 +80,7 @@ Task<Result<bool>> Barrier::await_open(Barrier self, Call call) {
     options.no_put = true;
     options.keys_only = true;
     const auto is_open = [](const Event& event) { return event.kind == EventKind::erase; };
-    auto waiting = await_event(store, std::move(options), is_open, nullptr, call);
-    Result<bool> opened = co_await std::move(waiting);
+    Result<bool> opened = co_await await_event(store, std::move(options), is_open, nullptr, call);
     if (!opened || *opened) co_return opened;
   }
 }
@@ -94,8 +89,7 @@ Task<Result<bool>> Barrier::await_open(Barrier self, Call call) {
 // -----------------------------------------------------------------------------------------------------------------------
 
 Task<Result<Number::Seen>> Number::look(Number self, Call call) {
-  auto asked = execute<RangeResult>(self.hub_->store(), newest(row_of(self.key_)), call);
-  auto row = co_await std::move(asked);
+  auto row = co_await execute<RangeResult>(self.hub_->store(), newest(row_of(self.key_)), call);
   if (!row) co_return fail(std::move(row.error()));
   Seen seen;
   seen.value = self.initial_;
@@ -109,16 +103,14 @@ Task<Result<Number::Seen>> Number::look(Number self, Call call) {
 }
 
 Task<Result<std::int64_t>> Number::read(Number self, Call call) {
-  auto looking = look(self, call);
-  Result<Seen> seen = co_await std::move(looking);
+  Result<Seen> seen = co_await look(self, call);
   if (!seen) co_return fail(std::move(seen.error()));
   co_return seen->value;
 }
 
 Task<Result<std::int64_t>> Number::change(Number self, std::int64_t delta, std::int64_t floor, Call call) {
   while (true) {
-    auto looking = look(self, call);
-    Result<Seen> seen = co_await std::move(looking);
+    Result<Seen> seen = co_await look(self, call);
     if (!seen) co_return fail(std::move(seen.error()));
     std::int64_t value = 0;
     if (__builtin_add_overflow(seen->value, delta, &value))
@@ -127,8 +119,7 @@ Task<Result<std::int64_t>> Number::change(Number self, std::int64_t delta, std::
     Txn txn;
     if (!mutants::add_unseen) txn.when(Compare::mod_revision_is(self.key_, seen->mod));
     txn.then(put(self.key_, std::to_string(value)));
-    auto asked = execute(self.hub_->store(), Request(Write{std::move(txn), {}}), call);
-    Result<Reply> reply = co_await std::move(asked);
+    Result<Reply> reply = co_await execute(self.hub_->store(), Request(Write{std::move(txn), {}}), call);
     if (!reply) co_return fail(std::move(reply.error()));
     const auto succeeded = txn_succeeded(*reply);
     if (!succeeded) co_return unexpected_response();
@@ -137,16 +128,14 @@ Task<Result<std::int64_t>> Number::change(Number self, std::int64_t delta, std::
 }
 
 Task<Result<bool>> Number::write(Number self, std::int64_t value, Call call) {
-  auto sending = send(self.hub_->store(), Request(Write{put(self.key_, std::to_string(value)), {}}), call);
-  Result<bool> sent = co_await std::move(sending);
+  Result<bool> sent = co_await send(self.hub_->store(), Request(Write{put(self.key_, std::to_string(value)), {}}), call);
   co_return sent;
 }
 
 Task<Result<bool>> Number::await(Number self, std::int64_t value, Call call) {
   Store& store = self.hub_->store();
   for (bool is_greater = false;; is_greater = true) {
-    auto looking = look(self, call);
-    Result<Seen> seen = co_await std::move(looking);
+    Result<Seen> seen = co_await look(self, call);
     if (const auto going = may_go_on(store, call); is_greater && !seen && !going) co_return fail(going.error());
     if (!seen) co_return fail(std::move(seen.error()));
     if (seen->value <= value) co_return true;
@@ -154,8 +143,7 @@ Task<Result<bool>> Number::await(Number self, std::int64_t value, Call call) {
       const auto now = event.kind == EventKind::put ? parse_whole_number<std::int64_t>(event.kv.value) : std::optional(initial);
       return now && *now <= value;
     };
-    auto waiting = await_event(store, changes_of(Keys::one(self.key_), seen->revision), reached, nullptr, call);
-    Result<bool> changed = co_await std::move(waiting);
+    Result<bool> changed = co_await await_event(store, changes_of(Keys::one(self.key_), seen->revision), reached, nullptr, call);
     if (!changed || *changed) co_return changed;
   }
 }
@@ -176,14 +164,12 @@ Task<Result<bool>> DoubleBarrier::await_count(DoubleBarrier self, Present presen
   };
   WatchOptions options = changes_of(Keys::prefix(self.directory_), present.revision);
   options.keys_only = true;
-  auto waiting = await_event(self.hub_->store(), std::move(options), ends, lease, call);
-  Result<bool> result = co_await std::move(waiting);
+  Result<bool> result = co_await await_event(self.hub_->store(), std::move(options), ends, lease, call);
   co_return result;
 }
 
 Task<Result<DoubleBarrier::Present>> DoubleBarrier::list(DoubleBarrier self, Call call) {
-  auto asked = list_prefix(self.hub_->store(), self.directory_, call);
-  auto rows = co_await std::move(asked);
+  auto rows = co_await list_prefix(self.hub_->store(), self.directory_, call);
   if (!rows) co_return fail(std::move(rows.error()));
   Present present;
   present.revision = rows->revision;
@@ -199,8 +185,7 @@ Task<Result<PlacePtr>> DoubleBarrier::come_in(DoubleBarrier self, Call call) {
   record.at_millis = self.hub_->store().wall_millis();
   request.value = to_json(record);
   request.reads.emplace_back(rows_of(self.directory_));
-  auto entering = core::enter(self.hub_, self.hub_->keeper(self.keeper_), std::move(request), call);
-  Result<Entered> entered = co_await std::move(entering);
+  Result<Entered> entered = co_await core::enter(self.hub_, self.hub_->keeper(self.keeper_), std::move(request), call);
   if (!entered) co_return fail(std::move(entered.error()));
   const PlacePtr place = entered->place;
   Present present;
@@ -213,13 +198,11 @@ Task<Result<PlacePtr>> DoubleBarrier::come_in(DoubleBarrier self, Call call) {
   }
   while (true) {
     if (!known) {
-      auto listing = list(self, call);
-      Result<Present> listed = co_await std::move(listing);
+      Result<Present> listed = co_await list(self, call);
       if (!listed) co_return fail(std::move(listed.error()));
       present = std::move(*listed);
     }
-    auto waiting = await_count(self, present, true, place->lease(), call);
-    Result<bool> reached = co_await std::move(waiting);
+    Result<bool> reached = co_await await_count(self, present, true, place->lease(), call);
     if (!reached) co_return fail(why_wait_failed(*place, std::move(reached.error())));
     if (*reached) co_return place;
     known = false;
@@ -227,15 +210,12 @@ Task<Result<PlacePtr>> DoubleBarrier::come_in(DoubleBarrier self, Call call) {
 }
 
 Task<Result<bool>> DoubleBarrier::go_out(DoubleBarrier self, PlacePtr place, Call call) {
-  auto leaving = Place::leave(place, call);
-  Result<bool> left = co_await std::move(leaving);
+  Result<bool> left = co_await Place::leave(place, call);
   if (!left) co_return left;
   while (true) {
-    auto listing = list(self, call);
-    Result<Present> listed = co_await std::move(listing);
+    Result<Present> listed = co_await list(self, call);
     if (!listed) co_return fail(std::move(listed.error()));
-    auto waiting = await_count(self, std::move(*listed), false, nullptr, call);
-    Result<bool> reached = co_await std::move(waiting);
+    Result<bool> reached = co_await await_count(self, std::move(*listed), false, nullptr, call);
     if (!reached || *reached) co_return reached;
   }
 }

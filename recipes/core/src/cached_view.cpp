@@ -70,13 +70,11 @@ void View::moved() { moved_.tell(); }
 Detached View::run(ViewPtr self) {
   Duration rest = pause_first;
   while (!self->stop_->raised() && !self->store_.is_closed()) {
-    auto listing = list(self);
-    Result<bool> listed = co_await std::move(listing);
+    Result<bool> listed = co_await list(self);
     Error why;
     if (listed) {
       rest = pause_first;
-      auto following = follow(self);
-      why = co_await std::move(following);
+      why = co_await follow(self);
     } else {
       why = listed.error();
     }
@@ -86,8 +84,7 @@ Detached View::run(ViewPtr self) {
     if (listed && why.code == Errc::compacted) continue;
     // Half of the pause is by chance, so that many views do not come back together.
     const Duration chance(static_cast<Duration::rep>(self->store_.random() % static_cast<std::uint64_t>(rest.count())));
-    auto resting = pause(self->store_, rest / 2 + chance / 2, Call{Instant::max(), self->stop_});
-    (void)co_await std::move(resting);
+    (void)co_await pause(self->store_, rest / 2 + chance / 2, Call{Instant::max(), self->stop_});
     rest = std::min(rest * 2, pause_last);
   }
   if (!self->listed_) self->refused_ = Error{Errc::shutting_down, "the client is closed"};
@@ -103,8 +100,7 @@ Task<Result<bool>> View::list(ViewPtr self) {
   page.keys = Keys::prefix(self->prefix_);
   page.limit_bytes = page_bytes;
   while (true) {
-    auto asking = execute<RangeResult>(self->store_, newest(page), Call{self->store_.now() + page_patience, self->stop_});
-    auto range = co_await std::move(asking);
+    auto range = co_await execute<RangeResult>(self->store_, newest(page), Call{self->store_.now() + page_patience, self->stop_});
     if (!range) co_return fail(std::move(range.error()));
     if (revision.is_zero()) revision = range->header.revision;
     for (KeyValue& kv : range->kvs) keys.insert_or_assign(kv.key, std::move(kv));
@@ -171,8 +167,7 @@ Task<Result<bool>> View::await_move(ViewPtr self, Duration patience, Call call) 
 Task<Result<bool>> View::listed(ViewPtr self, Call call) {
   while (!self->listed_) {
     if (self->refused_) co_return fail(*self->refused_);
-    auto waiting = await_move(self, Duration::max(), call);
-    Result<bool> moved = co_await std::move(waiting);
+    Result<bool> moved = co_await await_move(self, Duration::max(), call);
     if (!moved) co_return fail(std::move(moved.error()));
   }
   co_return true;
@@ -181,8 +176,7 @@ Task<Result<bool>> View::listed(ViewPtr self, Call call) {
 /// The counts prove that nothing happened since the mirror's revision: no key is newer, and none is missing. Else what happened is
 /// on its way.
 Task<Result<Revision>> View::sync(ViewPtr self, Call call) {
-  auto first = listed(self, call);
-  Result<bool> there = co_await std::move(first);
+  Result<bool> there = co_await listed(self, call);
   if (!there) co_return fail(std::move(there.error()));
   std::optional<Revision> goal;
   Instant sent;
@@ -190,12 +184,11 @@ Task<Result<Revision>> View::sync(ViewPtr self, Call call) {
     const Revision before = self->mirror_.revision();
     if (goal && before >= *goal) break;
     const Instant asked = self->store_.now();
-    auto asking = execute(self->store_, Read{counts_since(self->prefix_, before), Consistency::linearizable, {}, {}, {}}, call);
-    Result<Reply> reply = co_await std::move(asking);
+    Result<Reply> reply =
+        co_await execute(self->store_, Read{counts_since(self->prefix_, before), Consistency::linearizable, {}, {}, {}}, call);
     if (!reply && reply.error().code == Errc::too_large) {
       // Too many keys to look at each: the watch's progress tells, within some seconds.
-      auto plain = execute(self->store_, newest(count_of(self->prefix_)), call);
-      reply = co_await std::move(plain);
+      reply = co_await execute(self->store_, newest(count_of(self->prefix_)), call);
     }
     if (!reply) co_return fail(std::move(reply.error()));
     if (!goal) {
@@ -210,8 +203,7 @@ Task<Result<Revision>> View::sync(ViewPtr self, Call call) {
       sent = asked;
       break;
     }
-    auto waiting = await_move(self, counts != nullptr ? move_patience : Duration(seconds(1)), call);
-    Result<bool> moved = co_await std::move(waiting);
+    Result<bool> moved = co_await await_move(self, counts != nullptr ? move_patience : Duration(seconds(1)), call);
     if (!moved) co_return fail(std::move(moved.error()));
   }
   self->confirmed(sent);
@@ -220,11 +212,9 @@ Task<Result<Revision>> View::sync(ViewPtr self, Call call) {
 
 Detached View::confirm(ViewPtr self) {
   while (!self->stop_->raised() && !self->store_.is_closed()) {
-    auto resting = pause(self->store_, self->confirm_every_, Call{Instant::max(), self->stop_});
-    Result<bool> rested = co_await std::move(resting);
+    Result<bool> rested = co_await pause(self->store_, self->confirm_every_, Call{Instant::max(), self->stop_});
     if (!rested) co_return;
-    auto syncing = sync(self, Call{self->store_.now() + page_patience, self->stop_});
-    (void)co_await std::move(syncing);
+    (void)co_await sync(self, Call{self->store_.now() + page_patience, self->stop_});
   }
 }
 

@@ -10,8 +10,7 @@ Task<Result<KeyValue>> key_at(Store& store, std::string key, Revision at, Call c
   RangeOp row = row_of(std::move(key));
   row.keys_only = true;
   row.at = at;
-  auto reading = execute<RangeResult>(store, newest(std::move(row)), std::move(call));
-  const auto found = co_await std::move(reading);
+  const auto found = co_await execute<RangeResult>(store, newest(std::move(row)), std::move(call));
   if (!found) co_return fail(found.error());
   co_return found->kvs.empty() ? KeyValue() : found->kvs.front();
 }
@@ -42,25 +41,20 @@ enum class ClaimEnd { none, acknowledged, rejected };
 /// What the write that deleted the claim did. Only an acknowledgement deletes the item with it, and only a rejection changes the
 /// item's record with it. A claim whose lease ends is deleted alone.
 Task<Result<ClaimEnd>> end_of(Store& store, QueueKeys keys, Guard claim, Call call) {
-  auto reading_now = key_at(store, claim.key, Revision(), call);
-  const Result<KeyValue> now = co_await std::move(reading_now);
+  const Result<KeyValue> now = co_await key_at(store, claim.key, Revision(), call);
   if (!now) co_return fail(now.error());
   if (now->create_revision == claim.create_revision) co_return ClaimEnd::none;
   // A guard that never was a claim has no deletion to wait for.
-  auto reading_start = key_at(store, claim.key, claim.create_revision, call);
-  const Result<KeyValue> start = co_await std::move(reading_start);
+  const Result<KeyValue> start = co_await key_at(store, claim.key, claim.create_revision, call);
   if (!start && start.error().code != Errc::future_revision) co_return fail(start.error());
   if (!start || start->create_revision.is_zero() || start->create_revision != claim.create_revision) co_return ClaimEnd::none;
-  auto searching = deletion_of(store, claim.key, claim.create_revision, call);
-  const Result<Revision> deleted = co_await std::move(searching);
+  const Result<Revision> deleted = co_await deletion_of(store, claim.key, claim.create_revision, call);
   if (!deleted) co_return fail(deleted.error());
   const std::string id = item_of_claim(keys, claim.key);
-  auto reading_item = key_at(store, keys.item(id), *deleted, call);
-  const Result<KeyValue> item = co_await std::move(reading_item);
+  const Result<KeyValue> item = co_await key_at(store, keys.item(id), *deleted, call);
   if (!item) co_return fail(item.error());
   if (item->create_revision.is_zero()) co_return ClaimEnd::acknowledged;
-  auto reading_record = key_at(store, keys.held_item(id), *deleted, call);
-  const Result<KeyValue> record = co_await std::move(reading_record);
+  const Result<KeyValue> record = co_await key_at(store, keys.held_item(id), *deleted, call);
   if (!record) co_return fail(record.error());
   co_return record->create_revision.is_zero() || record->mod_revision == *deleted ? ClaimEnd::rejected : ClaimEnd::none;
 }
@@ -77,17 +71,14 @@ Result<bool> result_of_repeat(const Result<ClaimEnd>& found, ClaimEnd wanted, Er
 
 Task<Result<bool>> find_acknowledgement(Store& store, QueueKeys keys, Guard claim, Error fenced, Call call) {
   // An item that still exists was not acknowledged, whatever is left of the history.
-  auto reading = key_at(store, keys.item(item_of_claim(keys, claim.key)), Revision(), call);
-  const Result<KeyValue> item = co_await std::move(reading);
+  const Result<KeyValue> item = co_await key_at(store, keys.item(item_of_claim(keys, claim.key)), Revision(), call);
   if (item && !item->create_revision.is_zero() && item->create_revision < claim.create_revision) co_return fail(std::move(fenced));
-  auto searching = end_of(store, std::move(keys), std::move(claim), std::move(call));
-  const Result<ClaimEnd> found = co_await std::move(searching);
+  const Result<ClaimEnd> found = co_await end_of(store, std::move(keys), std::move(claim), std::move(call));
   co_return result_of_repeat(found, ClaimEnd::acknowledged, std::move(fenced));
 }
 
 Task<Result<bool>> find_rejection(Store& store, QueueKeys keys, Guard claim, Error fenced, Call call) {
-  auto searching = end_of(store, std::move(keys), std::move(claim), std::move(call));
-  const Result<ClaimEnd> found = co_await std::move(searching);
+  const Result<ClaimEnd> found = co_await end_of(store, std::move(keys), std::move(claim), std::move(call));
   co_return result_of_repeat(found, ClaimEnd::rejected, std::move(fenced));
 }
 

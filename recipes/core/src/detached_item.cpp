@@ -6,8 +6,7 @@ namespace {
 
 /// Without compares: once the guard held it was done.
 Task<Result<bool>> settle_claim(Store& store, Txn txn, Guard claim, Call call) {
-  auto asking = execute(store, Write{std::move(txn), {std::move(claim)}}, std::move(call));
-  Result<Reply> reply = co_await std::move(asking);
+  Result<Reply> reply = co_await execute(store, Write{std::move(txn), {std::move(claim)}}, std::move(call));
   if (!reply) co_return fail(std::move(reply.error()));
   co_return true;
 }
@@ -38,8 +37,7 @@ Task<Result<Guard>> WorkQueue::detach(TakenItemPtr item, milliseconds ttl, Call 
   if (!item->is_held()) co_return fail(Errc::fenced, "this consumer no longer holds the item");
   Store& store = item->claim()->hub().store();
   Write::LeaseGrant body{LeaseId{}, client::clamp_span(ttl), "item " + item->record().item, "a detached item"};
-  auto granting = execute(store, Write{std::move(body), {}}, call);
-  Result<Reply> granted = co_await std::move(granting);
+  Result<Reply> granted = co_await execute(store, Write{std::move(body), {}}, call);
   if (!granted) co_return fail(std::move(granted.error()));
   const auto* lease = std::get_if<LeaseGranted>(&granted->body);
   if (lease == nullptr) co_return fail(Errc::not_sent, "the response to the lease grant was lost; nothing was changed, so retry");
@@ -49,8 +47,7 @@ Task<Result<Guard>> WorkQueue::detach(TakenItemPtr item, milliseconds ttl, Call 
   moved.key = guard.key;
   moved.ignore_value = true;
   moved.lease = lease->id;
-  auto moving = execute(store, Write{std::move(moved), {guard}}, std::move(call));
-  Result<Reply> done = co_await std::move(moving);
+  Result<Reply> done = co_await execute(store, Write{std::move(moved), {guard}}, std::move(call));
   if (!done && done.error().certainty() == Certainty::unknown) {  // the caller has no guard, so it goes back under either lease
     item->doubt = TakenItem::Doubt::given_back;
     start(Place::leave(item->claim(), Call{store.now() + seconds(5)}), [](const Result<bool>&) {});
@@ -65,12 +62,11 @@ Task<Result<bool>> acknowledge_claim(HubPtr hub, QueueKeys keys, Guard claim, Ca
   const std::string id = item_of_claim(keys, claim.key);
   if (id.empty()) co_return fail(no_claim(keys, claim));
   Txn txn = acknowledgement_of(keys, id, claim.key, {});
-  auto settling = settle_claim(hub->store(), std::move(txn), claim, call);
-  Result<bool> settled = co_await std::move(settling);
+  Result<bool> settled = co_await settle_claim(hub->store(), std::move(txn), claim, call);
   if (settled || settled.error().code != Errc::fenced) co_return settled;
   // The guard may have passed through other programs, so any call may be a repeat.
-  auto finding = find_acknowledgement(hub->store(), std::move(keys), std::move(claim), settled.error(), std::move(call));
-  Result<bool> found = co_await std::move(finding);
+  Result<bool> found =
+      co_await find_acknowledgement(hub->store(), std::move(keys), std::move(claim), settled.error(), std::move(call));
   co_return found;
 }
 
@@ -78,8 +74,7 @@ Task<Result<Txn>> rejection_of_claim(Store& store, QueueKeys keys, Guard claim, 
                                 Call call) {
   const std::string id = item_of_claim(keys, claim.key);
   if (id.empty()) co_return fail(no_claim(keys, claim));
-  auto reading = execute(store, newest(row_of(keys.held_item(id))), call);
-  Result<Reply> reply = co_await std::move(reading);
+  Result<Reply> reply = co_await execute(store, newest(row_of(keys.held_item(id))), call);
   if (!reply) co_return fail(std::move(reply.error()));
   const auto* range = std::get_if<RangeResult>(&reply->body);
   if (range == nullptr || range->kvs.empty()) co_return fail(Errc::fenced, "this consumer no longer holds the item");
@@ -93,16 +88,13 @@ Task<Result<Txn>> rejection_of_claim(Store& store, QueueKeys keys, Guard claim, 
 
 Task<Result<bool>> reject_claim(HubPtr hub, QueueKeys keys, Guard claim, milliseconds delay, std::optional<std::string> why,
                                 Call call) {
-  auto planning = rejection_of_claim(hub->store(), keys, claim, delay, std::move(why), call);
-  Result<Txn> txn = co_await std::move(planning);
+  Result<Txn> txn = co_await rejection_of_claim(hub->store(), keys, claim, delay, std::move(why), call);
   Result<bool> settled = txn ? Result<bool>(true) : Result<bool>(fail(txn.error()));
   if (txn) {
-    auto settling = settle_claim(hub->store(), std::move(*txn), claim, call);
-    settled = co_await std::move(settling);
+    settled = co_await settle_claim(hub->store(), std::move(*txn), claim, call);
   }
   if (settled || settled.error().code != Errc::fenced) co_return settled;
-  auto finding = find_rejection(hub->store(), std::move(keys), std::move(claim), settled.error(), std::move(call));
-  Result<bool> found = co_await std::move(finding);
+  Result<bool> found = co_await find_rejection(hub->store(), std::move(keys), std::move(claim), settled.error(), std::move(call));
   co_return found;
 }
 
@@ -114,8 +106,7 @@ Task<Result<Txn>> rejection_of(Store& store, QueueKeys keys, ItemRecord record, 
   if (delay <= milliseconds::zero() || record.attempts >= record.attempts_max) {
     txn.then(put_back(keys, record)).then(DeleteOp{Keys::one(keys.held_item(record.item)), false});
   } else {
-    auto granting = grant_delay(store, delay, "delay of " + record.item, std::move(call));
-    Result<LeaseId> lease = co_await std::move(granting);
+    Result<LeaseId> lease = co_await grant_delay(store, delay, "delay of " + record.item, std::move(call));
     if (!lease) co_return fail(std::move(lease.error()));
     PutOp held{keys.held_item(record.item), to_json(record)};
     PutOp mark{keys.delay(record.item), {}, *lease};

@@ -69,8 +69,7 @@ Task<Result<std::vector<RangeResult>>> read_ranges(Store& store, Txn ranges, Cal
   const std::size_t count = ranges.success.size();
   Read read;
   read.query = std::move(ranges);
-  auto reading = execute<TxnResult>(store, std::move(read), std::move(call));
-  auto seen = co_await std::move(reading);
+  auto seen = co_await execute<TxnResult>(store, std::move(read), std::move(call));
   if (!seen) co_return fail(seen.error());
   std::vector<RangeResult> results;
   for (std::size_t at = 0; at < count; ++at) {
@@ -140,8 +139,7 @@ Task<Result<DueItems>> find_due_items(Store& store, QueueKeys keys, Call call) {
   std::vector<IdRange> parts(1, id_range(keys, "", ""));
   for (std::size_t steps = 0; !parts.empty() || !search.pending.empty(); ++steps) {
     if (!parts.empty()) {
-      auto counting = read_ranges(store, count_query(parts), call);
-      const auto counts = co_await std::move(counting);
+      const auto counts = co_await read_ranges(store, count_query(parts), call);
       if (!counts) co_return fail(counts.error());
       search.add_counts(std::exchange(parts, {}), *counts);
     }
@@ -150,8 +148,7 @@ Task<Result<DueItems>> find_due_items(Store& store, QueueKeys keys, Call call) {
     const CountedRange range = std::move(search.pending.back());
     search.pending.pop_back();
     if (range.held <= std::min(listing_rows_max, listed_per_due_max * range.due)) {
-      auto reading = read_ranges(store, listing_query(range.ids), call);
-      auto listing = co_await std::move(reading);
+      auto listing = co_await read_ranges(store, listing_query(range.ids), call);
       if (!listing) co_return fail(listing.error());
       if (range.held == 1 || std::ranges::none_of(*listing, &RangeResult::more)) {
         search.add_listing(std::move(*listing));

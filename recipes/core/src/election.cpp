@@ -78,8 +78,8 @@ Request proclamation(Guard leader, std::string_view present, std::string value) 
 }  // namespace
 
 Task<Result<bool>> Election::proclaim(PlacePtr place, std::string value, Call call) {
-  auto asked = execute(place->hub().store(), proclamation(place->guard(), place->value(), std::move(value)), call);
-  Result<Reply> reply = co_await std::move(asked);
+  Result<Reply> reply =
+      co_await execute(place->hub().store(), proclamation(place->guard(), place->value(), std::move(value)), call);
   if (!reply) co_return fail(std::move(reply.error()));
   co_return true;
 }
@@ -88,13 +88,11 @@ Task<Result<bool>> Election::proclaim_by_guard(Election self, Guard leader, std:
   if (!leader.key.starts_with(self.directory_) || leader.lease.is_zero())
     co_return fail(Errc::invalid_argument, "the guard does not belong to a candidate of this election");
   Store& store = self.hub_->store();
-  auto asked = execute<RangeResult>(store, newest(row_of(leader.key)), call);
-  auto row = co_await std::move(asked);
+  auto row = co_await execute<RangeResult>(store, newest(row_of(leader.key)), call);
   if (!row) co_return fail(std::move(row.error()));
   if (row->kvs.empty()) co_return fail(Errc::fenced, "this candidate is no longer the leader");
   Request request = proclamation(std::move(leader), row->kvs.front().value, std::move(value));
-  auto writing = execute(store, std::move(request), call);
-  Result<Reply> written = co_await std::move(writing);
+  Result<Reply> written = co_await execute(store, std::move(request), call);
   if (!written) co_return fail(std::move(written.error()));
   co_return true;
 }
@@ -102,8 +100,7 @@ Task<Result<bool>> Election::proclaim_by_guard(Election self, Guard leader, std:
 Task<Result<std::optional<Seat>>> Election::leader_of(Election self, Call call) {
   RangeOp first = rows_of(self.directory_);
   first.limit = 1;
-  auto asked = execute<RangeResult>(self.hub_->store(), newest(std::move(first)), call);
-  auto range = co_await std::move(asked);
+  auto range = co_await execute<RangeResult>(self.hub_->store(), newest(std::move(first)), call);
   if (!range) co_return fail(std::move(range.error()));
   std::optional<Seat> leader;
   if (!range->kvs.empty()) leader = seat_of(range->kvs.front());
@@ -117,8 +114,7 @@ Detached Election::watch_leaders(Election self, OnLeader on_leader, std::shared_
   Call call;
   call.stop = stop;
   while (!stop->raised()) {
-    auto asked = list_prefix(store, self.directory_, call);
-    auto range = co_await std::move(asked);
+    auto range = co_await list_prefix(store, self.directory_, call);
     if (stop->raised()) co_return;
     if (!range) {
       on_leader(fail(range.error()));
@@ -128,8 +124,7 @@ Detached Election::watch_leaders(Election self, OnLeader on_leader, std::shared_
     candidates->ages.clear();
     for (const KeyValue& kv : range->kvs) candidates->put(kv);
     if (candidates->changed()) on_leader(candidates->leader());
-    auto following = follow(store, self.directory_, candidates, range->revision, on_leader, stop);
-    Result<Error> end = co_await std::move(following);
+    Result<Error> end = co_await follow(store, self.directory_, candidates, range->revision, on_leader, stop);
     if (!end) co_return;
     if (end->code == Errc::compacted) continue;
     on_leader(fail(*end));

@@ -31,12 +31,10 @@ Task<bool> write_until_known(Store& store, Request write, Duration retry_interva
   if (lease) on_lost = lease->lost().on_raise([stop = call.stop] { stop->raise(); });
   while ((!lease || lease->is_alive()) && !store.is_closed() && !call.stop->raised()) {
     call.deadline = store.now() + attempt_timeout;
-    Task<Result<Reply>> sending = execute(store, write, call);
-    Result<Reply> reply = co_await std::move(sending);
+    Result<Reply> reply = co_await execute(store, write, call);
     if (reply) co_return true;
     if (lease && reply.error().code == Errc::lease_not_found) break;
-    Task<Result<bool>> resting = pause(store, retry_interval, Call{Instant::max(), call.stop});
-    (void)co_await std::move(resting);
+    (void)co_await pause(store, retry_interval, Call{Instant::max(), call.stop});
   }
   co_return false;
 }
@@ -63,8 +61,7 @@ Detached Hub::run_removal(Removal removal) {
     Call call;
     call.deadline = store_.now() + attempt_timeout;
     const Subscription on_lost = removal.lease->lost().on_raise([stop = call.stop] { stop->raise(); });
-    Task<Result<Reply>> sending = execute(store_, write_of(removal), call);
-    const Result<Reply> reply = co_await std::move(sending);
+    const Result<Reply> reply = co_await execute(store_, write_of(removal), call);
     if (reply) co_return;
     if (reply.error().code == Errc::lease_not_found && removal.for_good) {
       if (!removal.undo) co_return;
@@ -72,8 +69,7 @@ Detached Hub::run_removal(Removal removal) {
       continue;
     }
     if (!lease.is_alive() && !call.stop->raised() && !may_pass(reply.error().code)) co_return;
-    Task<Result<bool>> resting = pause(store_, removal_pause, Call{});
-    (void)co_await std::move(resting);
+    (void)co_await pause(store_, removal_pause, Call{});
   }
 }
 

@@ -95,14 +95,12 @@ Detached Keeper::run_grant() {
   const auto self = shared_from_this();
   granting_ = true;
   while (true) {
-    Task<Granted> granted_task = grant();
-    Granted granted = co_await std::move(granted_task);
+    Granted granted = co_await grant();
     std::erase_if(waiting_, [](const auto& weak) { return weak.expired(); });
     const bool again = !granted && may_pass(granted.error().code) && !waiting_.empty() && !store_.is_closed();
     trouble_ = again ? granted.error().message() : std::string();
     if (again) {
-      Task<Result<bool>> waiting = pause(store_, grant_pause, Call{});
-      (void)co_await std::move(waiting);
+      (void)co_await pause(store_, grant_pause, Call{});
       continue;
     }
     if (granted) current_ = *granted;
@@ -120,8 +118,7 @@ Task<Keeper::Granted> Keeper::grant() {
   Call call;
   call.deadline = sent + std::min<Duration>(grant_patience, options_.ttl);
   Write::LeaseGrant body{LeaseId{}, options_.ttl + at_the_servers(options_.afterwards), options_.owner, "recipes"};
-  Task<Result<Reply>> reply_task = execute(store_, Write{std::move(body), {}}, call);
-  Result<Reply> reply = co_await std::move(reply_task);
+  Result<Reply> reply = co_await execute(store_, Write{std::move(body), {}}, call);
   if (!reply) co_return fail(std::move(reply.error()));
   const auto* granted = std::get_if<LeaseGranted>(&reply->body);
   if (granted == nullptr) co_return fail(Errc::unknown_outcome, "the response to the lease grant was lost");

@@ -19,8 +19,7 @@ Task<Result<bool>> serve_term(Store& store, PlacePtr place, LeaderLoop loop, Cal
   const Timer on_close(store, call.deadline, raise);
   if (call.stop->raised()) co_return false;
   place->watch_key(Duration::zero());
-  auto working = loop.work(place, stop);
-  Result<bool> worked = co_await std::move(working);
+  Result<bool> worked = co_await loop.work(place, stop);
   if (!worked) co_return worked;
   if (stop->raised() || !place->is_kept()) co_return false;
   // Work that ends during an outage has given up, and is not done.
@@ -29,8 +28,7 @@ Task<Result<bool>> serve_term(Store& store, PlacePtr place, LeaderLoop loop, Cal
   Read check;
   check.query = count_of(place->key());
   check.guards.push_back(place->guard());
-  auto checking = execute(store, std::move(check), Call{store.now() + resign_timeout, call.stop});
-  const Result<Reply> checked = co_await std::move(checking);
+  const Result<Reply> checked = co_await execute(store, std::move(check), Call{store.now() + resign_timeout, call.stop});
   co_return checked.has_value();
 }
 
@@ -39,18 +37,14 @@ Task<Result<bool>> serve_term(Store& store, PlacePtr place, LeaderLoop loop, Cal
 Task<Result<bool>> lead(Election election, LeaderLoop loop, Call call) {
   Store& store = election.store();
   while (true) {
-    auto campaigning = election.campaign(loop.value, call);
-    Result<PlacePtr> place = co_await std::move(campaigning);
+    Result<PlacePtr> place = co_await election.campaign(loop.value, call);
     if (!place && place.error().code != lease_lost) co_return fail(std::move(place.error()));
     if (place) {
-      auto serving = serve_term(store, *place, loop, call);
-      Result<bool> done = co_await std::move(serving);
-      auto resigning = Place::leave(*place, Call{store.now() + resign_timeout});
-      (void)co_await std::move(resigning);  // after an error it goes on in the background
+      Result<bool> done = co_await serve_term(store, *place, loop, call);
+      (void)co_await Place::leave(*place, Call{store.now() + resign_timeout});  // after an error it goes on in the background
       if (!done || *done) co_return done;
     }
-    auto resting = pause(store, campaign_pause, call);
-    Result<bool> rested = co_await std::move(resting);
+    Result<bool> rested = co_await pause(store, campaign_pause, call);
     if (!rested) co_return rested;
   }
 }

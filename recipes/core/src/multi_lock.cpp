@@ -8,10 +8,8 @@ namespace {
 
 Task<Result<bool>> await_one_lock(PlacePtr place, std::string directory, Call call) {
   Waiter waiter(place, WaitQueue{directory});
-  auto waiting = await_turn(place, std::move(directory), 1, call);
-  Result<bool> turn = co_await std::move(waiting);
-  auto taking = waiter.take_turn(std::move(turn), call);
-  Result<bool> held = co_await std::move(taking);
+  Result<bool> turn = co_await await_turn(place, std::move(directory), 1, call);
+  Result<bool> held = co_await waiter.take_turn(std::move(turn), call);
   co_return held;
 }
 
@@ -41,8 +39,7 @@ Task<Result<bool>> await_turns(std::vector<PlacePtr> places, std::vector<std::st
   for (const PlacePtr& place : places) check.when(Compare::create_revision_is(place->key(), place->token()));
   Read read;
   read.query = std::move(check);
-  auto reading = execute<TxnResult>(places.front()->hub().store(), std::move(read), call);
-  const auto there = co_await std::move(reading);
+  const auto there = co_await execute<TxnResult>(places.front()->hub().store(), std::move(read), call);
   if (!there) co_return fail(there.error());
   if (!there->succeeded || !places.front()->is_kept())
     co_return fail(lease_lost, "the lease or a key was lost while waiting; nothing was acquired");
@@ -53,11 +50,9 @@ Task<Result<bool>> await_turns(std::vector<PlacePtr> places, std::vector<std::st
 Task<bool> skip_dead_waiters(Store& store, std::string directory, Call call) {
   call.no_wait = false;
   while (true) {
-    auto reading = execute<RangeResult>(store, newest(oldest_of(directory, 1)), call);
-    const auto oldest = co_await std::move(reading);
+    const auto oldest = co_await execute<RangeResult>(store, newest(oldest_of(directory, 1)), call);
     if (!oldest) co_return false;
-    auto skipping = skip_dead_waiter(store, *oldest, 1, oldest->header.revision, call);
-    const bool skipped = co_await std::move(skipping);
+    const bool skipped = co_await skip_dead_waiter(store, *oldest, 1, oldest->header.revision, call);
     if (!skipped) co_return true;
   }
 }
@@ -67,21 +62,18 @@ Task<bool> skip_dead_waiters(Store& store, std::string directory, Call call) {
 Task<Result<std::vector<PlacePtr>>> lock_all_once(HubPtr hub, KeeperOptions keeper, std::vector<std::string> directories,
                                                   std::string note, Call call) {
   for (std::size_t i = 0; call.no_wait && i < directories.size(); ++i) {
-    auto skipping = skip_dead_waiters(hub->store(), directories[i], call);
-    (void)co_await std::move(skipping);
+    (void)co_await skip_dead_waiters(hub->store(), directories[i], call);
   }
   PlaceRequest request;
   request.directory = directories.front();
   request.value = to_json(Record{keeper.owner, note, hub->store().wall_millis(), 1, {}});
   for (const std::string& directory : directories) request.reads.emplace_back(count_of(directory));
   for (std::size_t i = 1; i < directories.size(); ++i) request.further.push_back({directories[i]});
-  auto entering = enter(hub, hub->keeper(keeper), std::move(request), call);
-  Result<Entered> entered = co_await std::move(entering);
+  Result<Entered> entered = co_await enter(hub, hub->keeper(keeper), std::move(request), call);
   if (!entered) co_return fail(std::move(entered.error()));
   std::vector<PlacePtr> places = std::move(entered->further);
   places.insert(places.begin(), entered->place);
-  auto waiting = await_turns(places, std::move(directories), std::move(entered->reads), call);
-  Result<bool> held = co_await std::move(waiting);
+  Result<bool> held = co_await await_turns(places, std::move(directories), std::move(entered->reads), call);
   if (held) co_return places;
   for (const PlacePtr& place : places) place->mark_unused();
   co_return fail(why_wait_failed(*places.front(), std::move(held.error())));

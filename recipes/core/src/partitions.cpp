@@ -42,8 +42,7 @@ Task<Result<std::vector<Compare>>> conditions_to_join(Store& store, PartitionKey
   while (true) {
     Read read;
     read.query = Txn().then(oldest_of(keys.members(), 1)).then(oldest_of(keys.owners(), 1)).then(count_of(directory));
-    auto reading = execute<TxnResult>(store, std::move(read), call);
-    auto seen = co_await std::move(reading);
+    auto seen = co_await execute<TxnResult>(store, std::move(read), call);
     if (!seen) co_return fail(seen.error());
     const auto members = result_at<RangeResult>(seen->results, 0);
     const auto owners = result_at<RangeResult>(seen->results, 1);
@@ -129,25 +128,22 @@ Detached PartitionMember::run(Self self) {
   self->running_ = true;
   const std::shared_ptr<Keeper> keeper = self->hub_->own_keeper(self->request_.keeper);
   while (true) {
-    auto joining = join(self, keeper);
-    const Result<PlacePtr> member = co_await std::move(joining);
+    const Result<PlacePtr> member = co_await join(self, keeper);
     if (member) {
-      auto serving = serve(self, *member);
-      (void)co_await std::move(serving);
+      (void)co_await serve(self, *member);
       const KeptLeasePtr lease = (*member)->lease();
       const bool is_drained = self->owned_.empty();
       self->lose_all();
       keeper->retire(lease);
       if (is_drained && lease->is_alive()) {
         lease->declare_lost();
-        auto revoking = execute(store, Write{Write::LeaseRevoke{lease->id()}, {}}, Call{store.now() + lease->ttl()});
-        (void)co_await std::move(revoking);  // after an error it expires
+        (void)co_await execute(store, Write{Write::LeaseRevoke{lease->id()}, {}},
+                               Call{store.now() + lease->ttl()});  // after an error it expires
       }
     } else {
       self->note_failure(member.error());
     }
-    auto resting = pause(store, rejoin_pause, Call{Instant::max(), self->stop_});
-    const Result<bool> rested = co_await std::move(resting);
+    const Result<bool> rested = co_await pause(store, rejoin_pause, Call{Instant::max(), self->stop_});
     if (!rested) break;
   }
   keeper->close();
@@ -156,13 +152,11 @@ Detached PartitionMember::run(Self self) {
 }
 
 Task<Result<bool>> PartitionMember::end_predecessor(Self self, Call call) {
-  auto listing = list_prefix(self->hub_->store(), self->request_.keys.members(), call);
-  const Result<Listing> members = co_await std::move(listing);
+  const Result<Listing> members = co_await list_prefix(self->hub_->store(), self->request_.keys.members(), call);
   if (!members) co_return fail(members.error());
   for (const KeyValue& kv : members->kvs) {
     if (record_from_json(kv.value).value != self->request_.member_id) continue;
-    auto revoking = execute(self->hub_->store(), Write{Write::LeaseRevoke{kv.lease}, {}}, call);
-    const Result<Reply> reply = co_await std::move(revoking);
+    const Result<Reply> reply = co_await execute(self->hub_->store(), Write{Write::LeaseRevoke{kv.lease}, {}}, call);
     if (!reply && reply.error().code != Errc::lease_not_found) co_return fail(reply.error());
   }
   co_return true;
@@ -250,8 +244,7 @@ Task<bool> PartitionMember::serve(Self self, PlacePtr member) {
     }
     Duration rest = plan_pause;
     if (member->is_kept() && !share.to_claim.empty()) {
-      auto claiming = claim(self, member, std::move(share.to_claim));
-      const Result<Revision> claimed = co_await std::move(claiming);
+      const Result<Revision> claimed = co_await claim(self, member, std::move(share.to_claim));
       if (claimed) written = std::max(written, *claimed);
       if (!claimed) self->note_failure(claimed.error());
       if (!claimed || claimed->is_zero()) rest = claimed ? 5 * plan_pause : rejoin_pause;
@@ -262,8 +255,7 @@ Task<bool> PartitionMember::serve(Self self, PlacePtr member) {
       const Subscription on_member_lost = member->lost().on_raise(wakener.wake());
       co_await wakener.woken();
     }
-    auto resting = pause(store, rest, Call{});
-    (void)co_await std::move(resting);
+    (void)co_await pause(store, rest, Call{});
   }
   view->stop();
   co_return true;
@@ -348,8 +340,7 @@ Task<Result<Revision>> PartitionMember::claim(Self self, PlacePtr member, std::v
   Write write;
   write.body = std::move(txn);
   write.guards.push_back(member->guard());
-  auto writing = execute(store, std::move(write), Call{store.now() + partition_write_timeout, self->stop_});
-  const Result<Reply> reply = co_await std::move(writing);
+  const Result<Reply> reply = co_await execute(store, std::move(write), Call{store.now() + partition_write_timeout, self->stop_});
   if (!reply) co_return fail(reply.error());
   co_return txn_succeeded(*reply).value_or(false) ? reply->header.revision : Revision();
 }

@@ -111,15 +111,13 @@ Task<Result<Reply>> make_or_find_place(const HubPtr& hub, const Write& write, co
     if_found.when(Compare::exists(served.place)).then(std::move(if_changed));
     Write stamping = write;
     std::get<Txn>(stamping.body).otherwise(std::move(if_found));
-    auto writing = execute(store, std::move(stamping), call);
-    Result<Reply> reply = co_await std::move(writing);
+    Result<Reply> reply = co_await execute(store, std::move(stamping), call);
     auto* const txn = reply ? std::get_if<TxnResult>(&reply->body) : nullptr;
     if (txn != nullptr && !txn->succeeded && !txn->results.empty()) txn->results.pop_back();
     // A full quota or lease must not keep a repeat from finding its hold.
     if (reply || (reply.error().code != Errc::no_space && reply.error().code != Errc::too_large)) co_return reply;
   }
-  auto writing = execute(store, write, call);
-  co_return co_await std::move(writing);
+  co_return co_await execute(store, write, call);
 }
 
 /// A claim of items ends the request: it replaces the request's place by a receipt that lists the claims.
@@ -131,8 +129,7 @@ Task<Result<Entered>> enter_served(HubPtr hub, PlaceRequest request, Call call) 
   const bool is_claim = keys.front() != served.place;
   Result<LeaseId> lease = served.lease;
   if (is_claim && served.hold_for > milliseconds::zero()) {
-    auto granting = grant_delay(store, served.hold_for, held_items_owner, call);
-    lease = co_await std::move(granting);
+    lease = co_await grant_delay(store, served.hold_for, held_items_owner, call);
     if (!lease) co_return fail(lease.error());
   }
   if (!is_claim) request.value = with_stamp(std::move(request.value), store.now(), call.deadline);
@@ -159,8 +156,7 @@ Task<Result<Entered>> enter(HubPtr hub, std::shared_ptr<Keeper> keeper, PlaceReq
   if (hub->served()) co_return co_await enter_served(hub, std::move(request), call);
   Store& store = hub->store();
   while (true) {
-    Task<Result<KeptLeasePtr>> granted_task = keeper->lease(call);
-    Result<KeptLeasePtr> granted = co_await std::move(granted_task);
+    Result<KeptLeasePtr> granted = co_await keeper->lease(call);
     if (!granted) co_return fail(std::move(granted.error()));
     const KeptLeasePtr lease = *granted;
     std::vector<std::string> keys;
@@ -223,8 +219,7 @@ Task<Result<Listing>> list_prefix(Store& store, std::string prefix, Call call) {
   page.keys = Keys::prefix(prefix);
   page.limit_bytes = std::uint64_t{1} << 20U;
   while (true) {
-    auto reading = execute<RangeResult>(store, newest(page), call);
-    auto range = co_await std::move(reading);
+    auto range = co_await execute<RangeResult>(store, newest(page), call);
     if (!range) co_return fail(std::move(range.error()));
     if (page.at.is_zero()) page.at = listing.revision = range->header.revision;
     std::move(range->kvs.begin(), range->kvs.end(), std::back_inserter(listing.kvs));

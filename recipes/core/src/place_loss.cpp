@@ -51,13 +51,11 @@ Detached Place::follow_key(std::weak_ptr<Place> weak, HubPtr hub, Duration delay
   const Guard guard = weak.lock()->guard();
   const Duration poll_interval = weak.lock()->lease()->ttl() / 2;
   while (true) {
-    auto resting = pause(store, std::exchange(delay, poll_interval), call);
-    const Result<bool> rested = co_await std::move(resting);
+    const Result<bool> rested = co_await pause(store, std::exchange(delay, poll_interval), call);
     if (!rested) co_return;
     RangeOp row = row_of(guard.key);
     row.keys_only = true;
-    auto reading = execute<RangeResult>(store, newest(std::move(row)), call);
-    const auto found = co_await std::move(reading);
+    const auto found = co_await execute<RangeResult>(store, newest(std::move(row)), call);
     if (!found) continue;
     if (found->kvs.empty() || found->kvs[0].create_revision != guard.create_revision || found->kvs[0].lease != guard.lease) {
       if (const auto place = weak.lock()) place->lose();
@@ -99,8 +97,7 @@ Task<Result<bool>> Place::leave(PlacePtr place, Call call) {
     co_return true;
   }
   const Subscription delay = place->undo_ ? hub.delay_close() : Subscription();
-  Task<Result<Reply>> reply_task = execute(hub.store(), write_of(place->removal()), call);
-  Result<Reply> reply = co_await std::move(reply_task);
+  Result<Reply> reply = co_await execute(hub.store(), write_of(place->removal()), call);
   if (reply) co_return true;
   hub.remove(place->removal());
   co_return fail(std::move(reply.error()));

@@ -24,8 +24,7 @@ std::vector<Seat> seats_in(const RangeResult& range) {
 }
 
 Task<Result<std::vector<Seat>>> seats_under(HubPtr hub, std::string directory, Call call) {
-  auto listing = list_prefix(hub->store(), std::move(directory), call);
-  Result<Listing> listed = co_await std::move(listing);
+  Result<Listing> listed = co_await list_prefix(hub->store(), std::move(directory), call);
   if (!listed) co_return fail(std::move(listed.error()));
   RangeResult all;
   all.kvs = std::move(listed->kvs);
@@ -63,8 +62,7 @@ static Task<Result<PlacePtr>> take_turn_once(const HubPtr& hub, const KeeperOpti
   Waiter waiter(place, WaitQueue{directory_of_all(queue), {}, before ? before->count : 0});
   auto waiting = entered->turn ? await_turn(place, entered->turn, call) : await_turn(place, queue.before, 1, call);
   Result<bool> turn = co_await std::move(waiting);
-  auto taking = waiter.take_turn(std::move(turn), call);
-  Result<bool> held = co_await std::move(taking);
+  Result<bool> held = co_await waiter.take_turn(std::move(turn), call);
   if (!held) co_return fail(std::move(held.error()));
   co_return place;
 }
@@ -82,19 +80,16 @@ Task<Result<PlacePtr>> take_if_free(HubPtr hub, KeeperOptions keeper, Queue queu
   while (true) {
     Read read;
     read.query = Txn().then(count_of(queue.before)).then(oldest_of(directory_of_all(queue), 1));
-    auto asked = execute<TxnResult>(hub->store(), Request(std::move(read)), call);
-    auto seen = co_await std::move(asked);
+    auto seen = co_await execute<TxnResult>(hub->store(), Request(std::move(read)), call);
     if (!seen) co_return fail(std::move(seen.error()));
     const auto before = result_at<RangeResult>(seen->results, 0);
     auto oldest = result_at<RangeResult>(seen->results, 1);
     if (!before || !oldest) co_return unexpected_response();
     if (before->count == 0) break;
-    auto skipping = skip_dead_waiter(hub->store(), std::move(*oldest), 1, seen->header.revision, call);
-    const bool skipped = co_await std::move(skipping);
+    const bool skipped = co_await skip_dead_waiter(hub->store(), std::move(*oldest), 1, seen->header.revision, call);
     if (!skipped) co_return PlacePtr();
   }
-  auto taking = take_turn(hub, std::move(keeper), std::move(queue), std::move(record), false, call);
-  Result<PlacePtr> place = co_await std::move(taking);
+  Result<PlacePtr> place = co_await take_turn(hub, std::move(keeper), std::move(queue), std::move(record), false, call);
   co_return place;
 }
 

@@ -43,8 +43,7 @@ Task<Result<std::vector<std::string>>> read_bodies(Store& store, QueueKeys keys,
     const std::size_t count = txn.success.size();
     Read read;
     read.query = std::move(txn);
-    auto reading = execute<TxnResult>(store, std::move(read), call);
-    auto rows = co_await std::move(reading);
+    auto rows = co_await execute<TxnResult>(store, std::move(read), call);
     if (!rows && rows.error().code == Errc::too_large && count > 1) {
       step = count / 2;
       continue;
@@ -79,8 +78,7 @@ Task<Result<bool>> acknowledge_together(std::vector<TakenItemPtr> items, Call ca
     for (const std::string& key : {item->keys().item(id), item->keys().held_item(id), item->claim()->key()})
       txn.then(DeleteOp{Keys::one(key), false});
   }
-  auto writing = execute(items.front()->claim()->hub().store(), Write{std::move(txn), {}}, std::move(call));
-  Result<Reply> reply = co_await std::move(writing);
+  Result<Reply> reply = co_await execute(items.front()->claim()->hub().store(), Write{std::move(txn), {}}, std::move(call));
   if (!reply && reply.error().certainty() == Certainty::unknown)
     for (const TakenItemPtr& item : items) item->doubt = TakenItem::Doubt::acknowledged;
   if (!reply) co_return fail(std::move(reply.error()));
@@ -96,8 +94,7 @@ Task<Result<std::vector<TakenItemPtr>>> WorkQueue::claim_batch(WorkQueue self, s
   Store& store = self.hub_->store();
   std::vector<TakenItemPtr> items;
   for (int races = 0; races < claim_races_max; ++races) {
-    auto reading = execute<RangeResult>(store, newest(first_ready(self.keys_, count)), call);
-    auto ready = co_await std::move(reading);
+    auto ready = co_await execute<RangeResult>(store, newest(first_ready(self.keys_, count)), call);
     if (!ready) co_return fail(std::move(ready.error()));
     std::vector<ItemClaim> claims;
     for (const KeyValue& kv : ready->kvs) {
@@ -115,8 +112,7 @@ Task<Result<std::vector<TakenItemPtr>>> WorkQueue::claim_batch(WorkQueue self, s
     }
     PlaceRequest request = batch_claim_of(self.keys_, ready->kvs, claims, ready->header.revision);
     request.value = to_json(Record{self.keeper_.owner, "", store.wall_millis(), 1, {}});
-    auto entering = enter(self.hub_, self.hub_->keeper(self.keeper_), std::move(request), call);
-    Result<Entered> entered = co_await std::move(entering);
+    Result<Entered> entered = co_await enter(self.hub_, self.hub_->keeper(self.keeper_), std::move(request), call);
     if (!entered) co_return fail(std::move(entered.error()));
     if (!entered->place) continue;
     self.consumer_->next.clear();
@@ -143,15 +139,13 @@ Task<Result<std::vector<TakenItemPtr>>> WorkQueue::take_items(WorkQueue self, st
   const Call rest = with_time_to_ask(store, call);
   std::vector<TakenItemPtr> items;
   while (items.empty()) {
-    auto waiting = claim_next(self, true, call);
-    Result<TakenItemPtr> first = co_await std::move(waiting);
+    Result<TakenItemPtr> first = co_await claim_next(self, true, call);
     if (!first) co_return fail(std::move(first.error()));
     items.push_back(std::move(*first));
     const Subscription delay = self.hub_->delay_close();
     while (items.size() < count && !items.front()->goes_alone() && !self.hub_->is_closing()) {
       const std::size_t wanted = std::min(count - items.size(), claims_per_write);
-      auto claiming = claim_batch(self, wanted, rest);
-      Result<std::vector<TakenItemPtr>> more = co_await std::move(claiming);
+      Result<std::vector<TakenItemPtr>> more = co_await claim_batch(self, wanted, rest);
       if (!more) break;  // the items so far are a batch too
       items.insert(items.end(), more->begin(), more->end());
       if (more->size() < wanted) break;
@@ -178,14 +172,12 @@ Task<Result<std::vector<std::string>>> WorkQueue::acknowledge_batch(std::vector<
     for (; next < items.size() && some.size() < acknowledgements_per_write; ++next)
       if (items[next]->is_held() || is_in_doubt(items[next])) some.push_back(items[next]);
     if (some.empty()) break;
-    auto together = acknowledge_together(some, call);
-    const Result<bool> all = co_await std::move(together);
+    const Result<bool> all = co_await acknowledge_together(some, call);
     if (!all) co_return failure(all.error());
     if (*all) continue;
     std::vector<Task<Result<bool>>> singles;
     for (const TakenItemPtr& item : some) singles.push_back(acknowledge(item, {}, call));
-    auto alone = run_together(std::move(singles));
-    const std::vector<Result<bool>> results = co_await std::move(alone);
+    const std::vector<Result<bool>> results = co_await run_together(std::move(singles));
     std::optional<Error> error;  // an unknown outcome must not be hidden by a definite one
     for (const Result<bool>& one : results)
       if (!one && one.error().code != Errc::fenced && (!error || one.error().certainty() == Certainty::unknown))

@@ -50,16 +50,14 @@ Task<Result<ItemPage>> list_items(HubPtr hub, QueueKeys keys, Shelf shelf, std::
   const std::string prefix = prefix_of(keys, shelf);
   op.keys = from.starts_with(prefix) ? rest_of_prefix(std::move(from), prefix) : Keys::prefix(prefix);
   op.limit = std::clamp<std::uint64_t>(rows, 1, page_rows_max);
-  auto asking = execute<RangeResult>(hub->store(), newest(std::move(op)), call);
-  auto range = co_await std::move(asking);
+  auto range = co_await execute<RangeResult>(hub->store(), newest(std::move(op)), call);
   if (!range) co_return fail(std::move(range.error()));
   ItemPage page;
   for (const KeyValue& kv : range->kvs) page.items.push_back(listed(kv, shelf));
   if (range->more) page.next = std::move(range->next_key);
   if (shelf != Shelf::held || page.items.empty()) co_return page;
   Read read{holders_at(keys, page.items, range->header.revision), Consistency::linearizable, {}, {}, {}};
-  auto looking = execute(hub->store(), std::move(read), call);
-  Result<Reply> seen = co_await std::move(looking);
+  Result<Reply> seen = co_await execute(hub->store(), std::move(read), call);
   if (!seen) co_return fail(std::move(seen.error()));
   auto* holders = std::get_if<TxnResult>(&seen->body);
   for (std::size_t at = 0; holders != nullptr && at < page.items.size(); ++at) {
@@ -76,15 +74,13 @@ namespace {
 Task<Result<bool>> change_dead(HubPtr hub, KeyValue row, Op then, Call call) {
   Txn txn;
   txn.when(Compare::mod_revision_is(row.key, row.mod_revision)).then(DeleteOp{Keys::one(row.key), false}).then(std::move(then));
-  auto asking = execute(hub->store(), Write{std::move(txn), {}}, std::move(call));
-  Result<Reply> reply = co_await std::move(asking);
+  Result<Reply> reply = co_await execute(hub->store(), Write{std::move(txn), {}}, std::move(call));
   if (!reply) co_return fail(std::move(reply.error()));
   co_return txn_succeeded(*reply).value_or(false);
 }
 
 Task<Result<std::optional<KeyValue>>> dead_row(HubPtr hub, std::string key, Call call) {
-  auto asking = execute(hub->store(), newest(row_of(std::move(key))), std::move(call));
-  Result<Reply> reply = co_await std::move(asking);
+  Result<Reply> reply = co_await execute(hub->store(), newest(row_of(std::move(key))), std::move(call));
   if (!reply) co_return fail(std::move(reply.error()));
   auto* range = std::get_if<RangeResult>(&reply->body);
   std::optional<KeyValue> row;
@@ -95,8 +91,7 @@ Task<Result<std::optional<KeyValue>>> dead_row(HubPtr hub, std::string key, Call
 }  // namespace
 
 Task<Result<bool>> revive_item(HubPtr hub, QueueKeys keys, std::string id, Call call) {
-  auto reading = dead_row(hub, keys.dead(id), call);
-  Result<std::optional<KeyValue>> row = co_await std::move(reading);
+  Result<std::optional<KeyValue>> row = co_await dead_row(hub, keys.dead(id), call);
   if (!row) co_return fail(std::move(row.error()));
   if (!*row) co_return false;
   auto record = item_from_json((*row)->value);
@@ -106,18 +101,15 @@ Task<Result<bool>> revive_item(HubPtr hub, QueueKeys keys, std::string id, Call 
   record->place.clear();
   record->error.clear();
   record->claim.clear();
-  auto changing = change_dead(hub, std::move(**row), put_ready(keys, *record), call);
-  Result<bool> changed = co_await std::move(changing);
+  Result<bool> changed = co_await change_dead(hub, std::move(**row), put_ready(keys, *record), call);
   co_return changed;
 }
 
 Task<Result<bool>> discard_item(HubPtr hub, QueueKeys keys, std::string id, Call call) {
-  auto reading = dead_row(hub, keys.dead(id), call);
-  Result<std::optional<KeyValue>> row = co_await std::move(reading);
+  Result<std::optional<KeyValue>> row = co_await dead_row(hub, keys.dead(id), call);
   if (!row) co_return fail(std::move(row.error()));
   if (!*row) co_return false;
-  auto changing = change_dead(hub, std::move(**row), DeleteOp{Keys::one(keys.item(id)), false}, call);
-  Result<bool> changed = co_await std::move(changing);
+  Result<bool> changed = co_await change_dead(hub, std::move(**row), DeleteOp{Keys::one(keys.item(id)), false}, call);
   co_return changed;
 }
 

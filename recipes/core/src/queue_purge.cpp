@@ -33,8 +33,7 @@ Task<Result<bool>> purge_prefix(Store& store, QueueKeys keys, std::string prefix
   last.keys = Keys::prefix(prefix);
   last.sort_order = SortOrder::descending;
   last.limit = 1;
-  auto finding = execute<RangeResult>(store, newest(std::move(last)), call);
-  const auto found = co_await std::move(finding);
+  const auto found = co_await execute<RangeResult>(store, newest(std::move(last)), call);
   if (!found) co_return fail(found.error());
   if (progress.began.is_zero()) progress.began = found->header.revision;
   if (found->kvs.empty()) co_return true;
@@ -42,14 +41,12 @@ Task<Result<bool>> purge_prefix(Store& store, QueueKeys keys, std::string prefix
   page.keys = Keys::range(prefix, found->kvs.front().key + '\0');
   page.limit = purges_per_write;
   while (true) {
-    auto reading = execute<RangeResult>(store, newest(page), call);
-    auto rows = co_await std::move(reading);
+    auto rows = co_await execute<RangeResult>(store, newest(page), call);
     if (!rows) co_return fail(std::move(rows.error()));
     if (rows->kvs.empty()) co_return true;
     Txn txn;
     for (const KeyValue& row : rows->kvs) txn.then(purge_of(keys, row, progress.began));
-    auto writing = execute<TxnResult>(store, Write{std::move(txn), {}}, call);
-    const auto written = co_await std::move(writing);
+    const auto written = co_await execute<TxnResult>(store, Write{std::move(txn), {}}, call);
     if (!written) co_return fail(written.error());
     for (const OpResult& result : written->results)
       if (const auto* one = std::get_if<TxnResult>(&result.body); one != nullptr && one->succeeded) ++progress.purged;
@@ -67,8 +64,7 @@ Task<Result<std::uint64_t>> purge_items(HubPtr hub, QueueKeys keys, bool dead, C
   if (!dead) prefixes.push_back(keys.ready());
   PurgeProgress progress;
   for (const std::string& prefix : prefixes) {
-    auto purging = purge_prefix(hub->store(), keys, prefix, progress, call);
-    const Result<bool> done = co_await std::move(purging);
+    const Result<bool> done = co_await purge_prefix(hub->store(), keys, prefix, progress, call);
     if (done) continue;
     if (progress.purged == 0) co_return fail(done.error());
     co_return fail(Errc::unknown_outcome,

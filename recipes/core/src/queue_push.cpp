@@ -74,8 +74,7 @@ Task<Result<std::vector<Pushed>>> write_pushes(Store& store, std::vector<Planned
   std::size_t bytes_max = push_bytes_max;
   for (std::size_t begin = 0; begin < pushes.size();) {
     const std::size_t end = end_of_write(pushes, begin, bytes_max);
-    auto writing = execute(store, Write{push_of(pushes, begin, end), {}}, call);
-    Result<Reply> reply = co_await std::move(writing);
+    Result<Reply> reply = co_await execute(store, Write{push_of(pushes, begin, end), {}}, call);
     if (!reply && reply.error().code == Errc::too_large && end - begin > 1) {  // the members have a lower limit
       bytes_max /= 2;
       continue;
@@ -105,8 +104,7 @@ Task<Result<std::vector<Pushed>>> write_pushes(Store& store, std::vector<Planned
 
 Task<Result<LeaseId>> grant_delay(Store& store, milliseconds ttl, std::string owner, Call call) {
   Write::LeaseGrant body{LeaseId{}, std::max(ttl, delay_min), std::move(owner), "a delay"};
-  auto asking = execute(store, Write{std::move(body), {}}, std::move(call));
-  Result<Reply> reply = co_await std::move(asking);
+  Result<Reply> reply = co_await execute(store, Write{std::move(body), {}}, std::move(call));
   if (!reply) co_return fail(std::move(reply.error()));
   const auto* granted = std::get_if<LeaseGranted>(&reply->body);
   if (granted == nullptr) co_return fail(Errc::not_sent, "the response to the lease grant was lost; nothing was changed, so retry");
@@ -151,8 +149,7 @@ Task<Result<std::vector<Pushed>>> WorkQueue::push_items(WorkQueue self, std::vec
     puts.push_back({self.keys_.held_item(record.item), to_json(record)});
     puts.push_back({self.keys_.delay(record.item), {}});
   }
-  auto granting = run_together(std::move(grants));
-  const std::vector<Result<LeaseId>> leases = co_await std::move(granting);
+  const std::vector<Result<LeaseId>> leases = co_await run_together(std::move(grants));
   for (const Result<LeaseId>& lease : leases) {
     if (lease) continue;
     // Definite, whatever became of the lease: no item is attached to it.
@@ -160,16 +157,14 @@ Task<Result<std::vector<Pushed>>> WorkQueue::push_items(WorkQueue self, std::vec
     co_return fail(code, "the item was not pushed: " + lease.error().message());
   }
   for (const auto& [push, grant] : delayed) pushes[push].puts.back().lease = *leases[grant];
-  auto writing = write_pushes(store, std::move(pushes), std::move(pushed), std::move(call));
-  Result<std::vector<Pushed>> written = co_await std::move(writing);
+  Result<std::vector<Pushed>> written = co_await write_pushes(store, std::move(pushes), std::move(pushed), std::move(call));
   co_return written;
 }
 
 Task<Result<Pushed>> WorkQueue::push_item(WorkQueue self, PushRequest request, Call call) {
   std::vector<PushRequest> one;
   one.push_back(std::move(request));
-  auto pushing = push_items(std::move(self), std::move(one), std::move(call));
-  Result<std::vector<Pushed>> pushed = co_await std::move(pushing);
+  Result<std::vector<Pushed>> pushed = co_await push_items(std::move(self), std::move(one), std::move(call));
   if (!pushed) co_return fail(std::move(pushed.error()));
   co_return std::move(pushed->front());
 }

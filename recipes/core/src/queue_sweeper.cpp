@@ -63,8 +63,7 @@ Task<Result<bool>> sweep_once(Store& store, QueueKeys keys, Call call) {
     for (std::size_t next = 0; next < returns.size();) {
       Txn txn;
       while (next < returns.size() && txn.success.size() < returns_per_write) txn.then(std::move(returns[next++]));
-      auto writing = execute(store, Write{std::move(txn), {}}, call);
-      const Result<Reply> reply = co_await std::move(writing);
+      const Result<Reply> reply = co_await execute(store, Write{std::move(txn), {}}, call);
       if (!reply) co_return fail(reply.error());
     }
     if (!due->more || !std::ranges::all_of(due->records, dies)) break;  // else nothing has become ready yet
@@ -83,10 +82,8 @@ void Sweeper::start() {
 Detached Sweeper::run(SweeperPtr self) {
   Store& store = self->hub_->store();
   while (!self->stop_->raised() && !store.is_closed()) {
-    auto serving = serve(self);
-    (void)co_await std::move(serving);
-    auto resting = pause(store, pause_after_failure, Call{Instant::max(), self->stop_});
-    Result<bool> rested = co_await std::move(resting);
+    (void)co_await serve(self);
+    Result<bool> rested = co_await pause(store, pause_after_failure, Call{Instant::max(), self->stop_});
     if (!rested) co_return;
   }
 }
@@ -98,12 +95,10 @@ Task<Result<bool>> Sweeper::serve(SweeperPtr self) {
   PlaceRequest request;
   request.directory = self->keys_.sweepers();
   request.value = to_json(Record{self->keeper_.owner, "", store.wall_millis(), 1, {}});
-  auto entering = enter(self->hub_, self->hub_->keeper(self->keeper_), std::move(request), call);
-  Result<Entered> entered = co_await std::move(entering);
+  Result<Entered> entered = co_await enter(self->hub_, self->hub_->keeper(self->keeper_), std::move(request), call);
   if (!entered) co_return fail(std::move(entered.error()));
   const PlacePtr place = entered->place;
-  auto waiting = await_turn(place, self->keys_.sweepers(), 1, call);
-  auto turn = co_await std::move(waiting);
+  auto turn = co_await await_turn(place, self->keys_.sweepers(), 1, call);
   if (!turn) co_return fail(std::move(turn.error()));
 
   self->view_ = std::make_shared<View>(store, self->keys_.held());
@@ -144,11 +139,9 @@ Detached Sweeper::put_back_all(SweeperPtr self) {
   ++self->workers_;
   while (!self->due_.empty() && self->view_) {
     std::string id = self->due_.extract(self->due_.begin()).value();
-    auto putting = put_back_one(self, id);
-    Result<bool> put = co_await std::move(putting);
+    Result<bool> put = co_await put_back_one(self, id);
     if (put) continue;
-    auto resting = pause(self->hub_->store(), pause_after_failure, Call{Instant::max(), self->stop_});
-    Result<bool> rested = co_await std::move(resting);
+    Result<bool> rested = co_await pause(self->hub_->store(), pause_after_failure, Call{Instant::max(), self->stop_});
     if (!rested) break;
     self->due_.insert(std::move(id));
   }
@@ -161,8 +154,7 @@ Task<Result<bool>> Sweeper::put_back_one(SweeperPtr self, std::string id) {
   const auto row = self->view_ ? self->view_->mirror().get(self->keys_.held_item(id)) : std::nullopt;
   if (!row) co_return true;
   Txn txn = return_of(self->keys_, id, *row);
-  auto asking = execute(store, Write{std::move(txn), {}}, Call{store.now() + patience, self->stop_});
-  Result<Reply> reply = co_await std::move(asking);
+  Result<Reply> reply = co_await execute(store, Write{std::move(txn), {}}, Call{store.now() + patience, self->stop_});
   if (!reply) co_return fail(std::move(reply.error()));
   co_return true;
 }

@@ -36,8 +36,7 @@ std::optional<std::uint64_t> free_slot(const RebootSlots& slots, const RebootVie
 Task<Result<std::uint64_t>> reboot_turns(RebootSlots slots, Call call) {
   Txn query;
   query.then(row_of(slots.group_key())).then(count_of(slots.slots_directory()));
-  auto asked = execute<TxnResult>(slots.store(), read_of(std::move(query)), call);
-  auto txn = co_await std::move(asked);
+  auto txn = co_await execute<TxnResult>(slots.store(), read_of(std::move(query)), call);
   if (!txn) co_return fail(std::move(txn.error()));
   const auto row = result_at<RangeResult>(txn->results, 0);
   const auto taken = result_at<RangeResult>(txn->results, 1);
@@ -66,16 +65,14 @@ class RebootLock::CountPolicy final : public SlotPolicy {
   CountPolicy(const RebootLock& lock, RebootRecord record) : lock_(lock), slots_(lock.slots_), record_(std::move(record)) {}
 
   Task<Result<RebootHolding>> take(Call call) {
-    auto taking = slots_.take(record_.machine, *this, call);
-    const Result<Guard> guard = co_await std::move(taking);
+    const Result<Guard> guard = co_await slots_.take(record_.machine, *this, call);
     if (guard) {
       const RebootHolding holding{*guard, held_ ? held_->record : record_};
       co_return holding;
     }
     if (held_) co_return fail(slots_.error_of_holder(guard.error()));
     if (!waiter_) co_return fail(guard.error());
-    auto explaining = waiter_->explain(guard.error(), call);
-    Error error = co_await std::move(explaining);
+    Error error = co_await waiter_->explain(guard.error(), call);
     co_return fail(std::move(error));
   }
 
@@ -85,13 +82,11 @@ class RebootLock::CountPolicy final : public SlotPolicy {
     if (queued.place && !was_head) {
       waiter_.emplace(queued.place, WaitQueue{slots_.queue_directory(), std::bind_front(reboot_turns, slots_)});
       if (const auto before = result_at<RangeResult>(queued.reads, 0); !before || before->count > 0) {
-        auto waiting = await_turn(queued.place, slots_.queue_directory(), 1, call);
-        const Result<bool> is_head = co_await std::move(waiting);
+        const Result<bool> is_head = co_await await_turn(queued.place, slots_.queue_directory(), 1, call);
         if (!is_head) co_return fail(is_head.error());
       }
     }
-    auto looking = look(lock_, Waiters::omitted, call);
-    Result<RebootView> seen = co_await std::move(looking);
+    Result<RebootView> seen = co_await look(lock_, Waiters::omitted, call);
     if (const auto going = may_go_on(slots_.store(), call); was_head && !seen && !going) co_return fail(going.error());
     if (!seen) co_return fail(seen.error());
     view_ = std::move(*seen);
@@ -104,8 +99,7 @@ class RebootLock::CountPolicy final : public SlotPolicy {
 
   Task<Result<std::optional<PlaceRequest>>> queue_entry(Call call) override {
     if (view_.budget_mod.is_zero()) {
-      auto making = lock_.change(Change{}, call);
-      const Result<bool> made = co_await std::move(making);
+      const Result<bool> made = co_await lock_.change(Change{}, call);
       if (!made) co_return fail(made.error());
     }
     record_.at_millis = slots_.store().wall_millis();
@@ -150,8 +144,7 @@ class RebootLock::CountPolicy final : public SlotPolicy {
 
 Task<Result<RebootHolding>> RebootLock::take(RebootLock self, std::string reason, std::int64_t deadline_millis, Call call) {
   CountPolicy policy(self, {self.machine_.id, self.machine_.boot, self.machine_.host, std::move(reason), 0, deadline_millis});
-  auto taking = policy.take(call);
-  Result<RebootHolding> holding = co_await std::move(taking);
+  Result<RebootHolding> holding = co_await policy.take(call);
   co_return holding;
 }
 
@@ -162,8 +155,7 @@ Task<Result<RebootView>> RebootLock::look(RebootLock self, Waiters waiters, Call
   query.then(row_of(self.slots_.group_key()));
   query.then(rows_of(self.slots_.slots_directory()));
   if (waiters == Waiters::listed) query.then(rows_of(self.slots_.queue_directory()));
-  auto asked = execute<TxnResult>(self.slots_.store(), read_of(std::move(query)), call);
-  auto txn = co_await std::move(asked);
+  auto txn = co_await execute<TxnResult>(self.slots_.store(), read_of(std::move(query)), call);
   if (!txn) co_return fail(std::move(txn.error()));
   const auto budget = result_at<RangeResult>(txn->results, 0);
   const auto slots = result_at<RangeResult>(txn->results, 1);
@@ -191,19 +183,16 @@ Task<Result<RebootView>> RebootLock::look(RebootLock self, Waiters waiters, Call
 
 Task<Result<std::optional<RebootHolding>>> RebootLock::find(RebootLock self, std::string machine, Call call) {
   if (machine == self.machine_.id) {
-    auto waiting = self.slots_.settle(machine, call);
-    Result<bool> undone = co_await std::move(waiting);
+    Result<bool> undone = co_await self.slots_.settle(machine, call);
     if (!undone) co_return fail(std::move(undone.error()));
   }
-  auto looking = look(self, Waiters::omitted, call);
-  Result<RebootView> view = co_await std::move(looking);
+  Result<RebootView> view = co_await look(self, Waiters::omitted, call);
   if (!view) co_return fail(std::move(view.error()));
   co_return slot_of(*view, machine);
 }
 
 Task<Result<bool>> RebootLock::give_back(RebootLock self, std::string machine, bool only_after_reboot, Call call) {
-  auto finding = find(self, machine, call);
-  Result<std::optional<RebootHolding>> found = co_await std::move(finding);
+  Result<std::optional<RebootHolding>> found = co_await find(self, machine, call);
   if (!found) co_return fail(std::move(found.error()));
   if (!*found) co_return true;
   const RebootHolding holding = **found;
@@ -211,8 +200,7 @@ Task<Result<bool>> RebootLock::give_back(RebootLock self, std::string machine, b
     co_return fail(Errc::invalid_argument,
                    "the machine has not rebooted since it acquired the slot; evict the machine to release the slot anyway");
   Txn txn = self.slots_.release(machine, holding.guard.key, holding.token());
-  auto writing = execute(self.slots_.store(), Write{std::move(txn), {}}, call);
-  Result<Reply> reply = co_await std::move(writing);
+  Result<Reply> reply = co_await execute(self.slots_.store(), Write{std::move(txn), {}}, call);
   if (!reply) co_return fail(std::move(reply.error()));
   co_return true;  // if the compare did not hold somebody else gave that slot back
 }
@@ -220,8 +208,7 @@ Task<Result<bool>> RebootLock::give_back(RebootLock self, std::string machine, b
 /// Makes the record if there is none.
 Task<Result<bool>> RebootLock::change_budget(RebootLock self, Change change, Call call) {
   while (true) {
-    auto asked = execute<RangeResult>(self.slots_.store(), newest(row_of(self.slots_.group_key())), call);
-    auto row = co_await std::move(asked);
+    auto row = co_await execute<RangeResult>(self.slots_.store(), newest(row_of(self.slots_.group_key())), call);
     if (!row) co_return fail(std::move(row.error()));
     SlotsRecord record;
     record.slots = self.initial_slots_;
@@ -235,8 +222,7 @@ Task<Result<bool>> RebootLock::change_budget(RebootLock self, Change change, Cal
     record.paused = change.paused.value_or(record.paused);
     Txn txn;
     txn.when(std::move(unchanged)).then(PutOp{self.slots_.group_key(), to_json(record)});
-    auto writing = execute(self.slots_.store(), Write{std::move(txn), {}}, call);
-    Result<Reply> written = co_await std::move(writing);
+    Result<Reply> written = co_await execute(self.slots_.store(), Write{std::move(txn), {}}, call);
     if (!written) co_return fail(std::move(written.error()));
     if (txn_succeeded(*written).value_or(false)) co_return true;
   }

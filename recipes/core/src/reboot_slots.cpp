@@ -30,8 +30,7 @@ Detached undo_grant(PlacePtr place, std::string slot, std::string machine_key, S
   txn.when(Compare::value_is(slot, offer.record)).then(erase(slot)).then(erase(machine_key));
   for (Op& op : offer.undo) txn.then(std::move(op));
   txn.then(erase(place->key())).otherwise(erase(place->key()));
-  auto writing = write_until_known(hub.store(), Write{std::move(txn), {}}, undo_pause);
-  (void)co_await std::move(writing);
+  (void)co_await write_until_known(hub.store(), Write{std::move(txn), {}}, undo_pause);
   hub.end_undo(machine_key);
 }
 
@@ -40,8 +39,7 @@ Detached undo_grant(PlacePtr place, std::string slot, std::string machine_key, S
 Task<Result<std::optional<Guard>>> keep_slot(Store& store, HeldSlot held, Call call) {
   Txn txn;
   txn.when(Compare::create_revision_is(held.guard.key, held.guard.create_revision)).then(PutOp{held.guard.key, held.record});
-  auto writing = execute(store, Write{std::move(txn), {}}, call);
-  const Result<Reply> reply = co_await std::move(writing);
+  const Result<Reply> reply = co_await execute(store, Write{std::move(txn), {}}, call);
   if (!reply) co_return fail(reply.error());
   if (!txn_succeeded(*reply).value_or(false)) co_return std::nullopt;
   co_return held.guard;
@@ -66,13 +64,11 @@ Txn RebootSlots::release(const std::string& machine, const std::string& slot, Re
 }
 
 Task<Result<Guard>> RebootSlots::run_take(RebootSlots self, std::string machine, SlotPolicy& policy, Call call) {
-  auto settling = self.settle(machine, call);
-  const Result<bool> settled = co_await std::move(settling);
+  const Result<bool> settled = co_await self.settle(machine, call);
   if (!settled) co_return fail(settled.error());
   Entered queued;
   while (true) {
-    auto reading = policy.read(queued, call);
-    const Result<std::optional<HeldSlot>> held = co_await std::move(reading);
+    const Result<std::optional<HeldSlot>> held = co_await policy.read(queued, call);
     if (!held) co_return fail(held.error());
     if (*held || queued.place) {
       auto taking = *held ? keep_slot(self.store(), **held, call) : self.grant(machine, queued.place, policy, call);
@@ -81,12 +77,10 @@ Task<Result<Guard>> RebootSlots::run_take(RebootSlots self, std::string machine,
       if (*slot) co_return **slot;
       continue;
     }
-    auto preparing = policy.queue_entry(call);
-    Result<std::optional<PlaceRequest>> entry = co_await std::move(preparing);
+    Result<std::optional<PlaceRequest>> entry = co_await policy.queue_entry(call);
     if (!entry) co_return fail(entry.error());
     if (!*entry) continue;
-    auto entering = enter(self.hub_, self.hub_->keeper(self.keeper_), std::move(**entry), call);
-    Result<Entered> entered = co_await std::move(entering);
+    Result<Entered> entered = co_await enter(self.hub_, self.hub_->keeper(self.keeper_), std::move(**entry), call);
     if (!entered) co_return fail(entered.error());
     if (!entered->place) co_return fail(unanswered, "another request of this machine has just taken a slot");
     queued = std::move(*entered);
@@ -95,15 +89,13 @@ Task<Result<Guard>> RebootSlots::run_take(RebootSlots self, std::string machine,
 
 /// Returns nothing if the group must be read again.
 Task<Result<std::optional<Guard>>> RebootSlots::grant(std::string machine, PlacePtr place, SlotPolicy& policy, Call call) const {
-  auto deciding = policy.offer(place, call);
-  const Result<std::optional<SlotOffer>> decided = co_await std::move(deciding);
+  const Result<std::optional<SlotOffer>> decided = co_await policy.offer(place, call);
   if (!decided) co_return fail(decided.error());
   if (!*decided) co_return std::nullopt;
   const SlotOffer& offer = **decided;
   call.deadline = std::min(call.deadline, offer.expires);
   const Subscription delay = hub_->delay_close();
-  auto writing = execute(store(), grant_write(*this, machine, *place, offer), call);
-  const Result<Reply> reply = co_await std::move(writing);
+  const Result<Reply> reply = co_await execute(store(), grant_write(*this, machine, *place, offer), call);
   if (!reply) {
     if (reply.error().code == Errc::fenced)
       co_return fail(lease_lost, "the waiter's key was deleted from the wait queue; nothing was acquired");

@@ -108,13 +108,11 @@ Detached Registration::run(Self self) {
   Store& store = self->hub_->store();
   const Call call{Instant::max(), self->stop_};
   while (!self->stop_->raised() && !store.is_closed()) {
-    auto granting = self->keeper_->lease(call);
-    Result<KeptLeasePtr> lease = co_await std::move(granting);
+    Result<KeptLeasePtr> lease = co_await self->keeper_->lease(call);
     Duration rest = registration_pause;
     if (lease) {
       self->lease_ = *lease;
-      auto serving = serve(self, *lease);
-      (void)co_await std::move(serving);
+      (void)co_await serve(self, *lease);
       self->lease_.reset();
       if (self->state_ == Registered::replaced || self->stop_->raised()) break;
       self->dirty_ = true;
@@ -125,8 +123,7 @@ Detached Registration::run(Self self) {
     } else {
       self->note_failure(lease.error());
     }
-    auto resting = pause(store, rest, call);
-    Result<bool> rested = co_await std::move(resting);
+    Result<bool> rested = co_await pause(store, rest, call);
     if (!rested) break;
   }
   if (self->state_ != Registered::replaced) self->tell(Registered::ended);
@@ -140,8 +137,7 @@ Task<Result<bool>> Registration::serve(Self self, KeptLeasePtr lease) {
     if (self->dirty_ && self->wants_key()) {
       self->dirty_ = false;
       self->writing_ = true;
-      auto writing = write(self, lease);
-      Result<bool> written = co_await std::move(writing);
+      Result<bool> written = co_await write(self, lease);
       self->writing_ = false;
       if (self->state_ == Registered::replaced) co_return false;
       if (written) {
@@ -189,8 +185,7 @@ Task<Result<bool>> Registration::write(Self self, KeptLeasePtr lease) {
     Call call{store.now() + write_patience, std::make_shared<Signal>()};
     const Subscription on_stop = self->stop_->on_raise([stop = call.stop] { stop->raise(); });
     const Subscription on_lost = lease->lost().on_raise([stop = call.stop] { stop->raise(); });
-    auto asking = execute(store, Write{std::move(txn), {}}, call);
-    Result<Reply> reply = co_await std::move(asking);
+    Result<Reply> reply = co_await execute(store, Write{std::move(txn), {}}, call);
     if (!reply) {
       if (reply.error().certainty() == Certainty::unknown) self->used_.back().may_be_written = true;
       co_return fail(std::move(reply.error()));
@@ -262,15 +257,13 @@ Task<Result<bool>> Registration::end(Self self, Call call) {
   for (const UsedLease& used : leases) {
     if (used.lease.is_zero()) continue;  // an earlier call has ended it
     self->hub_->store().forget_lease(used.lease);
-    auto asking = execute(self->hub_->store(), Write{Write::LeaseRevoke{used.lease}, {}}, call);
-    Result<Reply> reply = co_await std::move(asking);
+    Result<Reply> reply = co_await execute(self->hub_->store(), Write{Write::LeaseRevoke{used.lease}, {}}, call);
     if (!reply && reply.error().code == Errc::lease_not_found) {  // the keys of an expired lease stay for a moment
       CONCLAVE_RARE_BRANCH("recipes: an instance deregisters after its lease has expired");
       const Keys key = Keys::one(self->request_.key);
       Txn txn;
       txn.when({key, Compare::Target::lease, Compare::Relation::equal, used.lease.value(), {}}).then(DeleteOp{key, false});
-      auto deleting = execute(self->hub_->store(), Write{std::move(txn), {}}, call);
-      reply = co_await std::move(deleting);
+      reply = co_await execute(self->hub_->store(), Write{std::move(txn), {}}, call);
     }
     if (!reply) co_return fail(std::move(reply.error()));  // the last to let go of the lease revokes it
     for (UsedLease& kept : self->used_)

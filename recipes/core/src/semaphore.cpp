@@ -75,8 +75,7 @@ Result<Semaphore::Standing> Semaphore::standing_in(std::vector<OpResult>& result
 Task<Result<Semaphore::Standing>> Semaphore::standing(Semaphore self, PlacePtr place, Call call) {
   Read read;
   read.query = self.standing_query(place);
-  auto asked = execute<TxnResult>(self.hub_->store(), Request(std::move(read)), call);
-  auto txn = co_await std::move(asked);
+  auto txn = co_await execute<TxnResult>(self.hub_->store(), Request(std::move(read)), call);
   if (!txn) co_return fail(std::move(txn.error()));
   co_return standing_in(txn->results, txn->header.revision);
 }
@@ -88,8 +87,7 @@ Task<Result<bool>> Semaphore::is_let_in(Semaphore self, PlacePtr place, std::uin
 }
 
 Task<Result<std::uint64_t>> Semaphore::slots_now(Semaphore self, Call call) {
-  auto reading = execute<RangeResult>(self.hub_->store(), newest(row_of(self.record_)), std::move(call));
-  const auto row = co_await std::move(reading);
+  const auto row = co_await execute<RangeResult>(self.hub_->store(), newest(row_of(self.record_)), std::move(call));
   if (!row) co_return fail(row.error());
   co_return row->kvs.empty() ? 0 : slots_from_json(row->kvs.front().value).value_or(SlotsRecord{}).slots;
 }
@@ -98,14 +96,11 @@ Task<Result<std::uint64_t>> Semaphore::slots_now(Semaphore self, Call call) {
 Task<Result<Semaphore::Standing>> Semaphore::standing_without_dead_waiters(Semaphore self, std::uint64_t weight, Call call) {
   Store& store = self.hub_->store();
   while (true) {
-    auto reading = standing(self, nullptr, call);
-    Result<Standing> now = co_await std::move(reading);
+    Result<Standing> now = co_await standing(self, nullptr, call);
     if (!now || !now->record || fits(now->ahead, weight, now->record->slots)) co_return now;
-    auto listing = execute<RangeResult>(store, newest(oldest_of(self.directory(), now->record->slots)), call);
-    const auto oldest = co_await std::move(listing);
+    const auto oldest = co_await execute<RangeResult>(store, newest(oldest_of(self.directory(), now->record->slots)), call);
     if (!oldest) co_return now;
-    auto skipping = skip_dead_waiter(store, *oldest, now->record->slots, oldest->header.revision, call);
-    const bool skipped = co_await std::move(skipping);
+    const bool skipped = co_await skip_dead_waiter(store, *oldest, now->record->slots, oldest->header.revision, call);
     if (!skipped) co_return now;
   }
 }
@@ -120,8 +115,7 @@ Task<Result<bool>> Semaphore::make_record(Semaphore self, Call call) {
   txn.when(Compare::missing(self.record_)).then(std::move(put));
   Write write;
   write.body = std::move(txn);
-  auto asked = execute(self.hub_->store(), Request(std::move(write)), call);
-  Result<Reply> reply = co_await std::move(asked);
+  Result<Reply> reply = co_await execute(self.hub_->store(), Request(std::move(write)), call);
   if (!reply) co_return fail(std::move(reply.error()));
   co_return true;  // if the compare did not hold there was one
 }
@@ -136,8 +130,7 @@ void Semaphore::compare_slots(const std::optional<SlotsRecord>& record) const {
 Task<Result<bool>> Semaphore::remove_record(Semaphore self, Call call) {
   Txn txn;
   txn.when(no_key_under(self.directory())).then(DeleteOp{Keys::one(self.record_), false});
-  auto writing = execute(self.hub_->store(), Write{std::move(txn), {}}, call);
-  Result<Reply> reply = co_await std::move(writing);
+  Result<Reply> reply = co_await execute(self.hub_->store(), Write{std::move(txn), {}}, call);
   if (!reply) co_return fail(std::move(reply.error()));
   co_return txn_succeeded(*reply).value_or(false);
 }
@@ -157,8 +150,7 @@ Task<Result<Semaphore::Held>> Semaphore::take(Semaphore self, std::uint64_t weig
     Result<Entered> entered = co_await enter(self.hub_, self.hub_->keeper(self.keeper_), std::move(request), call);
     if (!entered) co_return fail(std::move(entered.error()));
     if (!entered->place) {
-      auto making = make_record(self, call);
-      Result<bool> made = co_await std::move(making);
+      Result<bool> made = co_await make_record(self, call);
       if (!made) co_return fail(std::move(made.error()));
       continue;
     }
@@ -172,10 +164,8 @@ Task<Result<Semaphore::Held>> Semaphore::take(Semaphore self, std::uint64_t weig
       co_return held;
     }
     Waiter waiter(entered->place, WaitQueue{self.directory(), [self](Call look) { return slots_now(self, std::move(look)); }});
-    auto waiting = wait_for_room(self, entered->place, weight, seen, call);
-    Result<Held> held = co_await std::move(waiting);
-    auto taking = waiter.take_turn(held ? Result<bool>(true) : fail(held.error()), call);
-    Result<bool> taken = co_await std::move(taking);
+    Result<Held> held = co_await wait_for_room(self, entered->place, weight, seen, call);
+    Result<bool> taken = co_await waiter.take_turn(held ? Result<bool>(true) : fail(held.error()), call);
     if (!taken) co_return fail(std::move(taken.error()));
     co_return held;
   }
@@ -186,12 +176,10 @@ Task<Result<Semaphore::Held>> Semaphore::wait_for_room(Semaphore self, PlacePtr 
                                                        std::optional<Standing> seen, Call call) {
   while (true) {
     if (seen) {
-      auto waiting = await_change(self, place, weight, *seen, call);
-      Result<bool> changed = co_await std::move(waiting);
+      Result<bool> changed = co_await await_change(self, place, weight, *seen, call);
       if (!changed) co_return fail(std::move(changed.error()));
     }
-    auto reading = standing(self, place, call);
-    Result<Standing> now = co_await std::move(reading);
+    Result<Standing> now = co_await standing(self, place, call);
     if (const auto going = may_go_on(self.hub_->store(), call); !now && !going) co_return fail(going.error());
     if (!now) co_return fail(std::move(now.error()));
     if (!place->is_kept()) co_return fail(lease_lost, "the lease was lost while waiting; nothing was acquired");
@@ -225,8 +213,7 @@ Task<Result<bool>> Semaphore::await_change(Semaphore self, PlacePtr place, std::
 
 Task<Result<Semaphore::Held>> Semaphore::take_if_room(Semaphore self, std::uint64_t weight, Call call) {
   if (weight == 0 || weight > weight_max) co_return fail(Errc::invalid_argument, "the weight must be between 1 and 100");
-  auto reading = standing_without_dead_waiters(self, weight, call);
-  Result<Standing> now = co_await std::move(reading);
+  Result<Standing> now = co_await standing_without_dead_waiters(self, weight, call);
   if (!now) co_return fail(std::move(now.error()));
   self.compare_slots(now->record);
   if (!fits(now->ahead, weight, now->record ? now->record->slots : self.slots_)) co_return Held{};
@@ -241,13 +228,11 @@ Task<Result<Semaphore::Held>> Semaphore::take_if_room(Semaphore self, std::uint6
   request.when.push_back(now->record ? Compare::mod_revision_is(self.record_, now->record_mod) : Compare::missing(self.record_));
   request.reads = self.standing_query(nullptr).success;
   if (!now->record) {
-    auto making = make_record(self, call);
-    Result<bool> made = co_await std::move(making);
+    Result<bool> made = co_await make_record(self, call);
     if (!made) co_return fail(std::move(made.error()));
     request.when.front() = Compare::exists(self.record_);
   }
-  auto entering = enter(self.hub_, self.hub_->keeper(self.keeper_), std::move(request), no_wait);
-  Result<Entered> entered = co_await std::move(entering);
+  Result<Entered> entered = co_await enter(self.hub_, self.hub_->keeper(self.keeper_), std::move(request), no_wait);
   if (!entered) co_return fail(std::move(entered.error()));
   if (!entered->place) co_return Held{};
   const auto seen = standing_in(entered->reads, entered->revision);
@@ -265,8 +250,7 @@ Task<Result<Semaphore::Held>> Semaphore::take_if_room(Semaphore self, std::uint6
 Task<Result<Semaphore::Whole>> Semaphore::whole(Semaphore self, Call call) {
   Read read;
   read.query = Txn().then(row_of(self.record_)).then(rows_of(self.directory()));
-  auto asked = execute<TxnResult>(self.hub_->store(), Request(std::move(read)), call);
-  auto answer = co_await std::move(asked);
+  auto answer = co_await execute<TxnResult>(self.hub_->store(), Request(std::move(read)), call);
   if (!answer) co_return fail(std::move(answer.error()));
   const auto row = result_at<RangeResult>(answer->results, 0);
   const auto seats = result_at<RangeResult>(answer->results, 1);
@@ -282,8 +266,7 @@ Task<Result<Semaphore::Whole>> Semaphore::whole(Semaphore self, Call call) {
 
 Task<Result<bool>> Semaphore::change_slots(Semaphore self, std::uint64_t slots, Call call) {
   while (true) {
-    auto looking = whole(self, call);
-    Result<Whole> seen = co_await std::move(looking);
+    Result<Whole> seen = co_await whole(self, call);
     if (!seen) co_return fail(std::move(seen.error()));
     SlotsRecord record = seen->record.value_or(SlotsRecord{});
     if (!seen->record_mod.is_zero()) {
@@ -300,20 +283,18 @@ Task<Result<bool>> Semaphore::change_slots(Semaphore self, std::uint64_t slots, 
     txn.then(std::move(put));
     Write write;
     write.body = std::move(txn);
-    auto writing = execute(self.hub_->store(), Request(std::move(write)), call);
-    Result<Reply> written = co_await std::move(writing);
+    Result<Reply> written = co_await execute(self.hub_->store(), Request(std::move(write)), call);
     if (!written) co_return fail(std::move(written.error()));
     if (txn_succeeded(*written).value_or(false)) co_return true;
     const Duration rest = resize_pause_max * static_cast<std::int64_t>(self.hub_->store().random() % 1000) / 1000;
-    auto resting = pause(self.hub_->store(), rest, call);  // somebody came or went: they do not all the time
-    Result<bool> rested = co_await std::move(resting);
+    // somebody came or went: they do not all the time
+    Result<bool> rested = co_await pause(self.hub_->store(), rest, call);
     if (!rested) co_return rested;
   }
 }
 
 Task<Result<SemaphoreView>> Semaphore::look(Semaphore self, Call call) {
-  auto looking = whole(self, call);
-  Result<Whole> seen = co_await std::move(looking);
+  Result<Whole> seen = co_await whole(self, call);
   if (!seen) co_return fail(std::move(seen.error()));
   SlotsRecord none;
   none.slots = self.slots_;

@@ -31,8 +31,7 @@ Semaphore semaphore_of(const Attempt& attempt, const HubPtr& hub, const HoldRequ
 Task<Result<PlacePtr>> confirm(Attempt attempt, PlacePtr place) {
   Write write{PutOp{place->key(), place->value(), attempt.lease}, {}};
   write.guards.push_back(place->guard());
-  auto writing = execute(*attempt.store, std::move(write), attempt.without_deadline());
-  const Result<Reply> reply = co_await std::move(writing);
+  const Result<Reply> reply = co_await execute(*attempt.store, std::move(write), attempt.without_deadline());
   if (reply) co_return place;
   if (reply.error().code == Errc::fenced) co_return not_acquired(lease_lost);
   co_return fail(reply.error());
@@ -62,8 +61,8 @@ Task<Result<std::optional<Compare>>> proof_of_waiting(Attempt attempt, HoldReque
   if (mutants::withdraw_held_place) co_return Compare::exists(place->key());
   if (request.kind == kind::semaphore) {
     if (modified != place->token()) co_return std::nullopt;
-    auto asking = Semaphore::is_let_in(semaphore_of(attempt, place->shared_hub(), request), place, request.weight, call);
-    const Result<bool> is_in = co_await std::move(asking);
+    const Result<bool> is_in =
+        co_await Semaphore::is_let_in(semaphore_of(attempt, place->shared_hub(), request), place, request.weight, call);
     if (!is_in) co_return fail(is_in.error());
     if (!*is_in) co_return Compare::mod_revision_is(place->key(), modified);
     const Result<PlacePtr> confirmed = co_await confirm(attempt, place);
@@ -78,8 +77,7 @@ Task<Result<std::optional<Compare>>> proof_of_waiting(Attempt attempt, HoldReque
   // Both in one read: another attempt may have withdrawn the place before its predecessors went.
   Read read;
   read.query = Txn().when(Compare::create_revision_is(place->key(), place->token())).then(std::move(previous));
-  auto reading = execute<TxnResult>(*attempt.store, std::move(read), call);
-  auto seen = co_await std::move(reading);
+  auto seen = co_await execute<TxnResult>(*attempt.store, std::move(read), call);
   if (!seen) co_return fail(seen.error());
   if (!seen->succeeded) co_return Compare::missing(place->key());
   const auto found = result_at<RangeResult>(seen->results, 0);
@@ -92,8 +90,7 @@ Task<Result<std::optional<Compare>>> proof_of_waiting(Attempt attempt, HoldReque
 Task<Result<Guard>> withdraw(Attempt attempt, HubPtr hub, HoldRequest request, Errc why) {
   const std::string key = hub->served()->place;
   while (true) {
-    auto reading = execute<RangeResult>(*attempt.store, newest(row_of(key)), attempt.without_deadline());
-    const auto own = co_await std::move(reading);
+    const auto own = co_await execute<RangeResult>(*attempt.store, newest(row_of(key)), attempt.without_deadline());
     if (!own) co_return fail(own.error());
     Result<std::optional<Compare>> proof = Compare::missing(key);
     if (!own->kvs.empty()) {
@@ -103,8 +100,7 @@ Task<Result<Guard>> withdraw(Attempt attempt, HubPtr hub, HoldRequest request, E
       if (!proof) co_return fail(proof.error());
       if (!*proof) co_return (*place)->guard();
     }
-    auto removing = end_request(attempt, Txn().when(**proof), key);
-    const Result<Reply> reply = co_await std::move(removing);
+    const Result<Reply> reply = co_await end_request(attempt, Txn().when(**proof), key);
     if (!reply) co_return fail(reply.error());
     if (txn_succeeded(*reply).value_or(false)) co_return not_acquired(why);
   }
@@ -114,15 +110,13 @@ Task<Result<Guard>> withdraw(Attempt attempt, HubPtr hub, HoldRequest request, E
 Task<Result<RebootHolding>> take_reboot_slot(Attempt attempt, RebootLock lock, std::string place, std::string reason) {
   Result<RebootHolding> held = co_await lock.acquire(reason, 0, attempt.call);
   if (!held && !ends_wait(held.error().code)) co_return held;
-  auto removing = end_request(attempt, Txn(), place);
-  const Result<Reply> removed = co_await std::move(removing);
+  const Result<Reply> removed = co_await end_request(attempt, Txn(), place);
   const auto in_doubt = [](const Error& why) {
     return fail(Errc::unknown_outcome, "the machine may have its slot: " + why.message());
   };
   if (!removed && removed.error().code != Errc::no_space) co_return held ? in_doubt(removed.error()) : fail(removed.error());
   if (held) co_return held;
-  auto asking = lock.mine(attempt.without_deadline());
-  const Result<std::optional<RebootHolding>> mine = co_await std::move(asking);
+  const Result<std::optional<RebootHolding>> mine = co_await lock.mine(attempt.without_deadline());
   if (!mine) co_return in_doubt(mine.error());
   if (!*mine && !removed) co_return fail(removed.error());
   if (!*mine) co_return not_acquired(held.error().code);
@@ -158,12 +152,12 @@ Task<Result<Guard>> acquire(Attempt attempt, HoldRequest request) {
 Task<Result<bool>> release(Attempt attempt, std::string directory, Guard guard) {
   if (!guard.key.starts_with(directory) || guard.create_revision.is_zero())
     co_return fail(Errc::invalid_argument, "the guard is of '" + guard.key + "', which is not under '" + directory + "'");
-  auto removing = end_request(attempt, Txn().when(Compare::create_revision_is(guard.key, guard.create_revision)), guard.key);
-  const Result<Reply> reply = co_await std::move(removing);
+  const Result<Reply> reply =
+      co_await end_request(attempt, Txn().when(Compare::create_revision_is(guard.key, guard.create_revision)), guard.key);
   if (!reply) co_return fail(reply.error());
   if (txn_succeeded(*reply).value_or(false)) co_return true;
-  auto reading = execute<RangeResult>(*attempt.store, newest(count_of(gone_key(guard.key))), attempt.without_deadline());
-  const auto receipts = co_await std::move(reading);
+  const auto receipts =
+      co_await execute<RangeResult>(*attempt.store, newest(count_of(gone_key(guard.key))), attempt.without_deadline());
   if (!receipts) co_return fail(receipts.error());
   if (receipts->count == 0)
     co_return fail(Errc::fenced, "it was lost before this release: its lease ended, or its key was deleted");
@@ -173,8 +167,7 @@ Task<Result<bool>> release(Attempt attempt, std::string directory, Guard guard) 
 Task<Result<bool>> cancel(Attempt attempt, std::string directory) {
   const Result<HubPtr> hub = attempt.hub_for(directory);
   if (!hub) co_return fail(hub.error());
-  auto removing = end_request(attempt, Txn(), (*hub)->served()->place);
-  Result<Reply> reply = co_await std::move(removing);
+  Result<Reply> reply = co_await end_request(attempt, Txn(), (*hub)->served()->place);
   if (!reply) co_return fail(reply.error());
   auto* const txn = std::get_if<TxnResult>(&reply->body);
   co_return txn == nullptr || result_at<DeleteResult>(txn->results, 0).value_or(DeleteResult()).deleted > 0;
@@ -194,8 +187,7 @@ Task<Result<bool>> end_wait(Attempt attempt, Wait wait, KeyValue place, Compare 
     if (!*proof) co_return true;
     txn.when(**proof);
   }
-  auto removing = end_request(attempt, std::move(txn), place.key);
-  const Result<Reply> reply = co_await std::move(removing);
+  const Result<Reply> reply = co_await end_request(attempt, std::move(txn), place.key);
   if (!reply) co_return fail(reply.error());
   co_return txn_succeeded(*reply).value_or(false);
 }

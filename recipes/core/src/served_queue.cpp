@@ -25,8 +25,7 @@ Task<Result<std::vector<Item>>> items_of_receipt(Attempt attempt, QueueKeys keys
     const std::string id = item_of_claim(keys, key);
     Read read;
     read.query = Txn().then(row_of(key)).then(row_of(keys.held_item(id))).then(row_of(keys.item(id)));
-    auto reading = execute<TxnResult>(*attempt.store, std::move(read), attempt.without_deadline());
-    auto found = co_await std::move(reading);
+    auto found = co_await execute<TxnResult>(*attempt.store, std::move(read), attempt.without_deadline());
     if (!found) co_return fail(found.error());
     std::vector<KeyValue> rows;
     for (OpResult& result : found->results) std::ranges::move(std::get<RangeResult>(result.body).kvs, std::back_inserter(rows));
@@ -42,8 +41,7 @@ Task<Result<std::vector<Item>>> items_of_receipt(Attempt attempt, QueueKeys keys
 Task<Result<std::vector<Item>>> end_take(Attempt attempt, QueueKeys keys, std::string place, Errc why) {
   Txn txn;
   txn.when(made_only_once(place)).otherwise(row_of(gone_key(place)));
-  auto writing = end_request(attempt, std::move(txn), place);
-  Result<Reply> reply = co_await std::move(writing);
+  Result<Reply> reply = co_await end_request(attempt, std::move(txn), place);
   if (!reply) co_return fail(reply.error());
   if (txn_succeeded(*reply).value_or(false)) {
     if (why == lease_lost) co_return fail(request_ended, "nothing was taken: the lease ended while waiting");
@@ -64,8 +62,7 @@ Task<Result<std::vector<Pushed>>> note_duplicates(Attempt attempt, const std::ve
     for (; next < items.size() && txn.success.size() < limits::txn_ops_min; ++next)
       if (!pushed[next].is_new) txn.then(*items[next].receipt);
     if (txn.success.empty()) break;
-    auto writing = execute(*attempt.store, Write{std::move(txn), {}}, attempt.call);
-    const Result<Reply> reply = co_await std::move(writing);
+    const Result<Reply> reply = co_await execute(*attempt.store, Write{std::move(txn), {}}, attempt.call);
     if (!reply && reply.error().code == Errc::lease_not_found) attempt.receipts->forget();
     if (!reply && reply.error().code != Errc::no_space) co_return fail(Errc::unknown_outcome, reply.error().message());
   }
@@ -74,8 +71,7 @@ Task<Result<std::vector<Pushed>>> note_duplicates(Attempt attempt, const std::ve
 
 /// A push that is fenced now may have been done while its guard held. Its items were written in order.
 Task<Result<std::vector<Pushed>>> earlier_push(Attempt attempt, const std::vector<PushRequest>& items, Error fenced) {
-  auto reading = execute<RangeResult>(*attempt.store, newest(row_of(items.back().receipt->key)), attempt.call);
-  const auto last = co_await std::move(reading);
+  const auto last = co_await execute<RangeResult>(*attempt.store, newest(row_of(items.back().receipt->key)), attempt.call);
   if (!last || last->kvs.empty()) co_return fail(last ? fenced : last.error());
   std::vector<Pushed> pushed;
   pushed.reserve(items.size());
@@ -102,14 +98,12 @@ Task<Result<bool>> extend(Attempt attempt, Guard claim) {
     co_return fail(Errc::invalid_argument,
                    "the item was taken without hold_for_ms, so it is held as long as its lease is kept alive");
   Write write{Write::LeaseRenew{std::vector(1, claim.lease)}, {}};
-  auto renewing = execute(*attempt.store, std::move(write), attempt.call);
-  Result<Reply> reply = co_await std::move(renewing);
+  Result<Reply> reply = co_await execute(*attempt.store, std::move(write), attempt.call);
   if (!reply) co_return fail(reply.error());
   Read check;
   check.query = count_of(claim.key);
   check.guards.push_back(claim);
-  auto checking = execute(*attempt.store, std::move(check), attempt.call);
-  reply = co_await std::move(checking);
+  reply = co_await execute(*attempt.store, std::move(check), attempt.call);
   co_return reply.transform([](const Reply&) { return true; });
 }
 
@@ -117,8 +111,7 @@ Task<Result<bool>> extend(Attempt attempt, Guard claim) {
 Task<bool> revoke_if_empty(Attempt attempt, LeaseId lease) {
   const auto info = co_await read_lease(attempt, lease);
   if (!info || info->key_count != 0 || info->owner != held_items_owner) co_return false;
-  auto revoking = execute(*attempt.store, Write{Write::LeaseRevoke{lease}, {}}, attempt.call);
-  const Result<Reply> reply = co_await std::move(revoking);
+  const Result<Reply> reply = co_await execute(*attempt.store, Write{Write::LeaseRevoke{lease}, {}}, attempt.call);
   co_return reply.has_value();
 }
 
@@ -138,8 +131,7 @@ Task<Result<bool>> settle_one(Attempt attempt, QueueKeys keys, Guard claim, Sett
   }
   if (reply) co_return true;
   if (reply.error().code != Errc::fenced) co_return fail(reply.error());
-  auto reading = execute<RangeResult>(*attempt.store, newest(row_of(receipt.key)), attempt.call);
-  const auto earlier = co_await std::move(reading);
+  const auto earlier = co_await execute<RangeResult>(*attempt.store, newest(row_of(receipt.key)), attempt.call);
   if (!earlier) co_return fail(earlier.error());
   if (earlier->kvs.empty() || earlier->kvs[0].value != receipt.value) co_return fail(reply.error());
   co_return true;
@@ -226,8 +218,7 @@ Task<Result<bool>> settle(Attempt attempt, QueueKeys keys, std::vector<Guard> cl
   if (!all && is_any_done) attempt.store->warn("some of the items are done, and an unchanged repeat does the rest");
   std::vector<Task<bool>> revocations;
   for (const LeaseId lease : own_leases) revocations.push_back(revoke_if_empty(attempt, lease));
-  auto revoking = run_together(std::move(revocations));
-  (void)co_await std::move(revoking);
+  (void)co_await run_together(std::move(revocations));
   if (all && !lost.empty())
     co_return fail(Errc::fenced, "all is done but for these items, which were no longer held, or fenced by conclave-guard:" + lost);
   co_return all;

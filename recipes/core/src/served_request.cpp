@@ -9,8 +9,7 @@ Task<Result<LeaseId>> Receipts::lease_for(Store& store, std::size_t keys, Call c
   constexpr std::size_t keys_max = 10'000;  // what a lease holds before machine version 6
   if (lease_.is_zero() || store.now() >= use_until_ || keys_ + keys > keys_max) {
     const Instant sent = store.now();
-    auto granting = grant_delay(store, receipt_life + use_for, "receipts of served recipes", std::move(call));
-    Result<LeaseId> granted = co_await std::move(granting);
+    Result<LeaseId> granted = co_await grant_delay(store, receipt_life + use_for, "receipts of served recipes", std::move(call));
     if (!granted) co_return granted;
     lease_ = *granted;
     use_until_ = sent + use_for;
@@ -32,12 +31,10 @@ Task<Result<Reply>> Receipts::write(Store& store, Write write, PutOp receipt, Ne
     Write whole = write;
     receipt.lease = *lease;
     std::get<Txn>(whole.body).then(receipt);
-    auto writing = execute(store, std::move(whole), call);
-    reply = co_await std::move(writing);
+    reply = co_await execute(store, std::move(whole), call);
   }
   if (reply || need == Need::required || reply.error().code != Errc::no_space) co_return reply;
-  auto writing = execute(store, std::move(write), call);
-  co_return co_await std::move(writing);
+  co_return co_await execute(store, std::move(write), call);
 }
 
 Result<void> served::check_request_id(std::string_view id) {

@@ -11,8 +11,7 @@ constexpr const char* acknowledged_already = "this consumer has acknowledged the
 Task<Result<bool>> settle_by(TakenItemPtr item, Txn txn, bool acknowledges, Call call) {
   const Subscription postponed = item->claim()->postpone_loss();
   Write write{std::move(txn), {item->claim()->guard()}};
-  auto asking = execute(item->claim()->hub().store(), std::move(write), std::move(call));
-  Result<Reply> reply = co_await std::move(asking);
+  Result<Reply> reply = co_await execute(item->claim()->hub().store(), std::move(write), std::move(call));
   if (reply) {
     item->settle(acknowledges);
     co_return true;
@@ -74,11 +73,10 @@ Task<Result<bool>> WorkQueue::acknowledge(TakenItemPtr item, std::vector<Op> wit
   // A repeat asks the servers even so: once they have refused the guard, the first write cannot take effect any more.
   if (!is_repeat && !item->is_held()) co_return fail(Errc::fenced, "this consumer no longer holds the item");
   Txn txn = acknowledgement_of(item->keys(), item->record().item, item->claim()->key(), std::move(with));
-  auto settling = settle_by(item, std::move(txn), true, call);
-  Result<bool> settled = co_await std::move(settling);
+  Result<bool> settled = co_await settle_by(item, std::move(txn), true, call);
   if (is_repeat && !settled && settled.error().code == Errc::fenced) {
-    auto finding = find_acknowledgement(item->claim()->hub().store(), item->keys(), item->claim()->guard(), settled.error(), call);
-    settled = co_await std::move(finding);
+    settled =
+        co_await find_acknowledgement(item->claim()->hub().store(), item->keys(), item->claim()->guard(), settled.error(), call);
     if (settled) item->settle(true);
   } else if (is_repeat && !settled && settled.error().certainty() == Certainty::definite) {
     settled = fail(Errc::unknown_outcome, "the earlier acknowledgement may have taken effect; this one failed: " + settled.error().message());
@@ -91,8 +89,7 @@ Task<Result<bool>> WorkQueue::acknowledge(TakenItemPtr item, std::vector<Op> wit
 Task<Result<bool>> WorkQueue::release(TakenItemPtr item, Call call) {
   if (!item->is_held()) co_return given_back_before(*item);
   item->refund();
-  auto leaving = Place::leave(item->claim(), std::move(call));
-  Result<bool> left = co_await std::move(leaving);
+  Result<bool> left = co_await Place::leave(item->claim(), std::move(call));
   if (!left && item->doubt == TakenItem::Doubt::none) item->doubt = TakenItem::Doubt::given_back;
   co_return left;
 }
@@ -105,12 +102,10 @@ Task<Result<bool>> WorkQueue::reject(TakenItemPtr item, milliseconds delay, std:
   claim->stop_keeping();
   ItemRecord record = item->record();
   record.error = std::move(why);
-  auto planning = rejection_of(claim->hub().store(), item->keys(), std::move(record), claim->key(), delay, call);
-  Result<Txn> txn = co_await std::move(planning);
+  Result<Txn> txn = co_await rejection_of(claim->hub().store(), item->keys(), std::move(record), claim->key(), delay, call);
   Result<bool> settled = txn ? Result<bool>(true) : Result<bool>(fail(txn.error()));
   if (txn) {
-    auto settling = settle_by(item, std::move(*txn), false, std::move(call));
-    settled = co_await std::move(settling);
+    settled = co_await settle_by(item, std::move(*txn), false, std::move(call));
   }
   if (!settled) {
     if (settled.error().code != Errc::fenced && item->doubt == TakenItem::Doubt::none) item->doubt = TakenItem::Doubt::given_back;

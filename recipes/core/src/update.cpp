@@ -22,8 +22,7 @@ Task<Result<ReadKeys>> read_keys(Store& store, const Update& update, Call call) 
   Read read;
   read.query = std::move(txn);
   read.guards = update.guards;
-  auto reading = execute<TxnResult>(store, std::move(read), std::move(call));
-  auto rows = co_await std::move(reading);
+  auto rows = co_await execute<TxnResult>(store, std::move(read), std::move(call));
   if (!rows) co_return fail(std::move(rows.error()));
   ReadKeys found;
   found.revision = rows->header.revision;
@@ -48,25 +47,21 @@ Task<Result<Revision>> update(Store& store, Update update, Call call) {
     co_return fail(Errc::invalid_argument, "an update must read 1 to " + std::to_string(update_keys_max) + " keys");
   call = with_time_to_ask(store, std::move(call));
   for (unsigned conflicts = 0;; ++conflicts) {
-    auto reading = read_keys(store, update, call);
-    Result<ReadKeys> found = co_await std::move(reading);
+    Result<ReadKeys> found = co_await read_keys(store, update, call);
     if (!found) co_return fail(std::move(found.error()));
     Txn txn;
     for (std::size_t i = 0; i < (mutants::compare_first_key_only ? 1 : update.keys.size()); ++i)
       txn.when(Compare::mod_revision_is(update.keys[i], found->values[i] ? found->values[i]->mod_revision : Revision()));
-    auto computing = update.compute(std::move(found->values));
-    Result<std::vector<Op>> changes = co_await std::move(computing);
+    Result<std::vector<Op>> changes = co_await update.compute(std::move(found->values));
     if (!changes) co_return fail(std::move(changes.error()));
     if (changes->empty()) co_return found->revision;
     if (!call.stop->raised() && store.now() >= call.deadline)
       co_return fail(deadline_passed, "the update timed out; nothing was written");
     txn.success = std::move(*changes);
-    auto writing = execute(store, Write{std::move(txn), update.guards}, call);
-    const Result<Reply> reply = co_await std::move(writing);
+    const Result<Reply> reply = co_await execute(store, Write{std::move(txn), update.guards}, call);
     if (!reply) co_return fail(reply.error());  // never repeated here: after an unknown outcome that could apply it twice
     if (txn_succeeded(*reply).value_or(false)) co_return reply->header.revision;
-    auto resting = pause(store, conflict_pause(store, conflicts), call);
-    const Result<bool> rested = co_await std::move(resting);
+    const Result<bool> rested = co_await pause(store, conflict_pause(store, conflicts), call);
     if (call.no_wait || (!rested && rested.error().code == deadline_passed))
       co_return fail(deadline_passed, "other clients changed the keys until the timeout; nothing was written");
     if (!rested) co_return fail(rested.error());

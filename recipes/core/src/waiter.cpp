@@ -55,14 +55,12 @@ Task<bool> delete_unchanged(Store& store, KeyValue place, Call call) {
   call.deadline = std::min(call.deadline, store.now() + confirm_within);
   const milliseconds ttl(record_from_json(place.value).waiting_ttl_millis);
   Write::LeaseGrant grant{LeaseId{}, client::clamp_span(ttl), "", "a skipped waiter"};
-  auto granting = execute<LeaseGranted>(store, Write{std::move(grant), {}}, call);
-  const auto lease = co_await std::move(granting);
+  const auto lease = co_await execute<LeaseGranted>(store, Write{std::move(grant), {}}, call);
   if (!lease) co_return false;
   Txn txn;
   txn.when(Compare::mod_revision_is(place.key, place.mod_revision));
   txn.then(DeleteOp{Keys::prefix(place.key), false}).then(PutOp{gone_key(place.key), {}, lease->id});
-  auto writing = execute(store, Write{std::move(txn), {}}, call);
-  const Result<Reply> reply = co_await std::move(writing);
+  const Result<Reply> reply = co_await execute(store, Write{std::move(txn), {}}, call);
   if (!reply) co_return false;
   if (txn_succeeded(*reply).value_or(false)) co_return true;
   store.submit(Write{Write::LeaseRevoke{lease->id}, {}}, store.now() + look_timeout, [](const Result<Reply>&) {});
@@ -83,8 +81,7 @@ Task<Verdict> skip_if_silent(Store& store, KeyValue place, Revision seen, Call c
     if (changed) co_return Verdict::changed;
     if (changed.error().code != deadline_passed || store.is_closed()) co_return Verdict::undecided;
   }
-  auto deleting = delete_unchanged(store, std::move(place), std::move(call));
-  const bool deleted = co_await std::move(deleting);
+  const bool deleted = co_await delete_unchanged(store, std::move(place), std::move(call));
   co_return deleted ? Verdict::skipped : Verdict::undecided;
 }
 
@@ -98,15 +95,13 @@ Task<Result<Head>> look_at_head(Store& store, WaitQueue queue, Revision token, C
   call.deadline = store.now() + look_timeout;
   Head head;
   if (queue.capacity) {
-    auto asking = queue.capacity(call);
-    const Result<std::uint64_t> capacity = co_await std::move(asking);
+    const Result<std::uint64_t> capacity = co_await queue.capacity(call);
     if (!capacity) co_return fail(capacity.error());
     head.capacity = *capacity;
   }
   RangeOp older = oldest_of(queue.directory, head.capacity);
   older.max_create = token.prev();
-  auto reading = execute<RangeResult>(store, newest(std::move(older)), call);
-  auto range = co_await std::move(reading);
+  auto range = co_await execute<RangeResult>(store, newest(std::move(older)), call);
   if (!range) co_return fail(range.error());
   head.seen = range->header.revision;
   head.oldest = std::move(static_cast<RangeResult&>(*range));
@@ -126,8 +121,7 @@ Task<bool> rest_until_next_look(HubPtr hub, TurnOptions own, std::uint64_t befor
     const Result<bool> halved = co_await waiting.wait();
     if (!halved) break;
   }
-  auto resting = pause(store, confirm_within, call);
-  const Result<bool> rested = co_await std::move(resting);
+  const Result<bool> rested = co_await pause(store, confirm_within, call);
   co_return rested.has_value();
 }
 
@@ -142,8 +136,7 @@ RangeOp oldest_of(std::string directory, std::uint64_t count) {
 Task<bool> skip_dead_waiter(Store& store, RangeResult oldest, std::uint64_t capacity, Revision seen, Call call) {
   const KeyValue* const due = first_due(oldest, capacity);
   if (due == nullptr || call.no_wait || call.deadline < store.now() + 2 * confirm_within) co_return false;
-  auto skipping = skip_if_silent(store, *due, seen, std::move(call));
-  const Verdict verdict = co_await std::move(skipping);
+  const Verdict verdict = co_await skip_if_silent(store, *due, seen, std::move(call));
   co_return verdict == Verdict::skipped;
 }
 
@@ -171,9 +164,8 @@ Task<bool> Waiter::mark(std::shared_ptr<State> state) {
   record.waiting_ttl_millis = state->place.lock()->lease()->ttl().count();
   state->may_be_marked = true;
   // The condition makes a mark that arrives after the confirmation fail.
-  auto marking = execute(state->hub->store(),
-                         rewrite(Compare::mod_revision_is(own.key, own.create_revision), own.key, to_json(record)), state->call);
-  const Result<Reply> marked = co_await std::move(marking);
+  const Result<Reply> marked = co_await execute(
+      state->hub->store(), rewrite(Compare::mod_revision_is(own.key, own.create_revision), own.key, to_json(record)), state->call);
   if (!marked && marked.error().certainty() == Certainty::definite) state->may_be_marked = false;
   co_return true;
 }
@@ -201,13 +193,12 @@ Detached Waiter::skip_the_dead(std::shared_ptr<State> state) {
     const std::uint64_t capacity = head ? head->capacity : 0;
     if (head && older <= capacity && std::ranges::none_of(head->oldest.kvs, is_marked)) co_return;  // only holders are left
     if (const KeyValue* const due = head ? first_due(head->oldest, capacity) : nullptr) {
-      auto skipping = skip_if_silent(store, *due, head->seen, state->call);
-      const Verdict verdict = co_await std::move(skipping);
+      const Verdict verdict = co_await skip_if_silent(store, *due, head->seen, state->call);
       if (verdict == Verdict::skipped) continue;
     }
     TurnOptions position{state->queue.directory, own.key, capacity};
-    auto idling = rest_until_next_look(state->hub, std::move(position), older - std::min(older, capacity), state->call);
-    const bool goes_on = co_await std::move(idling);
+    const bool goes_on =
+        co_await rest_until_next_look(state->hub, std::move(position), older - std::min(older, capacity), state->call);
     if (!goes_on) co_return;
   }
 }
@@ -217,24 +208,22 @@ Task<Result<bool>> Waiter::take_turn(Result<bool> turn, Call call) {
   if (turn && state_->may_be_marked && !mutants::hold_unconfirmed) {
     std::string value = with_held_time(place_->value(), place_->hub().store().wall_millis());
     Write unmark = rewrite(Compare::create_revision_is(place_->key(), place_->token()), place_->key(), std::move(value));
-    auto writing = execute(place_->hub().store(), std::move(unmark), call);
-    const Result<Reply> reply = co_await std::move(writing);
+    const Result<Reply> reply = co_await execute(place_->hub().store(), std::move(unmark), call);
     if (!reply)
       turn = fail(reply.error());
     else if (!txn_succeeded(*reply).value_or(false) || !place_->is_kept())
       turn = fail(lease_lost, "the waiter's key is gone: its lease expired or was revoked, or another client deleted the key");
   }
   if (turn) co_return turn;
-  auto explaining = explain(std::move(turn.error()), std::move(call));
-  Error error = co_await std::move(explaining);
+  Error error = co_await explain(std::move(turn.error()), std::move(call));
   co_return fail(std::move(error));
 }
 
 Task<Error> Waiter::explain(Error error, Call call) {
   state_->call.stop->raise();
   if (error.code == lease_lost && state_->may_be_marked && place_->lease()->is_alive()) {
-    auto reading = execute<RangeResult>(place_->hub().store(), newest(count_of(gone_key(place_->key()))), std::move(call));
-    const auto tombstone = co_await std::move(reading);
+    const auto tombstone =
+        co_await execute<RangeResult>(place_->hub().store(), newest(count_of(gone_key(place_->key()))), std::move(call));
     if (!tombstone) error = tombstone.error();
     if (tombstone && tombstone->count > 0)
       error = {unanswered, "this client did not take its turn in time and was skipped; nothing was acquired"};

@@ -38,8 +38,7 @@ WorkQueue::WorkQueue(HubPtr hub, KeeperOptions keeper, std::string directory)
 // ------------------------------------------------------------------------------------------------------------------------------
 
 Task<Result<TakenItemPtr>> WorkQueue::take_item(WorkQueue self, bool wait, Duration patience, Call call) {
-  auto claiming = claim_next(self, wait, std::move(call));
-  Result<TakenItemPtr> item = co_await std::move(claiming);
+  Result<TakenItemPtr> item = co_await claim_next(self, wait, std::move(call));
   if (self.hub_->is_closing()) co_return fail(Errc::shutting_down, "the client is closed");
   if (item && *item) (*item)->hand_out(patience);
   co_return item;
@@ -56,24 +55,20 @@ Task<Result<TakenItemPtr>> WorkQueue::claim_once(WorkQueue self, bool wait, Call
   // Where many take, what was told a moment ago is gone; a read is cheaper than a write that comes to nothing.
   const bool looks = consumer.next.empty() || consumer.spread > 1;
   if (looks) {
-    auto looking = look(self, !consumer.has_looked, call);  // a consumer that runs for a moment has no other chance to sweep
-    Result<Revision> looked = co_await std::move(looking);
+    // a consumer that runs for a moment has no other chance to sweep
+    Result<Revision> looked = co_await look(self, !consumer.has_looked, call);
     if (!looked) co_return fail(std::move(looked.error()));
   }
-  auto taking = take_now(self, nullptr, call);
-  Result<TakenItemPtr> item = co_await std::move(taking);
+  Result<TakenItemPtr> item = co_await take_now(self, nullptr, call);
   if (!item || *item) co_return item;
   if (wait && !call.no_wait) {
-    auto waiting = take_in_line(self, call);
-    item = co_await std::move(waiting);
+    item = co_await take_in_line(self, call);
     co_return item;
   }
   if (!looks || consumer.due_since || !consumer.has_looked) {  // "nothing" must not be said while an item is due
-    auto looking = look(self, true, call);
-    Result<Revision> looked = co_await std::move(looking);
+    Result<Revision> looked = co_await look(self, true, call);
     if (!looked) co_return fail(std::move(looked.error()));
-    auto again = take_now(self, nullptr, call);
-    item = co_await std::move(again);
+    item = co_await take_now(self, nullptr, call);
   }
   if (wait && item && !*item) co_return fail(deadline_passed, "the timeout is zero, and no item is ready");
   co_return item;
@@ -83,8 +78,7 @@ Task<Result<TakenItemPtr>> WorkQueue::claim_once(WorkQueue self, bool wait, Call
 Task<Result<TakenItemPtr>> WorkQueue::take_now(WorkQueue self, PlacePtr in_line, Call call) {
   while (!self.consumer_->next.empty()) {
     if (const auto going = may_go_on(self.hub_->store(), call); !going) co_return fail(going.error());
-    auto claiming = claim(self, self.pick(), in_line, call);
-    Result<TakenItemPtr> claimed = co_await std::move(claiming);
+    Result<TakenItemPtr> claimed = co_await claim(self, self.pick(), in_line, call);
     if (!claimed || *claimed) co_return claimed;
   }
   co_return TakenItemPtr();
@@ -115,8 +109,7 @@ Task<Result<TakenItemPtr>> WorkQueue::take_in_line(WorkQueue self, Call call) {
   PlaceRequest request;
   request.directory = self.keys_.line();
   request.value = to_json(Record{self.keeper_.owner, "", store.wall_millis(), 1, {}});
-  auto entering = enter(self.hub_, self.hub_->keeper(self.keeper_), std::move(request), call);
-  Result<Entered> entered = co_await std::move(entering);
+  Result<Entered> entered = co_await enter(self.hub_, self.hub_->keeper(self.keeper_), std::move(request), call);
   if (!entered) co_return fail(std::move(entered.error()));
   const auto line = std::make_shared<Line>();
   line->place = entered->place;
@@ -133,13 +126,11 @@ Task<Result<TakenItemPtr>> WorkQueue::take_in_line(WorkQueue self, Call call) {
   }
   const std::vector<KeyValue>& next = self.consumer_->next;
   while (true) {
-    auto listening = await_item(self, line, call);
-    Result<bool> told = co_await std::move(listening);
+    Result<bool> told = co_await await_item(self, line, call);
     if (!told) co_return fail(why_wait_failed(*line->place, std::move(told.error())));
     line->empty_at.reset();
     if (!*told || next.empty()) {
-      auto looking = look(self, false, call);
-      Result<Revision> looked = co_await std::move(looking);
+      Result<Revision> looked = co_await look(self, false, call);
       if (const auto going = may_go_on(store, call); !looked && !going) co_return fail(going.error());
       if (!looked) co_return fail(std::move(looked.error()));
       if (next.empty() && line->is_first) line->empty_at = *looked;
@@ -147,8 +138,7 @@ Task<Result<TakenItemPtr>> WorkQueue::take_in_line(WorkQueue self, Call call) {
     const std::string first = next.empty() ? std::string() : next.front().key + to_string(next.front().mod_revision);
     const bool was_missed = std::exchange(line->missed, first) == first;
     if (next.empty() || (!line->is_first && !was_missed)) continue;
-    auto taking = take_now(self, line->place, call);
-    Result<TakenItemPtr> item = co_await std::move(taking);
+    Result<TakenItemPtr> item = co_await take_now(self, line->place, call);
     if (item && !*item) continue;
     if (item) line->place->mark_left();
     co_return item;
@@ -167,8 +157,7 @@ Task<Result<Revision>> WorkQueue::look(WorkQueue self, bool must_sweep, Call cal
     for (const std::string& prefix : {keys.held_items(), keys.claims(), keys.delays(), keys.line()}) txn.then(count_of(prefix));
     Read read;
     read.query = std::move(txn);
-    auto asking = execute<TxnResult>(store, std::move(read), call);
-    auto seen = co_await std::move(asking);
+    auto seen = co_await execute<TxnResult>(store, std::move(read), call);
     if (!seen) co_return fail(std::move(seen.error()));
     std::vector<RangeResult> ranges;
     for (std::size_t at = 0; at < 5; ++at) {
@@ -185,8 +174,7 @@ Task<Result<Revision>> WorkQueue::look(WorkQueue self, bool must_sweep, Call cal
     const bool is_missed = is_due && !consumer.sweeper->is_sweeping() && store.now() - *consumer.due_since >= missed_after;
     if (has_swept || !is_due || !(must_sweep || (is_missed && consumer.next.empty()))) co_return seen->header.revision;
     // A served take has no sweeper behind it. If its timeout could end the sweep, short takes would never get a due item.
-    auto sweeping = sweep_once(store, keys, Call{self.hub_->served() ? Instant::max() : call.deadline, call.stop});
-    Result<bool> swept = co_await std::move(sweeping);
+    Result<bool> swept = co_await sweep_once(store, keys, Call{self.hub_->served() ? Instant::max() : call.deadline, call.stop});
     if (!swept) co_return fail(std::move(swept.error()));
   }
 }
@@ -209,8 +197,7 @@ Task<Result<bool>> WorkQueue::clear(WorkQueue self, KeyValue scribble, Call call
   Txn txn;
   txn.when(Compare::mod_revision_is(scribble.key, scribble.mod_revision)).then(DeleteOp{Keys::one(scribble.key), false});
   txn.then(PutOp{keys.dead(scribble.key.substr(keys.ready().size())), scribble.value});
-  auto clearing = execute(self.hub_->store(), Write{std::move(txn), {}}, std::move(call));
-  Result<Reply> cleared = co_await std::move(clearing);
+  Result<Reply> cleared = co_await execute(self.hub_->store(), Write{std::move(txn), {}}, std::move(call));
   if (!cleared) co_return fail(std::move(cleared.error()));
   co_return true;
 }
@@ -256,22 +243,19 @@ Task<Result<TakenItemPtr>> WorkQueue::claim(WorkQueue self, KeyValue ready, Plac
   const QueueKeys& keys = self.keys_;
   auto plan = plan_claim(self.hub_->store(), keys, ready);
   if (!plan) {
-    auto clearing = clear(self, std::move(ready), call);
-    Result<bool> cleared = co_await std::move(clearing);
+    Result<bool> cleared = co_await clear(self, std::move(ready), call);
     if (!cleared) co_return fail(std::move(cleared.error()));
     co_return TakenItemPtr();
   }
   PlaceRequest request = self.claim_of(ready, plan->held, in_line);
   request.undo = plan->undo;
-  auto entering = enter(self.hub_, self.hub_->keeper(self.keeper_), std::move(request), call);
-  Result<Entered> entered = co_await std::move(entering);
+  Result<Entered> entered = co_await enter(self.hub_, self.hub_->keeper(self.keeper_), std::move(request), call);
   if (!entered) co_return fail(std::move(entered.error()));
   self.learn(*entered, ready);
   if (!entered->place) co_return TakenItemPtr();
   auto body = result_at<RangeResult>(entered->reads, 0);
   if (!body) {  // the answer to an earlier try was not kept
-    auto asking = execute(self.hub_->store(), newest(row_of(keys.item(plan->held.item))), call);
-    Result<Reply> reply = co_await std::move(asking);
+    Result<Reply> reply = co_await execute(self.hub_->store(), newest(row_of(keys.item(plan->held.item))), call);
     if (!reply) co_return fail(std::move(reply.error()));
     if (auto* range = std::get_if<RangeResult>(&reply->body)) body = std::move(*range);
   }
@@ -323,8 +307,8 @@ Task<Result<QueueCounts>> WorkQueue::count(HubPtr hub, QueueKeys keys, Call call
   for (const std::string& prefix : {keys.ready(), keys.held_items(), keys.claims(), keys.delays(), keys.dead()})
     txn.then(count_of(prefix));
   txn.then(first_ready(keys, 1));
-  auto asking = execute<TxnResult>(hub->store(), Read{std::move(txn), Consistency::linearizable, {}, {}, {}}, std::move(call));
-  auto done = co_await std::move(asking);
+  auto done =
+      co_await execute<TxnResult>(hub->store(), Read{std::move(txn), Consistency::linearizable, {}, {}, {}}, std::move(call));
   if (!done) co_return fail(std::move(done.error()));
   std::vector<std::uint64_t> numbers;
   for (std::size_t at = 0; at < 5; ++at) {

@@ -19,14 +19,12 @@ using namespace recipes;
 using namespace asio::experimental::awaitable_operators;
 
 asio::awaitable<void> stand_by(Election& election, std::string& outcome) {
-  auto campaigning = async_campaign(election, "second", Wait(), asio::use_awaitable);
-  outcome = code_of(co_await std::move(campaigning));
+  outcome = code_of(co_await async_campaign(election, "second", Wait(), asio::use_awaitable));
 }
 
 asio::awaitable<void> get_or_give_up(Client& client, std::size_t& winner) {
   asio::steady_timer timer(co_await asio::this_coro::executor, 50ms);
-  auto either = async_get(client, "a", asio::use_awaitable) || timer.async_wait(asio::use_awaitable);
-  winner = (co_await std::move(either)).index();
+  winner = (co_await async_get(client, "a", asio::use_awaitable) || timer.async_wait(asio::use_awaitable)).index();
 }
 
 }  // namespace

@@ -164,8 +164,7 @@ bool LocksmithProgram::has_slot(bool anywhere) const {
 /// The daemon is stopped, sometimes past every TTL, or dies; the machine needs a reboot, or falls ill.
 Detached LocksmithProgram::misfortunes(LifePtr life) {
   while (goes_on(life)) {
-    Task<Result<bool>> waiting = pause(life->store, prng_.between(milliseconds(100), seconds(3)), Call{});
-    (void)co_await std::move(waiting);
+    (void)co_await pause(life->store, prng_.between(milliseconds(100), seconds(3)), Call{});
     if (!goes_on(life)) co_return;
     if (prng_.chance(1, 6)) crash_soon();
     if (prng_.chance(1, 10)) client_.pause(prng_.between(milliseconds(10), prng_.chance(1, 2) ? seconds(6) : seconds(1)));
@@ -201,8 +200,7 @@ Policy LocksmithProgram::some_policy(Policy policy) {
 
 Detached LocksmithProgram::operate(LifePtr life) {
   while (goes_on(life)) {
-    Task<Result<bool>> waiting = pause(life->store, prng_.between(milliseconds(500), seconds(6)), Call{});
-    (void)co_await std::move(waiting);
+    (void)co_await pause(life->store, prng_.between(milliseconds(500), seconds(6)), Call{});
     if (!goes_on(life)) co_return;
     Call call;
     call.deadline = life->store.now() + seconds(5);
@@ -211,21 +209,18 @@ Detached LocksmithProgram::operate(LifePtr life) {
     if (deed < 3) {
       Entry entry;
       entry.deed = Deed::changed;
-      auto changing =
-          life->group.change([this](Policy policy) { return Result<Policy>(some_policy(std::move(policy))); }, entry, call);
-      (void)co_await std::move(changing);
+      (void)co_await life->group.change([this](Policy policy) { return Result<Policy>(some_policy(std::move(policy))); }, entry,
+                                        call);
     } else if (deed == 3 && !common_->runs_members) {
       whom->second->evicted_at = shared_.world.now();  // and once more when the answer comes
       fleet::ReleaseRequest request;
       request.machine = whom->first;
       request.deed = Deed::evicted;
-      auto evicting = life->group.release(std::move(request), call);
-      (void)co_await std::move(evicting);
+      (void)co_await life->group.release(std::move(request), call);
     } else if (deed == 4) {
       Wish wish;
       wish.reason = "wished";
-      auto wishing = life->group.wish(whom->first, std::move(wish), call);
-      (void)co_await std::move(wishing);
+      (void)co_await life->group.wish(whom->first, std::move(wish), call);
     }
     whom->second->evicted_at = deed == 3 ? shared_.world.now() : whom->second->evicted_at;
   }
@@ -249,8 +244,7 @@ Detached LocksmithProgram::open_groups(LifePtr life) {
       call.deadline = life->store.now() + seconds(5);
       Policy open;
       open.slots.number = 2;
-      auto changing = group.change([open](const Policy&) { return Result<Policy>(open); }, Entry{}, call);
-      Result<Policy> changed = co_await std::move(changing);
+      Result<Policy> changed = co_await group.change([open](const Policy&) { return Result<Policy>(open); }, Entry{}, call);
       is_open = changed.has_value();
     }
   }
@@ -259,29 +253,25 @@ Detached LocksmithProgram::open_groups(LifePtr life) {
 /// The operator, who is called when the daemon has stopped asking for a reboot that does not come.
 Detached LocksmithProgram::retry_lost_reboots(LifePtr life) {
   while (life == life_) {
-    Task<Result<bool>> waiting = pause(life->store, seconds(2), Call{});
-    (void)co_await std::move(waiting);
+    (void)co_await pause(life->store, seconds(2), Call{});
     const locksmith::Life& daemon = life->agent->life();
     if (life != life_ || !proving_from_ || daemon.stage() != Stage::rebooting || !daemon.needs_person()) continue;
     Call call;
     call.deadline = life->store.now() + seconds(5);
-    auto wishing = life->group.wish(machine_.id, Wish{}, call);
-    (void)co_await std::move(wishing);
+    (void)co_await life->group.wish(machine_.id, Wish{}, call);
   }
 }
 
 /// A group stays frozen for a failing machine that has moved away, and advises the operator to forget it.
 Detached LocksmithProgram::forget_in_former_groups(LifePtr life) {
   while (life == life_) {
-    Task<Result<bool>> waiting = pause(life->store, seconds(5), Call{});
-    (void)co_await std::move(waiting);
+    (void)co_await pause(life->store, seconds(5), Call{});
     for (const std::string_view name : group_names) {
       if (life != life_ || !proving_from_ || name == machine_.group || !is_blamed_for_freeze(name)) continue;
       const fleet::Group group = life->group.sibling(std::string(name));
       Call call;
       call.deadline = life->store.now() + seconds(5);
-      auto forgetting = group.forget(machine_.id, "operator", call);
-      (void)co_await std::move(forgetting);
+      (void)co_await group.forget(machine_.id, "operator", call);
     }
   }
 }

@@ -64,16 +64,13 @@ Call CancelProgram::hasty_call() {
 Detached CancelProgram::act(Done (CancelProgram::*step)()) {
   ++actors_;
   while (goes_on()) {
-    auto leasing = life_.hub->keeper(life_.keeper)->lease(Call{life_.store.now() + seconds(1)});
-    const Result<KeptLeasePtr> lease = co_await std::move(leasing);
+    const Result<KeptLeasePtr> lease = co_await life_.hub->keeper(life_.keeper)->lease(Call{life_.store.now() + seconds(1)});
     if (lease) {
       leases_.insert(*lease);
-      auto stepping = (this->*step)();
-      const Result<bool> done = co_await std::move(stepping);
+      const Result<bool> done = co_await (this->*step)();
       if (!done) ++common_->cut_short;
     }
-    auto resting = pause(life_.store, prng_.between(milliseconds(1), milliseconds(300)), Call{});
-    (void)co_await std::move(resting);
+    (void)co_await pause(life_.store, prng_.between(milliseconds(1), milliseconds(300)), Call{});
   }
   --actors_;
 }
@@ -95,8 +92,7 @@ CancelProgram::Done CancelProgram::hold(Task<Result<PlacePtr>> taking) {
   (*place)->watch_key();
   auto holding = prng_.chance(1, 4) ? Election::proclaim(*place, "x", hasty_call()) : Place::await_loss(*place, hasty_call());
   (void)co_await std::move(holding);
-  auto leaving = Place::leave(*place, hasty_call());
-  Result<bool> left = co_await std::move(leaving);
+  Result<bool> left = co_await Place::leave(*place, hasty_call());
   co_return left;
 }
 
@@ -135,11 +131,9 @@ CancelProgram::Done CancelProgram::use_gates() {
   const std::uint64_t choice = prng_.below(10);
   const Call call = hasty_call();
   if (choice >= 7) {
-    auto entering = both.enter(call);
-    const Result<PlacePtr> inside = co_await std::move(entering);
+    const Result<PlacePtr> inside = co_await both.enter(call);
     if (!inside) co_return fail(inside.error());
-    auto leaving = both.leave(*inside, hasty_call());
-    Result<bool> left = co_await std::move(leaving);
+    Result<bool> left = co_await both.leave(*inside, hasty_call());
     co_return left;
   }
   auto calling = choice == 0   ? barrier.close(call)
@@ -163,15 +157,12 @@ CancelProgram::Done CancelProgram::use_reboot_lock() {
                : choice == 2 ? lock.release(hasty_call())
                              : lock.change(RebootLock::Change{prng_.between(1, 3), false}, hasty_call());
   (void)co_await std::move(other);
-  auto taking = lock.acquire("why", 0, hasty_call());
-  const Result<RebootHolding> slot = co_await std::move(taking);
+  const Result<RebootHolding> slot = co_await lock.acquire("why", 0, hasty_call());
   if (!slot) co_return fail(slot.error());
   for (Call call = hasty_call(); !life_.store.is_closed(); call = Call{life_.store.now() + seconds(5)}) {
-    auto evicting = lock.evict(machine, call);
-    const Result<bool> evicted = co_await std::move(evicting);
+    const Result<bool> evicted = co_await lock.evict(machine, call);
     if (evicted) break;
-    auto resting = pause(life_.store, milliseconds(100), Call{});
-    (void)co_await std::move(resting);
+    (void)co_await pause(life_.store, milliseconds(100), Call{});
   }
   co_return true;
 }
@@ -192,14 +183,11 @@ CancelProgram::Done CancelProgram::use_members() {
   calls.push_back(drop(View::sync(view, hasty_call())));
   calls.push_back(drop(PartitionMember::next(member, hasty_call())));
   for (Done& call : calls) {
-    auto one = std::move(call);
-    (void)co_await std::move(one);
+    (void)co_await std::move(call);
   }
   view->stop();
-  auto ending = Registration::end(registration, hasty_call());
-  (void)co_await std::move(ending);
-  auto leaving = PartitionMember::leave(member, hasty_call());
-  Result<bool> left = co_await std::move(leaving);
+  (void)co_await Registration::end(registration, hasty_call());
+  Result<bool> left = co_await PartitionMember::leave(member, hasty_call());
   co_return left;
 }
 
@@ -228,13 +216,11 @@ CancelProgram::Done CancelProgram::manage_queue() {
 CancelProgram::Done CancelProgram::consume() {
   std::vector<TakenItemPtr> items;
   if (prng_.chance(1, 2)) {
-    auto taking = queue_.take_batch(prng_.between(1, 6), Duration::max(), hasty_call());
-    Result<std::vector<TakenItemPtr>> batch = co_await std::move(taking);
+    Result<std::vector<TakenItemPtr>> batch = co_await queue_.take_batch(prng_.between(1, 6), Duration::max(), hasty_call());
     if (!batch) co_return fail(batch.error());
     items = std::move(*batch);
   } else {
-    auto taking = queue_.take(prng_.chance(2, 3), Duration::max(), hasty_call());
-    const Result<TakenItemPtr> item = co_await std::move(taking);
+    const Result<TakenItemPtr> item = co_await queue_.take(prng_.chance(2, 3), Duration::max(), hasty_call());
     if (!item) co_return fail(item.error());
     if (*item) items.push_back(*item);
   }
@@ -244,12 +230,10 @@ CancelProgram::Done CancelProgram::consume() {
     common_->seen_items.insert(item->record().item);
   }
   for (const TakenItemPtr& item : items) {
-    auto settling = settle(item);
-    (void)co_await std::move(settling);
+    (void)co_await settle(item);
   }
   if (prng_.chance(1, 8)) co_return true;
-  auto acknowledging = drop(WorkQueue::acknowledge_batch(std::move(items), hasty_call()));
-  Result<bool> acknowledged = co_await std::move(acknowledging);
+  Result<bool> acknowledged = co_await drop(WorkQueue::acknowledge_batch(std::move(items), hasty_call()));
   co_return acknowledged;
 }
 

@@ -57,8 +57,7 @@ bool GateProgram::ever(const std::string& prefix, Revision from, const std::func
 Detached GateProgram::use_barrier(LifePtr life) {
   const Barrier barrier(life->hub, barrier_key);
   while (goes_on(life)) {
-    auto resting = rest(life, 30);
-    Result<bool> rested = co_await std::move(resting);
+    Result<bool> rested = co_await rest(life, 30);
     if (!*rested) co_return;
     const Call call = some_call(life);
     const std::uint64_t what = prng_.below(4);
@@ -80,8 +79,7 @@ Task<Result<bool>> GateProgram::add(LifePtr life, Call call) {
   const Number counter(life->hub, counter_key, 0);
   const auto delta = static_cast<std::int64_t>(prng_.between(1, 9));
   common_->perhaps_added += delta;  // until more is known; a life that ends meanwhile leaves it so
-  auto adding = counter.add(delta, std::numeric_limits<std::int64_t>::min(), call);
-  Result<std::int64_t> sum = co_await std::move(adding);
+  Result<std::int64_t> sum = co_await counter.add(delta, std::numeric_limits<std::int64_t>::min(), call);
   if (!sum && (!is_current(life) || sum.error().certainty() == Certainty::unknown)) co_return fail(sum.error());
   common_->perhaps_added -= delta;
   if (!sum) co_return fail(sum.error());
@@ -98,32 +96,27 @@ Task<Result<bool>> GateProgram::add(LifePtr life, Call call) {
 
 Detached GateProgram::use_counter(LifePtr life) {
   while (goes_on(life)) {
-    auto resting = rest(life, 20);
-    Result<bool> rested = co_await std::move(resting);
+    Result<bool> rested = co_await rest(life, 20);
     if (!*rested) co_return;
-    auto adding = add(life, some_call(life));
-    (void)co_await std::move(adding);
+    (void)co_await add(life, some_call(life));
   }
 }
 
 /// One latch after the other: whoever sees one open goes to the next.
 Detached GateProgram::use_latch(LifePtr life) {
   while (goes_on(life)) {
-    auto resting = rest(life, 20);
-    Result<bool> rested = co_await std::move(resting);
+    Result<bool> rested = co_await rest(life, 20);
     if (!*rested) co_return;
     const std::uint64_t number = common_->latch;
     const std::string name = std::to_string(number);
     const Number latch = latch_at(life, name, latch_count);
     bool open = false;
     if (prng_.chance(1, 2)) {
-      auto counting = latch.add(-1, 0, some_call(life));
-      Result<std::int64_t> left = co_await std::move(counting);
+      Result<std::int64_t> left = co_await latch.add(-1, 0, some_call(life));
       require(!left || *left >= 0, [&] { return "latch " + name + " is counted below zero"; });
       open = left && *left == 0;
     } else {
-      auto waiting = latch.await_at_most(0, some_call(life));
-      Result<bool> opened = co_await std::move(waiting);
+      Result<bool> opened = co_await latch.await_at_most(0, some_call(life));
       require(opened || !is_current(life) || opened.error().certainty() == Certainty::definite,
               [&] { return who() + " waits at a latch with an unknown outcome: " + opened.error().message(); });
       open = opened.has_value();
@@ -144,11 +137,9 @@ Detached GateProgram::use_double_barrier(LifePtr life) {
   const std::string directory = directory_of(kind::double_barrier, "party");
   const DoubleBarrier barrier(life->hub, life->keeper, directory, parties);
   while (goes_on(life)) {
-    auto resting = rest(life, 40);
-    Result<bool> rested = co_await std::move(resting);
+    Result<bool> rested = co_await rest(life, 40);
     if (!*rested) co_return;
-    auto entering = barrier.enter(some_call(life));
-    Result<PlacePtr> inside = co_await std::move(entering);
+    Result<PlacePtr> inside = co_await barrier.enter(some_call(life));
     if (!is_current(life)) co_return;
     require(inside || inside.error().certainty() == Certainty::definite,
             [&] { return who() + " enters a double barrier with an unknown outcome: " + inside.error().message(); });
@@ -156,12 +147,10 @@ Detached GateProgram::use_double_barrier(LifePtr life) {
     ++common_->passed;
     require(ever(directory, (*inside)->token(), [](std::size_t keys) { return keys >= parties; }),
             [&] { return who() + " is let into a double barrier in which there were too few"; });
-    auto working = rest(life, 20);
-    (void)co_await std::move(working);
+    (void)co_await rest(life, 20);
     if (!is_current(life) || prng_.chance(1, 6)) continue;  // the handle goes, and with it the place
     const Revision begun = newest();
-    auto leaving = barrier.leave(std::move(*inside), some_call(life));
-    Result<bool> left = co_await std::move(leaving);
+    Result<bool> left = co_await barrier.leave(std::move(*inside), some_call(life));
     if (!is_current(life) || !left) continue;
     require(ever(directory, begun, [](std::size_t keys) { return keys == 0; }),
             [&] { return who() + " is let out of a double barrier though there always was somebody inside"; });
@@ -170,21 +159,17 @@ Detached GateProgram::use_double_barrier(LifePtr life) {
 
 Task<Result<bool>> GateProgram::prove_latch(LifePtr life, Call call) {
   const Number latch = latch_at(life, "last", shared_.clients.size());
-  auto counting = latch.add(-1, 0, call);
-  Result<std::int64_t> left = co_await std::move(counting);
+  Result<std::int64_t> left = co_await latch.add(-1, 0, call);
   if (!left) co_return fail(left.error());
-  auto waiting = latch.await_at_most(0, call);
-  Result<bool> opened = co_await std::move(waiting);
+  Result<bool> opened = co_await latch.await_at_most(0, call);
   co_return opened;
 }
 
 Task<Result<bool>> GateProgram::prove_double_barrier(LifePtr life, Call call) {
   const DoubleBarrier barrier(life->hub, life->keeper, directory_of(kind::double_barrier, "last"), shared_.clients.size());
-  auto entering = barrier.enter(call);
-  Result<PlacePtr> inside = co_await std::move(entering);
+  Result<PlacePtr> inside = co_await barrier.enter(call);
   if (!inside) co_return fail(inside.error());
-  auto leaving = barrier.leave(std::move(*inside), call);
-  Result<bool> left = co_await std::move(leaving);
+  Result<bool> left = co_await barrier.leave(std::move(*inside), call);
   co_return left;
 }
 

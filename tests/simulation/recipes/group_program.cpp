@@ -49,8 +49,7 @@ GroupProgram::Done GroupProgram::write_guarded(LifePtr life, std::string directo
   Write write;
   write.body = PutOp{"data" + directory, to_string(place->token())};
   write.guards.push_back(place->guard());
-  auto writing = execute(life->store, std::move(write), Call{life->store.now() + seconds(3)});
-  const Result<Reply> reply = co_await std::move(writing);
+  const Result<Reply> reply = co_await execute(life->store, std::move(write), Call{life->store.now() + seconds(3)});
   if (!reply) co_return false;
   common_->oracle.guarded(directory, reply->header.revision, place->token());
   for (const auto& [key, created] : shared_.store.keys_at(directory, reply->header.revision))
@@ -64,12 +63,10 @@ Detached GroupProgram::share_parts(LifePtr life) {
     const auto member =
         std::make_shared<PartitionMember>(life->hub, PartitionRequest{group_keys, common_->parts, life->keeper, "", seconds(2)});
     while (is_current(life) && (is_stopped() || !prng_.chance(1, 15))) {
-      auto asking = PartitionMember::next(member, some_call(life));
-      Result<AssignedPart> part = co_await std::move(asking);
+      Result<AssignedPart> part = co_await PartitionMember::next(member, some_call(life));
       if (part && is_current(life)) work_on(life, std::move(*part));
     }
-    auto leaving = PartitionMember::leave(member, some_call(life));
-    (void)co_await std::move(leaving);
+    (void)co_await PartitionMember::leave(member, some_call(life));
   }
 }
 
@@ -78,11 +75,9 @@ Detached GroupProgram::work_on(LifePtr life, AssignedPart part) {
   ++common_->owned[client_.endpoint()];
   const bool is_deaf = prng_.chance(1, 10);  // it works on until the part is taken away, and writes once more
   while (is_current(life) && (is_deaf ? part.place->is_kept() : !part.stop.stop_requested())) {
-    auto resting = pause(life->store, prng_.between(milliseconds(100), seconds(2)), Call{});
-    (void)co_await std::move(resting);
+    (void)co_await pause(life->store, prng_.between(milliseconds(100), seconds(2)), Call{});
     if (!goes_on(life)) continue;
-    auto writing = write_guarded(life, group_keys.owners(part.name), part.place);
-    (void)co_await std::move(writing);
+    (void)co_await write_guarded(life, group_keys.owners(part.name), part.place);
     if (prng_.chance(1, 30)) break;
   }
   if (is_current(life)) --common_->owned[client_.endpoint()];
@@ -96,11 +91,9 @@ Detached GroupProgram::lead(LifePtr life) {
       return serve_term(life, std::move(place), std::move(stop));
     };
     loop.stop_in_jeopardy = prng_.chance(1, 3);
-    auto leading = recipes::core::lead(election, std::move(loop), some_call(life));
-    const Result<bool> led = co_await std::move(leading);
+    const Result<bool> led = co_await recipes::core::lead(election, std::move(loop), some_call(life));
     require(led || led.error().code != lease_lost, [] { return "a leader loop ends because a lease was lost"; });
-    auto resting = rest(life, 20);
-    (void)co_await std::move(resting);
+    (void)co_await rest(life, 20);
   }
 }
 
@@ -111,16 +104,13 @@ GroupProgram::Done GroupProgram::serve_term(LifePtr life, PlacePtr place, std::s
     Write erase;
     erase.body = DeleteOp{Keys::one(place->key()), false};
     place->stop_keeping();  // the next leader may be told before this one
-    auto erasing = execute(life->store, std::move(erase), Call{life->store.now() + seconds(3)});
-    (void)co_await std::move(erasing);
+    (void)co_await execute(life->store, std::move(erase), Call{life->store.now() + seconds(3)});
     co_return true;
   }
   while (goes_on(life) && !stop->raised() && !prng_.chance(1, 10)) {
     require(!place->lost().raised(), [] { return "the work of a leader is not stopped when the leadership is lost"; });
-    auto writing = write_guarded(life, directory, place);
-    (void)co_await std::move(writing);
-    auto resting = pause(life->store, prng_.between(Duration(0), seconds(1)), Call{Instant::max(), stop});
-    (void)co_await std::move(resting);
+    (void)co_await write_guarded(life, directory, place);
+    (void)co_await pause(life->store, prng_.between(Duration(0), seconds(1)), Call{Instant::max(), stop});
   }
   co_return true;
 }
@@ -130,20 +120,17 @@ Detached GroupProgram::lock_several(LifePtr life) {
     std::vector<std::string> directories;
     const std::uint64_t first = prng_.below(4), step = prng_.chance(1, 2) ? 1 : 3;
     for (std::uint64_t i = prng_.between(1, 3); i > 0; --i) directories.push_back(lock_directory((first + i * step) % 4));
-    auto locking = lock_all(life->hub, life->keeper, directories, "", some_call(life));
-    Result<std::vector<PlacePtr>> places = co_await std::move(locking);
+    Result<std::vector<PlacePtr>> places = co_await lock_all(life->hub, life->keeper, directories, "", some_call(life));
     if (!is_current(life)) co_return;
     require(places || places.error().certainty() == Certainty::definite,
             [] { return "several locks end with an unknown outcome"; });
     for (std::size_t i = 0; places && i < places->size(); ++i)
       common_->oracle.acquired(directories[i], 1, client_.endpoint(), (*places)[i]);
     for (std::size_t i = 0; places && i < places->size(); ++i) {
-      auto writing = write_guarded(life, directories[i], (*places)[i]);
-      (void)co_await std::move(writing);
+      (void)co_await write_guarded(life, directories[i], (*places)[i]);
     }
     if (places) places->clear();
-    auto resting = rest(life, 40);
-    (void)co_await std::move(resting);
+    (void)co_await rest(life, 40);
   }
 }
 
@@ -154,13 +141,11 @@ Detached GroupProgram::transfer(LifePtr life) {
     Update change;
     change.keys = {account(from), account((from + prng_.between(1, 2)) % 3)};
     change.compute = [keys = change.keys, id](Update::Values values) { return move_one(keys, id, std::move(values)); };
-    auto updating = update(life->store, std::move(change), some_call(life));
-    const Result<Revision> done = co_await std::move(updating);
+    const Result<Revision> done = co_await update(life->store, std::move(change), some_call(life));
     if (!is_current(life)) co_return;
     if (done) common_->updated.insert(id);
     if (!done && done.error().certainty() == Certainty::definite) common_->not_updated.insert(id);
-    auto resting = rest(life, 20);
-    (void)co_await std::move(resting);
+    (void)co_await rest(life, 20);
   }
 }
 
@@ -168,8 +153,8 @@ Detached GroupProgram::transfer(LifePtr life) {
 Detached GroupProgram::prove_locks(LifePtr life) {
   std::vector<std::string> directories;
   for (std::uint64_t i = 0; i < 4; ++i) directories.push_back(lock_directory((client_.endpoint() + i) % 4));
-  auto locking = lock_all(life->hub, life->keeper, directories, "", Call{life->store.now() + seconds(40)});
-  const Result<std::vector<PlacePtr>> places = co_await std::move(locking);
+  const Result<std::vector<PlacePtr>> places =
+      co_await lock_all(life->hub, life->keeper, directories, "", Call{life->store.now() + seconds(40)});
   if (!is_current(life)) co_return;
   require(places.has_value(),
           [&] { return "liveness: several locks cannot be taken in a healed cluster: " + places.error().message(); });

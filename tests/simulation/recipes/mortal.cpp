@@ -40,15 +40,13 @@ Call MortalProgram::some_call(const LifePtr& life) {
 }
 
 Task<Result<bool>> MortalProgram::rest(LifePtr life, std::int64_t intervals) {
-  Task<Result<bool>> resting = pause(life->store, prng_.between(Duration(0), shared_.swarm.work_interval * intervals), Call{});
-  (void)co_await std::move(resting);
+  (void)co_await pause(life->store, prng_.between(Duration(0), shared_.swarm.work_interval * intervals), Call{});
   co_return goes_on(life);
 }
 
 Detached MortalProgram::misfortunes(LifePtr life) {
   while (goes_on(life)) {
-    Task<Result<bool>> waiting = pause(life->store, prng_.between(milliseconds(100), seconds(8)), Call{});
-    (void)co_await std::move(waiting);
+    (void)co_await pause(life->store, prng_.between(milliseconds(100), seconds(8)), Call{});
     if (!goes_on(life)) co_return;
     if (prng_.chance(1, 6)) {
       // From outside: a process does not kill itself in the middle of a step.

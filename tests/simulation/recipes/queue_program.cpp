@@ -79,8 +79,7 @@ Call QueueProgram::some_call(const LifePtr& life) {
 
 Detached QueueProgram::misfortunes(LifePtr life) {
   while (goes_on(life)) {
-    Task<Result<bool>> waiting = pause(life->store, prng_.between(milliseconds(100), seconds(8)), Call{});
-    (void)co_await std::move(waiting);
+    (void)co_await pause(life->store, prng_.between(milliseconds(100), seconds(8)), Call{});
     if (!goes_on(life)) co_return;
     if (prng_.chance(1, 5)) {
       // From outside: a process does not kill itself in the middle of a step.
@@ -105,13 +104,11 @@ PushRequest QueueProgram::some_push() {
 
 Detached QueueProgram::push(LifePtr life) {
   while (goes_on(life)) {
-    Task<Result<bool>> resting = pause(life->store, some_time(), Call{});
-    (void)co_await std::move(resting);
+    (void)co_await pause(life->store, some_time(), Call{});
     if (!goes_on(life)) co_return;
     PushRequest request = some_push();
     const std::string id = request.id;
-    auto pushing = life->queue.push(std::move(request), some_call(life));
-    Result<Pushed> pushed = co_await std::move(pushing);
+    Result<Pushed> pushed = co_await life->queue.push(std::move(request), some_call(life));
     if (pushed) common_->queue.pushed(id);
     require(!pushed || pushed->is_new, [&] { return "item " + id + " was there before it was pushed"; });
   }
@@ -119,18 +116,15 @@ Detached QueueProgram::push(LifePtr life) {
 
 Detached QueueProgram::consume(LifePtr life) {
   while (goes_on(life)) {
-    Task<Result<bool>> resting = pause(life->store, some_time(), Call{});
-    (void)co_await std::move(resting);
+    (void)co_await pause(life->store, some_time(), Call{});
     if (!goes_on(life)) co_return;
     const Duration patience = prng_.chance(1, 3) ? prng_.between(milliseconds(100), seconds(3)) : Duration::max();
-    auto taking = life->queue.take(prng_.chance(2, 3), patience, some_call(life));
-    Result<TakenItemPtr> item = co_await std::move(taking);
+    Result<TakenItemPtr> item = co_await life->queue.take(prng_.chance(2, 3), patience, some_call(life));
     if (life != life_) co_return;
     if (!item || !*item) continue;
     common_->beliefs.acquired("item " + (*item)->record().item, 1, client_.endpoint(), (*item)->claim());
     require((*item)->body() == "body of " + (*item)->record().item, [&] { return "an item comes with another's body"; });
-    Task<Result<bool>> working = work(life, std::move(*item));
-    (void)co_await std::move(working);
+    (void)co_await work(life, std::move(*item));
   }
 }
 
@@ -149,16 +143,13 @@ Task<Result<bool>> QueueProgram::work(LifePtr life, TakenItemPtr item) {
     put.value = to_string(item->claim()->token());
     Call call;
     call.deadline = life->store.now() + seconds(3);
-    auto writing = execute(life->store, Write{std::move(put), {item->claim()->guard()}}, call);
-    Result<Reply> reply = co_await std::move(writing);
+    Result<Reply> reply = co_await execute(life->store, Write{std::move(put), {item->claim()->guard()}}, call);
     if (reply) check_claim(*item, reply->header.revision);
     if (prng_.chance(1, 4)) item->hold_until(life->store.now() + prng_.between(milliseconds(100), seconds(2)));
-    Task<Result<bool>> resting = pause(life->store, prng_.between(Duration(0), seconds(1)), Call{});
-    (void)co_await std::move(resting);
+    (void)co_await pause(life->store, prng_.between(Duration(0), seconds(1)), Call{});
   }
   if (life != life_ || prng_.chance(1, 8)) co_return true;  // the handle goes, and the item comes back
-  auto disposing = dispose(life, std::move(item));
-  Result<bool> disposed = co_await std::move(disposing);
+  Result<bool> disposed = co_await dispose(life, std::move(item));
   co_return disposed;
 }
 
@@ -167,8 +158,7 @@ Task<Result<bool>> QueueProgram::dispose(LifePtr life, TakenItemPtr item) {
   call.deadline = life->store.now() + prng_.between(milliseconds(20), seconds(5));
   if (prng_.chance(1, 4)) {
     const milliseconds delay(prng_.chance(1, 2) ? prng_.between(1, 3000) : 0);
-    auto rejecting = WorkQueue::reject(item, delay, "not now", call);
-    Result<bool> rejected = co_await std::move(rejecting);
+    Result<bool> rejected = co_await WorkQueue::reject(item, delay, "not now", call);
     co_return rejected;
   }
   PutOp effect;
@@ -176,8 +166,7 @@ Task<Result<bool>> QueueProgram::dispose(LifePtr life, TakenItemPtr item) {
   effect.value = to_string(item->claim()->token());
   std::vector<Op> with;
   with.emplace_back(std::move(effect));
-  auto acknowledging = WorkQueue::acknowledge(item, std::move(with), call);
-  Result<bool> acknowledged = co_await std::move(acknowledging);
+  Result<bool> acknowledged = co_await WorkQueue::acknowledge(item, std::move(with), call);
   if (acknowledged) common_->queue.acknowledged(item->record().item);
   co_return acknowledged;
 }
@@ -199,8 +188,7 @@ void QueueProgram::check_view(const MirrorChange& change, const Mirror& mirror) 
 Task<Result<bool>> QueueProgram::register_anew(LifePtr life) {
   const auto old = life->registration;
   life->is_deregistering = true;
-  auto ending = Registration::end(old, some_call(life));
-  Result<bool> ended = co_await std::move(ending);
+  Result<bool> ended = co_await Registration::end(old, some_call(life));
   life->is_deregistering = false;
   if (life != life_) co_return false;
   if (ended) {
@@ -223,26 +211,22 @@ ServiceRecord QueueProgram::entry() const {
 /// Writes beside the queue, and sees them.
 Detached QueueProgram::look(LifePtr life) {
   while (goes_on(life)) {
-    Task<Result<bool>> resting = pause(life->store, some_time(), Call{});
-    (void)co_await std::move(resting);
+    (void)co_await pause(life->store, some_time(), Call{});
     if (!goes_on(life)) co_return;
     if (prng_.chance(1, 8)) {
-      auto renewing = register_anew(life);
-      (void)co_await std::move(renewing);
+      (void)co_await register_anew(life);
       if (!goes_on(life)) co_return;
     }
     if (prng_.chance(1, 3)) life->registration->set_draining(prng_.chance(1, 2));
     if (prng_.chance(1, 4)) life->registration->report(prng_.chance(2, 3));
-    auto settling = Registration::settled(life->registration, some_call(life));
-    Result<bool> settled = co_await std::move(settling);
+    Result<bool> settled = co_await Registration::settled(life->registration, some_call(life));
     if (settled) {
       const auto rows = shared_.store.rows_at(service_directory + std::to_string(client_.endpoint()), newest());
       if (!rows.empty()) common_->acknowledged = std::max(common_->acknowledged, rows.begin()->second.mod);
     }
     if (!goes_on(life)) co_return;
     const Revision known = common_->acknowledged;
-    auto syncing = View::sync(life->view, some_call(life));
-    Result<Revision> at = co_await std::move(syncing);
+    Result<Revision> at = co_await View::sync(life->view, some_call(life));
     require(!at || *at >= known, [&] { return "a view that was synchronised does not show what had completed"; });
   }
 }
@@ -254,14 +238,12 @@ Detached QueueProgram::prove(LifePtr life) {
   call.deadline = life->store.now() + item_comes_within;
   while (life->is_deregistering) {
     require(life->store.now() < call.deadline, [] { return "liveness: a deregistration does not end in a healed cluster"; });
-    Task<Result<bool>> resting = pause(life->store, milliseconds(200), Call{});
-    (void)co_await std::move(resting);
+    (void)co_await pause(life->store, milliseconds(200), Call{});
     if (life != life_) co_return;
   }
   life->registration->report(true);
   life->registration->set_draining(false);
-  auto settling = Registration::settled(life->registration, call);
-  Result<bool> settled = co_await std::move(settling);
+  Result<bool> settled = co_await Registration::settled(life->registration, call);
   if (life != life_) co_return;  // the world ends
   require(settled.has_value(), [&] {
     return "liveness: client " + std::to_string(client_.endpoint()) +
@@ -271,8 +253,7 @@ Detached QueueProgram::prove(LifePtr life) {
           [&] { return "client " + std::to_string(client_.endpoint()) + " is registered, and the store does not say so"; });
   std::string left = "an unknown number of items";
   while (true) {
-    auto taking = life->queue.take(false, Duration::max(), call);
-    Result<TakenItemPtr> item = co_await std::move(taking);
+    Result<TakenItemPtr> item = co_await life->queue.take(false, Duration::max(), call);
     if (life != life_) co_return;
     require(item.has_value(), [&] {
       return "liveness: a queue in a healed cluster is not emptied: " + left + " are left; " + item.error().message();
@@ -280,20 +261,17 @@ Detached QueueProgram::prove(LifePtr life) {
     if (*item) {
       call.deadline = life->store.now() + item_comes_within;
       works_until_ = shared_.world.now() + item_comes_within;
-      auto disposing = dispose(life, std::move(*item));
-      (void)co_await std::move(disposing);
+      (void)co_await dispose(life, std::move(*item));
       continue;
     }
-    auto counting = life->queue.counts(call);
-    Result<QueueCounts> counts = co_await std::move(counting);
+    Result<QueueCounts> counts = co_await life->queue.counts(call);
     if (life != life_) co_return;
     require(counts.has_value(),
             [&] { return "liveness: a queue in a healed cluster cannot be counted: " + counts.error().message(); });
     if (counts->ready + counts->delayed + counts->taken + counts->returning == 0) break;
     left = std::to_string(counts->ready) + " ready, " + std::to_string(counts->delayed) + " delayed, " +
            std::to_string(counts->taken) + " taken, " + std::to_string(counts->returning) + " returning";
-    Task<Result<bool>> resting = pause(life->store, milliseconds(200), Call{});
-    (void)co_await std::move(resting);
+    (void)co_await pause(life->store, milliseconds(200), Call{});
     if (life != life_) co_return;
   }
   alive_ = true;

@@ -43,8 +43,7 @@ Detached RecipeProgram::use_lock(LifePtr life) {
   const std::string directory = directory_of(kind::lock, thing);
   const Mutex mutex(life->hub, life->keeper, directory, "");
   while (goes_on(life)) {
-    auto resting = rest(life, 40);
-    Result<bool> rested = co_await std::move(resting);
+    Result<bool> rested = co_await rest(life, 40);
     if (!*rested) co_return;
     const Call call = some_call(life);
     const bool tries = prng_.chance(1, 4);
@@ -55,8 +54,7 @@ Detached RecipeProgram::use_lock(LifePtr life) {
             [&] { return "a lock ends with an unknown outcome: " + held.error().message(); });
     if (!held || !*held) continue;
     recipes_->oracle.acquired(thing, 1, client_.endpoint(), *held);
-    Task<Result<bool>> used = hold(life, thing, directory, std::move(*held));
-    (void)co_await std::move(used);
+    (void)co_await hold(life, thing, directory, std::move(*held));
   }
 }
 
@@ -68,11 +66,9 @@ Detached RecipeProgram::use_delayed_lock(LifePtr life) {
   keeper.afterwards = recipes_->lock_delay;
   const Mutex mutex(life->hub, keeper, directory, "");
   while (goes_on(life)) {
-    auto resting = rest(life, 40);
-    Result<bool> rested = co_await std::move(resting);
+    Result<bool> rested = co_await rest(life, 40);
     if (!*rested) co_return;
-    Task<Result<PlacePtr>> held_task = mutex.lock(some_call(life));
-    Result<PlacePtr> held = co_await std::move(held_task);
+    Result<PlacePtr> held = co_await mutex.lock(some_call(life));
     if (!is_current(life)) co_return;
     if (!held) continue;
     recipes_->oracle.acquired(thing, 1, client_.endpoint(), *held);
@@ -81,8 +77,7 @@ Detached RecipeProgram::use_delayed_lock(LifePtr life) {
         thing, recipes_->lock_delay, client_.endpoint(),
         [this, store = &life->store, lease] { return client_.now() - store->trusted_until(lease); });
     if (goes_on(life) && prng_.chance(1, 3)) client_.pause(prng_.between(seconds(1), seconds(9)));
-    Task<Result<bool>> holding = hold(life, thing, directory, std::move(*held), given_back);
-    (void)co_await std::move(holding);
+    (void)co_await hold(life, thing, directory, std::move(*held), given_back);
   }
 }
 
@@ -92,8 +87,7 @@ Task<Result<bool>> RecipeProgram::hold(LifePtr life, std::string thing, std::str
   for (std::uint64_t i = 0; i < writes && is_current(life); ++i) {
     Call call;
     call.deadline = life->store.now() + seconds(3);
-    Task<Result<Reply>> reply_task = execute(life->store, guarded_write(thing, *place), call);
-    Result<Reply> reply = co_await std::move(reply_task);
+    Result<Reply> reply = co_await execute(life->store, guarded_write(thing, *place), call);
     if (reply) {
       if (!rivals.empty()) recipes_->oracle.guarded(thing, reply->header.revision, place->token());
       const auto older = rivals.empty() ? std::map<std::string, Revision>() : shared_.store.keys_at(rivals, reply->header.revision);
@@ -102,15 +96,13 @@ Task<Result<bool>> RecipeProgram::hold(LifePtr life, std::string thing, std::str
       const auto own = shared_.store.keys_at(place->key(), reply->header.revision);
       require(own.contains(place->key()), [&] { return "a guarded write succeeds without its key " + place->key(); });
     }
-    Task<Result<bool>> resting = pause(life->store, prng_.between(Duration(0), seconds(1)), Call{});
-    (void)co_await std::move(resting);
+    (void)co_await pause(life->store, prng_.between(Duration(0), seconds(1)), Call{});
   }
   if (given_back) *given_back = is_current(life) && place->lease()->is_alive();
   if (!is_current(life) || prng_.chance(1, 3)) co_return true;  // the handle goes, and with it the place
   Call call;
   call.deadline = life->store.now() + prng_.between(milliseconds(20), seconds(5));
-  Task<Result<bool>> left_task = Place::leave(place, call);
-  Result<bool> left = co_await std::move(left_task);
+  Result<bool> left = co_await Place::leave(place, call);
   co_return left;
 }
 
@@ -119,8 +111,7 @@ Detached RecipeProgram::use_rw_lock(LifePtr life) {
   const std::string directory = directory_of(kind::rw_lock, "rw");
   const RwLock lock(life->hub, life->keeper, directory, "");
   while (goes_on(life)) {
-    auto resting = rest(life, 40);
-    Result<bool> rested = co_await std::move(resting);
+    Result<bool> rested = co_await rest(life, 40);
     if (!*rested) co_return;
     const Call call = some_call(life);
     const bool writes = prng_.chance(1, 3);
@@ -129,8 +120,7 @@ Detached RecipeProgram::use_rw_lock(LifePtr life) {
     if (!is_current(life)) co_return;
     if (!held) continue;
     recipes_->oracle.acquired("rw", 100, client_.endpoint(), *held, writes ? 100 : 1);
-    Task<Result<bool>> holding = hold(life, writes ? "rw" : "read", writes ? directory : std::string(), std::move(*held));
-    (void)co_await std::move(holding);
+    (void)co_await hold(life, writes ? "rw" : "read", writes ? directory : std::string(), std::move(*held));
   }
 }
 
@@ -146,19 +136,15 @@ Detached RecipeProgram::use_election(LifePtr life) {
       },
       life->stop);
   while (goes_on(life)) {
-    auto resting = rest(life, 40);
-    Result<bool> rested = co_await std::move(resting);
+    Result<bool> rested = co_await rest(life, 40);
     if (!*rested) co_return;
-    auto campaigning = election.campaign("first", some_call(life));
-    Result<PlacePtr> lead = co_await std::move(campaigning);
+    Result<PlacePtr> lead = co_await election.campaign("first", some_call(life));
     if (!is_current(life)) co_return;
     if (!lead) continue;
     recipes_->oracle.acquired("lead", 1, client_.endpoint(), *lead);
-    auto proclaiming = Election::proclaim(*lead, "second", some_call(life));
-    (void)co_await std::move(proclaiming);
+    (void)co_await Election::proclaim(*lead, "second", some_call(life));
     if (!is_current(life)) co_return;
-    Task<Result<bool>> holding = hold(life, "lead", directory, std::move(*lead));
-    (void)co_await std::move(holding);
+    (void)co_await hold(life, "lead", directory, std::move(*lead));
   }
 }
 
@@ -168,8 +154,7 @@ Detached RecipeProgram::prove_lock(LifePtr life) {
   const Mutex mutex(life->hub, life->keeper, directory_of(kind::lock, "lock"), "at the end");
   Call call;
   call.deadline = life->store.now() + seconds(40);
-  Task<Result<PlacePtr>> held_task = mutex.lock(call);
-  Result<PlacePtr> held = co_await std::move(held_task);
+  Result<PlacePtr> held = co_await mutex.lock(call);
   if (!is_current(life)) co_return;  // the world ends
   require(held.has_value(), [&] {
     std::string text = "liveness: client " + std::to_string(client_.endpoint()) + " cannot take the lock of a healed cluster: ";
@@ -180,8 +165,7 @@ Detached RecipeProgram::prove_lock(LifePtr life) {
     return text;
   });
   recipes_->oracle.acquired("lock", 1, client_.endpoint(), *held);
-  Task<Result<bool>> left_task = Place::leave(std::move(*held), Call{});
-  Result<bool> left = co_await std::move(left_task);
+  Result<bool> left = co_await Place::leave(std::move(*held), Call{});
   proven();
 }
 

@@ -15,13 +15,11 @@ using namespace recipes::core;
 Detached RecipeProgram::use_semaphore(LifePtr life) {
   const Semaphore semaphore(life->hub, life->keeper, key_of(kind::semaphore, "slots"), "", 3);
   while (goes_on(life)) {
-    auto resting = rest(life, 40);
-    Result<bool> rested = co_await std::move(resting);
+    Result<bool> rested = co_await rest(life, 40);
     if (!*rested) co_return;
     const Call call = some_call(life);
     if (!recipes_->meddles && prng_.chance(1, 12)) {
-      Task<Result<bool>> resizing = semaphore.resize(1 + prng_.below(4), call);
-      (void)co_await std::move(resizing);
+      (void)co_await semaphore.resize(1 + prng_.below(4), call);
       continue;
     }
     const std::uint64_t weight = prng_.between(1, 3);
@@ -33,8 +31,7 @@ Detached RecipeProgram::use_semaphore(LifePtr life) {
     // Who was let in by more slots than there are now is one of those that are too many.
     const std::uint64_t capacity = held->before_shrinking ? std::numeric_limits<std::uint64_t>::max() : held->slots;
     recipes_->oracle.acquired("slots", capacity, client_.endpoint(), held->place, weight);
-    Task<Result<bool>> holding = hold(life, "slots", "", std::move(held->place));
-    (void)co_await std::move(holding);
+    (void)co_await hold(life, "slots", "", std::move(held->place));
   }
 }
 
@@ -67,19 +64,16 @@ Detached RecipeProgram::meddle(LifePtr life) {
   const Semaphore semaphore(life->hub, life->keeper, key_of(kind::semaphore, "slots"), "", 3);
   const RebootLock lock(life->hub, life->keeper, key_of(kind::reboot, "group"), {"operator", "1", "host"}, 2);
   while (goes_on(life)) {
-    auto resting = rest(life, 10);
-    Result<bool> rested = co_await std::move(resting);
+    Result<bool> rested = co_await rest(life, 10);
     if (!*rested) co_return;
     if (prng_.chance(1, 2)) {
-      Task<Result<bool>> resizing = semaphore.resize(1 + prng_.below(5), some_call(life));
-      (void)co_await std::move(resizing);
+      (void)co_await semaphore.resize(1 + prng_.below(5), some_call(life));
       continue;
     }
     RebootLock::Change change;
     change.slots = prng_.below(4);
     change.paused = prng_.chance(1, 3);
-    Task<Result<bool>> changing = lock.change(change, some_call(life));
-    (void)co_await std::move(changing);
+    (void)co_await lock.change(change, some_call(life));
   }
 }
 
@@ -88,35 +82,29 @@ Detached RecipeProgram::use_reboot_lock(LifePtr life) {
   const std::string id = std::to_string(client_.endpoint());
   const RebootLock lock(life->hub, life->keeper, key_of(kind::reboot, "group"), {id, std::to_string(boots_), "host"}, 2);
   while (goes_on(life)) {
-    auto resting = rest(life, 60);
-    Result<bool> rested = co_await std::move(resting);
+    Result<bool> rested = co_await rest(life, 60);
     if (!*rested) co_return;
     if (prng_.chance(1, 10)) {
       RebootLock::Change change;
       if (prng_.chance(1, 2)) change.slots = 1 + prng_.below(3);
       change.paused = prng_.chance(1, 4);
-      Task<Result<bool>> changing = lock.change(change, some_call(life));
-      (void)co_await std::move(changing);
+      (void)co_await lock.change(change, some_call(life));
     } else if (recipes_->evicts && prng_.chance(1, 10)) {
       const Endpoint whom = client_endpoint_first + prng_.below(shared_.clients.size());
-      Task<Result<bool>> evicting = lock.evict(std::to_string(whom), some_call(life));
-      (void)co_await std::move(evicting);
+      (void)co_await lock.evict(std::to_string(whom), some_call(life));
     }
     must_have_no_slot_ = false;
-    auto asking = lock.mine(some_call(life));
-    Result<std::optional<RebootHolding>> mine = co_await std::move(asking);
+    Result<std::optional<RebootHolding>> mine = co_await lock.mine(some_call(life));
     if (!is_current(life)) co_return;
     const bool had_none = mine && !*mine;
-    auto taking = lock.acquire("why", 0, some_call(life));
-    Result<RebootHolding> held = co_await std::move(taking);
+    Result<RebootHolding> held = co_await lock.acquire("why", 0, some_call(life));
     if (!is_current(life)) co_return;
     must_have_no_slot_ = !held && had_none;
     if (!held) continue;
     bool& given_back = recipes_->slots[held->token()];
     if (held->record.boot != std::to_string(boots_)) {
       given_back = true;
-      Task<Result<bool>> releasing = lock.release(some_call(life));
-      (void)co_await std::move(releasing);
+      (void)co_await lock.release(some_call(life));
     } else if (prng_.chance(2, 3)) {
       shared_.world.after(Duration(1), "reboot", [this, life] {
         if (!goes_on(life)) return;

@@ -113,11 +113,9 @@ class ServedProgram final : public MortalProgram {
       serve_at(member, life, each, wait);
     };
     life->store.call_at(life->store.now() + prng_.between(Duration(0), timeout), [stop = attempt.call.stop] { stop->raise(); });
-    auto asking = request(attempt);
-    (void)co_await std::move(asking);
+    (void)co_await request(attempt);
     while (place && member.size() > 0 && is_current(life)) {
-      auto resting = pause(life->store, milliseconds(50), Call{});
-      (void)co_await std::move(resting);
+      (void)co_await pause(life->store, milliseconds(50), Call{});
     }
     co_return place.has_value() && is_current(life) && exists(*place);
   }
@@ -128,8 +126,8 @@ class ServedProgram final : public MortalProgram {
     life->store.call_at(life->store.now() + prng_.between(Duration(0), shared_.swarm.work_interval * 10),
                         [attempt, wanted] { recipes::core::start(served::acquire(attempt, wanted), [](const auto&) {}); });
     (void)co_await rest(life, 10);
-    auto cancelling = repeat<bool>(life, attempt, [directory](Attempt each) { return served::cancel(std::move(each), directory); });
-    const Result<bool> cancelled = co_await std::move(cancelling);
+    const Result<bool> cancelled =
+        co_await repeat<bool>(life, attempt, [directory](Attempt each) { return served::cancel(std::move(each), directory); });
     (void)co_await rest(life, 40);
     const std::string place = (*attempt.hub_for(directory))->served()->place;
     require(!cancelled || !is_current(life) || !exists(place), [&] { return place + " exists after its withdrawal"; });
@@ -171,16 +169,14 @@ class ServedProgram final : public MortalProgram {
     if (!taken) co_return fail(taken.error());
     std::vector<Guard> claims;
     for (const served::Item& item : *taken) claims.push_back(item.guard);
-    auto returning = served::settle(attempt, keys, claims, {served::Settlement::Kind::release});
-    co_return co_await std::move(returning);
+    co_return co_await served::settle(attempt, keys, claims, {served::Settlement::Kind::release});
   }
 
   Detached work(LifePtr life) {
     while (goes_on(life)) {
       const Result<bool> rested = co_await rest(life, 40);
       if (!*rested) co_return;
-      auto granting = life->hub->keeper(life->keeper)->lease(Call{});
-      const Result<KeptLeasePtr> lease = co_await std::move(granting);
+      const Result<KeptLeasePtr> lease = co_await life->hub->keeper(life->keeper)->lease(Call{});
       if (!lease || !goes_on(life)) co_return;
       lease_ = *lease;
       Attempt attempt{&life->store, receipts_, {}, lease_->id(), "request" + std::to_string(prng_.next())};
@@ -224,15 +220,13 @@ class ServedProgram final : public MortalProgram {
     const std::uint64_t capacity = wanted.kind == kind::semaphore ? 4 : 1;  // the most that the native programs resize it to
     holds_->oracle.acquired(wanted.name, is_rw ? 100 : capacity, client_.endpoint(), belief,
                             is_rw && !wanted.shared ? 100 : wanted.weight);
-    auto resting = pause(life->store, prng_.between(Duration(0), seconds(1)), Call{});
-    (void)co_await std::move(resting);
+    (void)co_await pause(life->store, prng_.between(Duration(0), seconds(1)), Call{});
     if (!is_current(life)) co_return false;
     require(!lease->is_alive() || exists(guard->key), [&] { return guard->key + " is deleted while its caller holds it"; });
     belief.reset();
-    auto releasing = repeat<bool>(life, attempt, [wanted, guard](Attempt each) {
+    const Result<bool> released = co_await repeat<bool>(life, attempt, [wanted, guard](Attempt each) {
       return served::release(std::move(each), directory_of(wanted.kind, wanted.name), *guard);
     });
-    const Result<bool> released = co_await std::move(releasing);
     if (released || !is_current(life) || !lease->is_alive()) co_return true;
     require(released.error().code == Errc::fenced && was_released_without_receipt(*guard),
             [&] { return "a release fails: " + released.error().message(); });
@@ -250,20 +244,18 @@ class ServedProgram final : public MortalProgram {
     const std::string budget = key_of(kind::reboot, wanted.group);
     require(held.has_value() == exists(budget + "//machine/" + wanted.machine.id),
             [] { return std::string("a machine is wrong about its slot"); });
-    auto evicting = RebootLock(life->hub, life->keeper, budget, {}, 2).evict(wanted.machine.id, Call{});
-    (void)co_await std::move(evicting);
+    (void)co_await RebootLock(life->hub, life->keeper, budget, {}, 2).evict(wanted.machine.id, Call{});
     co_return true;
   }
 
   Task<bool> push(LifePtr life, Attempt attempt) {
     const std::vector<PushRequest> items(prng_.between(1, 3));
-    auto pushing = repeat<std::vector<Pushed>>(life, attempt, [keys = keys_, items](Attempt each) {
+    const auto pushed = co_await repeat<std::vector<Pushed>>(life, attempt, [keys = keys_, items](Attempt each) {
       auto all = items;
       for (std::size_t i = 0; i < all.size(); ++i)
         all[i].body = "body of " + (all[i].id = each.request_id + "." + std::to_string(i));
       return served::push(std::move(each), keys, std::move(all));
     });
-    const auto pushed = co_await std::move(pushing);
     for (const Pushed& item : pushed.value_or(std::vector<Pushed>())) queue_->queue.pushed(item.id);
     co_return true;
   }
@@ -279,10 +271,9 @@ class ServedProgram final : public MortalProgram {
       served::Settlement how;
       if (prng_.chance(1, 4)) how.kind = prng_.chance(1, 2) ? served::Settlement::Kind::reject : served::Settlement::Kind::release;
       how.with.emplace_back(PutOp{"effect/" + item.record.item, {}});
-      auto settling = repeat<bool>(life, attempt, [keys = keys_, item, how](Attempt each) {
+      const Result<bool> settled = co_await repeat<bool>(life, attempt, [keys = keys_, item, how](Attempt each) {
         return served::settle(std::move(each), keys, {item.guard}, how);
       });
-      const Result<bool> settled = co_await std::move(settling);
       if (settled && how.kind == served::Settlement::Kind::acknowledge) queue_->queue.acknowledged(item.record.item);
     }
     co_return true;

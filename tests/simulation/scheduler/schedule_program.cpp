@@ -146,8 +146,7 @@ void ScheduleProgram::pass_time() {
 
 Detached ScheduleProgram::misfortunes(LifePtr life) {
   while (life == life_ && !stopped_) {
-    auto waiting = pause(life->store, prng_.between(milliseconds(100), seconds(3)), Call{});
-    (void)co_await std::move(waiting);
+    (void)co_await pause(life->store, prng_.between(milliseconds(100), seconds(3)), Call{});
     if (life != life_ || stopped_) co_return;
     if (prng_.chance(3, 4)) {
       const std::int64_t set = static_cast<std::int64_t>(prng_.below(2 * skew_seconds_max)) - skew_seconds_max;
@@ -166,11 +165,9 @@ Detached ScheduleProgram::misfortunes(LifePtr life) {
 /// leaping.
 Detached ScheduleProgram::make_noise(LifePtr life) {
   while (life == life_ && !stopped_) {
-    auto waiting = pause(life->store, prng_.between(milliseconds(50), milliseconds(500)), Call{});
-    (void)co_await std::move(waiting);
+    (void)co_await pause(life->store, prng_.between(milliseconds(50), milliseconds(500)), Call{});
     if (life != life_) co_return;
-    auto draining = life->board.drain("nobody", {}, Call{life->store.now() + seconds(1), std::make_shared<Signal>()});
-    (void)co_await std::move(draining);
+    (void)co_await life->board.drain("nobody", {}, Call{life->store.now() + seconds(1), std::make_shared<Signal>()});
   }
 }
 
@@ -179,9 +176,8 @@ Detached ScheduleProgram::put_schedules(LifePtr life) {
     scheduler::AddSchedule add{record_of(timetable), false};
     add.record.done_ms = common_->begin * 1000;
     for (bool is_there = false; !is_there && life == life_;) {
-      auto putting = life->board.change_schedule(timetable.name, add, zones_without("nothing"),
-                                                 Call{life->store.now() + seconds(5), std::make_shared<Signal>()});
-      Result<scheduler::ScheduleOutcome> put = co_await std::move(putting);
+      Result<scheduler::ScheduleOutcome> put = co_await life->board.change_schedule(
+          timetable.name, add, zones_without("nothing"), Call{life->store.now() + seconds(5), std::make_shared<Signal>()});
       is_there = put || put.error().code == Errc::already_exists;
     }
     if (life != life_) co_return;
@@ -203,8 +199,7 @@ scheduler::ScheduleRequest ScheduleProgram::some_request(const std::string& lack
 
 Detached ScheduleProgram::operate(LifePtr life) {
   while (life == life_ && !stopped_) {
-    auto waiting = pause(life->store, prng_.between(milliseconds(50), milliseconds(1200)), Call{});
-    (void)co_await std::move(waiting);
+    (void)co_await pause(life->store, prng_.between(milliseconds(50), milliseconds(1200)), Call{});
     if (life != life_ || stopped_ || !common_->has_schedules) continue;
     const std::string lacking_zone = some_lacking_zone(prng_);
     const scheduler::ScheduleRequest request = some_request(lacking_zone);
@@ -213,9 +208,8 @@ Detached ScheduleProgram::operate(LifePtr life) {
     const std::string name = plain_timetables()[first + prng_.below(plain_timetables().size() - first)].name;
     const std::int64_t earliest_ms = common_->calendar.now_ms() - skew_seconds_max * 1000;
     if (resumes) common_->judge.ledger(name).resume_requested(earliest_ms);
-    auto changing = life->board.change_schedule(name, request, zones_without(lacking_zone),
-                                                Call{life->store.now() + seconds(3), std::make_shared<Signal>()});
-    Result<scheduler::ScheduleOutcome> outcome = co_await std::move(changing);
+    Result<scheduler::ScheduleOutcome> outcome = co_await life->board.change_schedule(
+        name, request, zones_without(lacking_zone), Call{life->store.now() + seconds(3), std::make_shared<Signal>()});
     if (resumes && outcome && !outcome->change) common_->judge.ledger(name).resume_changed_nothing(earliest_ms);
   }
 }

@@ -126,17 +126,14 @@ std::string SchedulerProgram::some_spec() {
 
 Detached SchedulerProgram::misfortunes(LifePtr life) {
   while (goes_on(life)) {
-    auto waiting = pause(life->store, prng_.between(milliseconds(300), seconds(10)), Call{});
-    (void)co_await std::move(waiting);
+    (void)co_await pause(life->store, prng_.between(milliseconds(300), seconds(10)), Call{});
     if (!goes_on(life)) co_return;
     if (prng_.chance(1, 3)) {
       if (prng_.chance(1, 3)) {  // it is asked to end, and leaves its work to the next process
         const auto away = milliseconds(2000 + prng_.below(8000));
-        auto stepping = Agent::step_aside(life->agent, away, some_call(life));
-        (void)co_await std::move(stepping);
+        (void)co_await Agent::step_aside(life->agent, away, some_call(life));
       } else if (prng_.chance(1, 3)) {  // it is stopped, and ends its work
-        auto leaving = Agent::leave(life->agent, Duration::zero(), some_call(life));
-        (void)co_await std::move(leaving);
+        (void)co_await Agent::leave(life->agent, Duration::zero(), some_call(life));
       }
       // The process exits even if the faults have ended meanwhile, or it would keep the lease of an agent that has stopped.
       // From outside: a process does not kill itself in the middle of a step.
@@ -147,8 +144,7 @@ Detached SchedulerProgram::misfortunes(LifePtr life) {
       client_.pause(prng_.between(milliseconds(10), prng_.chance(1, 2) ? seconds(9) : seconds(1)));
     } else if (prng_.chance(1, 3)) {
       life->agent->drain_for_reboot(true);
-      auto draining = pause(life->store, prng_.between(milliseconds(10), seconds(3)), Call{});
-      (void)co_await std::move(draining);
+      (void)co_await pause(life->store, prng_.between(milliseconds(10), seconds(3)), Call{});
       // The reboot never comes, and the jobs must finish all the same.
       life->agent->set_reboot_postponed(life->agent->held() != 0);
       life->agent->drain_for_reboot(false);
@@ -181,14 +177,12 @@ scheduler::Submission SchedulerProgram::some_submission() {
 
 Task<Result<bool>> SchedulerProgram::submit(LifePtr life) {
   const auto submission = some_submission();
-  auto submitting = life->board.submit(submission, some_call(life));
-  Result<Board::Submitted> submitted = co_await std::move(submitting);
+  Result<Board::Submitted> submitted = co_await life->board.submit(submission, some_call(life));
   if (!submitted) co_return fail(std::move(submitted.error()));
   common_->oracle.submitted(submitted->specs);
   require(submitted->is_new, [&] { return "job " + submitted->specs.front() + " was there before it was submitted"; });
   if (submission.idempotency_key.empty()) co_return true;
-  auto again = life->board.submit(submission, some_call(life));
-  Result<Board::Submitted> same = co_await std::move(again);
+  Result<Board::Submitted> same = co_await life->board.submit(submission, some_call(life));
   // Long ago, its history may have been forgotten meanwhile; then it is new.
   require(!same || same->specs == submitted->specs, [&] { return "the same submission has other jobs"; });
   co_return true;
@@ -197,38 +191,29 @@ Task<Result<bool>> SchedulerProgram::submit(LifePtr life) {
 Task<Result<bool>> SchedulerProgram::meddle(LifePtr life) {
   const std::uint64_t what = prng_.below(8);
   if (what <= 1) {
-    auto cancelling = life->board.cancel(some_spec(), some_call(life));
-    (void)co_await std::move(cancelling);
+    (void)co_await life->board.cancel(some_spec(), some_call(life));
   } else if (what == 2) {
-    auto retrying = life->board.retry(some_spec(), some_call(life));
-    (void)co_await std::move(retrying);
+    (void)co_await life->board.retry(some_spec(), some_call(life));
   } else if (what == 3) {
-    auto draining = life->board.drain(some_agent(), {prng_.below(3000), "test"}, some_call(life));
-    (void)co_await std::move(draining);
+    (void)co_await life->board.drain(some_agent(), {prng_.below(3000), "test"}, some_call(life));
   } else if (what <= 5) {
-    auto ending = life->board.undrain(some_agent(), some_call(life));
-    (void)co_await std::move(ending);
+    (void)co_await life->board.undrain(some_agent(), some_call(life));
   } else if (what == 6) {
-    auto discarding = life->board.discard(some_spec(), some_call(life));
-    (void)co_await std::move(discarding);
+    (void)co_await life->board.discard(some_spec(), some_call(life));
   } else {
-    auto unfreezing = life->board.unfreeze(some_call(life));
-    (void)co_await std::move(unfreezing);
+    (void)co_await life->board.unfreeze(some_call(life));
   }
   co_return true;
 }
 
 Detached SchedulerProgram::use(LifePtr life) {
   while (goes_on(life)) {
-    auto resting = pause(life->store, prng_.between(Duration(0), shared_.swarm.work_interval * 60), Call{});
-    (void)co_await std::move(resting);
+    (void)co_await pause(life->store, prng_.between(Duration(0), shared_.swarm.work_interval * 60), Call{});
     if (!goes_on(life)) co_return;
     if (specs_ < specs_max && prng_.chance(1, 2)) {
-      auto submitting = submit(life);
-      (void)co_await std::move(submitting);
+      (void)co_await submit(life);
     } else {
-      auto meddling = meddle(life);
-      (void)co_await std::move(meddling);
+      (void)co_await meddle(life);
     }
   }
 }
@@ -239,12 +224,10 @@ Detached SchedulerProgram::prove(LifePtr life) {
   call.deadline = life->store.now() + job_ends_within;
   std::optional<std::size_t> fewest_open;
   for (const auto& [endpoint, client] : shared_.clients) {
-    auto undraining = life->board.undrain("a" + std::to_string(endpoint), call);
-    (void)co_await std::move(undraining);
+    (void)co_await life->board.undrain("a" + std::to_string(endpoint), call);
   }
   while (true) {
-    auto looking = life->board.look(call);
-    Result<scheduler::Picture> picture = co_await std::move(looking);
+    Result<scheduler::Picture> picture = co_await life->board.look(call);
     if (life != life_) co_return;  // the world ends
     require(picture.has_value(),
             [&] { return "liveness: the jobs cannot be seen in a healed cluster: " + picture.error().message(); });
@@ -259,8 +242,7 @@ Detached SchedulerProgram::prove(LifePtr life) {
     fewest_open = std::min(fewest_open.value_or(SIZE_MAX), picture->unfinished.size());
     require(life->store.now() + seconds(1) < call.deadline,
             [&] { return "liveness: work does not end in a healed cluster:" + open; });
-    auto resting = pause(life->store, milliseconds(300), Call{});
-    (void)co_await std::move(resting);
+    (void)co_await pause(life->store, milliseconds(300), Call{});
     if (life != life_) co_return;
   }
   alive_ = true;

@@ -11,8 +11,7 @@ recipes::core::Task<Result<PrefixListing>> list_prefix(client::Store& store, std
   PrefixListing listing{at};
   Keys rest = Keys::prefix(prefix);
   while (true) {
-    auto reading = recipes::core::execute<RangeResult>(store, Read{RangeOp{rest, listing.revision}}, call);
-    auto page = co_await std::move(reading);
+    auto page = co_await recipes::core::execute<RangeResult>(store, Read{RangeOp{rest, listing.revision}}, call);
     if (!page) co_return fail(page.error());
     if (listing.revision.is_zero()) listing.revision = page->header.revision;
     for (KeyValue& row : page->kvs) {

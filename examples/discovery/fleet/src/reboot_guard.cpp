@@ -35,18 +35,15 @@ struct StoredCensus {
 };
 
 Task<Result<StoredCensus>> read_census(Store& store, RosterEntries services, Revision at, Call call) {
-  auto listing_claims = list_prefix(store, std::string(claims_prefix), at, call);
-  const auto claims = co_await std::move(listing_claims);
+  const auto claims = co_await list_prefix(store, std::string(claims_prefix), at, call);
   if (!claims) co_return fail(claims.error());
   StoredCensus stored{claims->revision};
   for (const KeyValue& row : claims->rows) stored.census.claims.insert(row.key);
   for (const auto& own : services) {
     const InstanceName directory{own.first, ""};
-    auto listing_records = list_prefix(store, key_of(directory), stored.revision, call);
-    const auto records = co_await std::move(listing_records);
+    const auto records = co_await list_prefix(store, key_of(directory), stored.revision, call);
     if (!records) co_return fail(records.error());
-    auto listing_roster = list_prefix(store, key_of(directory, roster_prefix), stored.revision, call);
-    const auto roster = co_await std::move(listing_roster);
+    const auto roster = co_await list_prefix(store, key_of(directory, roster_prefix), stored.revision, call);
     if (!roster) co_return fail(roster.error());
     ServiceCensus& service = stored.census.services[own.first];
     for (const KeyValue& row : roster->rows) service.roster.emplace(row.key, roster_entry_from(row.value));
@@ -108,14 +105,12 @@ void RebootGuard::update(const Ptr& self, LocalMachine local) {
 
 Task<Result<RebootGuard::Finding>> RebootGuard::assess(Ptr self, Revision at, Call call) {
   const std::vector<LocalInstance> instances = self->local_.instances;
-  auto reading = read_census(self->store_, roster_of(instances), at, call);
-  auto stored = co_await std::move(reading);
+  auto stored = co_await read_census(self->store_, roster_of(instances), at, call);
   if (!stored) co_return fail(stored.error());
   self->time_absences(stored->census);
   const auto unlisted = unlisted_rebooting_machines(stored->census);
   for (const auto& machine : unlisted) {
-    auto adding = update_roster(self->store_, {machine.first, machine.second, true}, call);
-    const auto added = co_await std::move(adding);
+    const auto added = co_await update_roster(self->store_, {machine.first, machine.second, true}, call);
     if (!added) co_return fail(added.error());
   }
   const Assessment assessment = assess_reboot(self->machine_, instances, stored->census);
@@ -131,8 +126,7 @@ Task<Result<Refusal>> RebootGuard::check(Ptr self, Call call) {
   CONCLAVE_ASSERT(self->has_started_);
   if (self->local_.instances.empty()) co_return Refusal();
   if (!self->local_.wants_claim && self->store_.now() < self->reuse_until_) co_return self->last_answer_;
-  auto assessing = assess(self, {}, call);
-  const auto finding = co_await std::move(assessing);
+  const auto finding = co_await assess(self, {}, call);
   if (!finding) co_return fail(finding.error());
   co_return finding->refusal;
 }
@@ -141,12 +135,10 @@ Task<Result<Refusal>> RebootGuard::claim(Ptr self, Call call) {
   CONCLAVE_ASSERT(self->has_started_);
   Store& store = self->store_;
   // The roster must have the instances before their records go.
-  auto enrolling = update_roster(store, self->roster_update(), call);
-  const auto enrolled = co_await std::move(enrolling);
+  const auto enrolled = co_await update_roster(store, self->roster_update(), call);
   if (!enrolled) co_return fail(enrolled.error());
   for (std::uint64_t backoff = claim_backoff_millis_min;; backoff = std::min(2 * backoff, claim_backoff_millis_max)) {
-    auto assessing = assess(self, {}, call);
-    auto finding = co_await std::move(assessing);
+    auto finding = co_await assess(self, {}, call);
     if (!finding) co_return fail(finding.error());
     if (finding->refusal) co_return finding->refusal;
     if (!self->local_.wants_claim) co_return fail(Errc::cancelled, "the drain was undone meanwhile");
@@ -157,19 +149,16 @@ Task<Result<Refusal>> RebootGuard::claim(Ptr self, Call call) {
     if (mutants::claim_without_compare) txn.compares.clear();
     // Also if the key exists: the new revision defeats a delayed removal of an earlier claim.
     txn.then(PutOp{claim_key(self->machine_), "{}"});
-    auto writing = core::execute(store, Write{std::move(txn)}, call);
-    const auto written = co_await std::move(writing);
+    const auto written = co_await core::execute(store, Write{std::move(txn)}, call);
     if (!written) co_return fail(written.error());
     if (core::txn_succeeded(*written) == true) {
       if (fits) co_return Refusal();
       // The records were too many to compare, so the answer comes from the store as it was at the transaction's revision.
-      auto confirming = assess(self, written->header.revision, call);
-      const auto confirmed = co_await std::move(confirming);
+      const auto confirmed = co_await assess(self, written->header.revision, call);
       if (!confirmed) co_return fail(confirmed.error());
       co_return confirmed->refusal;
     }
-    auto pausing = core::pause(store, milliseconds(store.random() % backoff), call);
-    const auto paused = co_await std::move(pausing);
+    const auto paused = co_await core::pause(store, milliseconds(store.random() % backoff), call);
     if (!paused) co_return fail(paused.error().code, "the services kept changing during the check");
   }
 }
@@ -195,25 +184,21 @@ Task<Result<Revision>> RebootGuard::reconcile(Ptr self) {
   Store& store = self->store_;
   const Call call{store.now() + reconcile_timeout};
   const std::string key = claim_key(self->machine_);
-  auto reading = core::execute<RangeResult>(store, Read{RangeOp{Keys::one(key)}}, call);
-  const auto stored = co_await std::move(reading);
+  const auto stored = co_await core::execute<RangeResult>(store, Read{RangeOp{Keys::one(key)}}, call);
   if (!stored) co_return fail(stored.error());
   // `wants_claim` is tested after the read, so a claim that is wanted later has a later revision than the one compared here.
   if (!stored->kvs.empty() && !self->local_.wants_claim) {
     Txn txn;
     txn.when(Compare::mod_revision_is(key, stored->kvs.front().mod_revision)).then(DeleteOp{Keys::one(key)});
-    auto releasing = core::execute(store, Write{std::move(txn)}, call);
-    const auto released = co_await std::move(releasing);
+    const auto released = co_await core::execute(store, Write{std::move(txn)}, call);
     if (!released) co_return fail(released.error());
   }
-  auto updating = update_roster(store, self->roster_update(), call);
-  const auto updated = co_await std::move(updating);
+  const auto updated = co_await update_roster(store, self->roster_update(), call);
   if (!updated) co_return fail(updated.error());
   // Weeks may pass between two checks, and an instance that was back meanwhile has not been absent all that time.
   const auto absences = self->absent_since_;
   for (const auto& absence : absences) {
-    auto looking = core::execute<RangeResult>(store, Read{RangeOp{Keys::one(key_of(absence.first))}}, call);
-    const auto record = co_await std::move(looking);
+    const auto record = co_await core::execute<RangeResult>(store, Read{RangeOp{Keys::one(key_of(absence.first))}}, call);
     if (!record) break;
     if (!record->kvs.empty()) self->absent_since_.erase(absence.first);
   }
@@ -225,8 +210,7 @@ core::Detached RebootGuard::maintain(Ptr self) {
   bool was_refused = false;
   while (!store.is_closed()) {
     self->is_dirty_ = false;
-    auto reconciling = reconcile(self);
-    const auto revision = co_await std::move(reconciling);
+    const auto revision = co_await reconcile(self);
     if (store.is_closed()) break;
     // The client reports outages itself.
     const bool is_refused = !revision && !core::may_pass(revision.error().code) && revision.error().code != core::deadline_passed;

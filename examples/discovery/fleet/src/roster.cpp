@@ -62,38 +62,33 @@ RosterEntry roster_entry_from(std::string_view json) {
 }
 
 Task<Result<std::size_t>> update_roster(Store& store, RosterUpdate update, Call call) {
-  auto listing = list_prefix(store, key_of({update.machine, ""}, roster_index_prefix), {}, call);
-  const auto stored = co_await std::move(listing);
+  const auto stored = co_await list_prefix(store, key_of({update.machine, ""}, roster_index_prefix), {}, call);
   if (!stored) co_return fail(stored.error());
   const RosterEntries changes = roster_changes(update, *stored);
   std::vector<Txn> writes = roster_writes(update.machine, changes);
   for (Txn& txn : writes) {
-    auto writing = recipes::core::execute(store, Write{std::move(txn)}, call);
-    const auto written = co_await std::move(writing);
+    const auto written = co_await recipes::core::execute(store, Write{std::move(txn)}, call);
     if (!written) co_return fail(written.error());
   }
   co_return changes.size();
 }
 
 Task<Result<std::size_t>> forget_machine(Store& store, std::string machine, Call call) {
-  auto listing = list_prefix(store, std::string(services_prefix), {}, call);
-  const auto registered = co_await std::move(listing);
+  const auto registered = co_await list_prefix(store, std::string(services_prefix), {}, call);
   if (!registered) co_return fail(registered.error());
   for (const KeyValue& row : registered->rows)
     if (const auto record = recipes::core::service_from_json(row.value);
         record && has_agent(*record) && machine_of(*record) == machine)
       co_return fail(Errc::invalid_argument,
                      "machine '" + machine + "' still has registered instances; remove their service files, or stop its agent");
-  auto removing = update_roster(store, {machine}, call);
-  const auto removed = co_await std::move(removing);
+  const auto removed = co_await update_roster(store, {machine}, call);
   if (!removed) co_return fail(removed.error());
   // The agent may have returned meanwhile, and a claim that it has made since must stay.
   const Keys claim = Keys::one(claim_key(machine));
   Txn txn;
   txn.when(Compare::exists(claim.begin));
   txn.when({claim, Compare::Target::mod, Compare::Relation::less, registered->revision.next().value(), {}}).then(DeleteOp{claim});
-  auto releasing = recipes::core::execute(store, Write{std::move(txn)}, call);
-  const auto released = co_await std::move(releasing);
+  const auto released = co_await recipes::core::execute(store, Write{std::move(txn)}, call);
   if (!released) co_return fail(released.error());
   if (*removed == 0 && recipes::core::txn_succeeded(*released) != true)
     co_return fail(Errc::key_not_found, "no service has an instance on machine '" + machine + "'; see `conclave-discovery ls`");
@@ -101,8 +96,7 @@ Task<Result<std::size_t>> forget_machine(Store& store, std::string machine, Call
 }
 
 Task<Result<std::string>> forget_if_known(Store& store, std::string machine, Call call) {
-  auto forgetting = forget_machine(store, machine, call);
-  const auto forgotten = co_await std::move(forgetting);
+  const auto forgotten = co_await forget_machine(store, machine, call);
   if (forgotten) co_return "forgot the service instances of " + machine;
   if (forgotten.error().code == Errc::key_not_found) co_return "no service has an instance on " + machine;
   co_return fail(forgotten.error());

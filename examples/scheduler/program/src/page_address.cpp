@@ -17,16 +17,13 @@ recipes::core::Detached keep_page_key(recipes::core::HubPtr hub, PutOp put) {
   recipes::core::KeptLeasePtr held;
   while (!store.is_closed()) {
     const Call call{store.now() + page_lease_ttl, never};
-    auto granting = keeper->lease(call);
-    const auto lease = co_await std::move(granting);
+    const auto lease = co_await keeper->lease(call);
     if (lease && *lease != held) {
       put.lease = (*lease)->id();
-      auto putting = recipes::core::execute(store, Write{put, {}}, call);
-      const Result<Reply> done = co_await std::move(putting);
+      const Result<Reply> done = co_await recipes::core::execute(store, Write{put, {}}, call);
       if (done) held = *lease;
     }
-    auto resting = recipes::core::pause(store, page_lease_ttl, Call{Instant::max(), never});
-    (void)co_await std::move(resting);
+    (void)co_await recipes::core::pause(store, page_lease_ttl, Call{Instant::max(), never});
   }
 }
 

@@ -113,9 +113,8 @@ Detached Agent::publish(Self self, SessionPtr session) {
   const std::string value = to_json(self->wanted());
   if (value == session->stored || self->leaving_ || self->is_over() || std::exchange(session->is_publishing, true)) co_return;
   Txn put = self->put_wanted(session->lease->id());
-  auto putting =
-      execute(self->store(), Write{std::move(put), {session->guard}}, Call{self->store().now() + write_patience, self->stop_});
-  const Result<Reply> done = co_await std::move(putting);
+  const Result<Reply> done = co_await execute(self->store(), Write{std::move(put), {session->guard}},
+                                              Call{self->store().now() + write_patience, self->stop_});
   session->stored = done ? value : std::string();
   session->is_publishing = false;
   if (done) publish(self, session);  // the record may have changed meanwhile
@@ -124,19 +123,16 @@ Detached Agent::publish(Self self, SessionPtr session) {
 Detached Agent::run(Self self) {
   const Call call{Instant::max(), self->stop_};
   while (!self->stop_->raised() && !self->store().is_closed() && !self->replaced_) {
-    auto enrolling = enroll(self);
-    Result<SessionPtr> session = co_await std::move(enrolling);
+    Result<SessionPtr> session = co_await enroll(self);
     if (session) {
       ++self->counts_.sessions;
       self->session_ = *session;
-      auto serving = serve(self, *session);
-      (void)co_await std::move(serving);
+      (void)co_await serve(self, *session);
       self->session_.reset();
       self->moved_.tell();
     }
     if (self->stop_->raised()) co_return;
-    auto resting = pause(self->store(), pause_after_failure, call);
-    (void)co_await std::move(resting);
+    (void)co_await pause(self->store(), pause_after_failure, call);
   }
 }
 
@@ -146,8 +142,7 @@ Task<Result<Agent::SessionPtr>> Agent::enroll(Self self) {
   Store& store = self->store();
   Call call{store.now() + write_patience, std::make_shared<Signal>()};
   const Subscription on_stop = self->stop_->on_raise([stop = call.stop] { stop->raise(); });
-  auto granting = self->keeper_->lease(call);
-  Result<KeptLeasePtr> lease = co_await std::move(granting);
+  Result<KeptLeasePtr> lease = co_await self->keeper_->lease(call);
   if (!lease) co_return fail(std::move(lease.error()));
   self->keeper_->retire(*lease);  // this session's alone
   const std::string key = self->keys_.agent(self->options_.name);
@@ -155,11 +150,9 @@ Task<Result<Agent::SessionPtr>> Agent::enroll(Self self) {
   if (!self->first_) txn.when(Compare::missing(key));
   // The leader times an absence by the key under gone/, so that key must not survive a registration.
   txn.then(DeleteOp{conclave::Keys::one(self->keys_.gone(self->options_.name)), false}).otherwise(row_of(key));
-  auto putting = execute(store, Write{std::move(txn), {}}, call);
-  Result<Reply> done = co_await std::move(putting);
+  Result<Reply> done = co_await execute(store, Write{std::move(txn), {}}, call);
   if (!done) co_return fail(std::move(done.error()));
-  auto reading = execute(store, newest(row_of(key)), call);
-  Result<Reply> read = co_await std::move(reading);
+  Result<Reply> read = co_await execute(store, newest(row_of(key)), call);
   if (!read) co_return fail(std::move(read.error()));
   const auto* range = std::get_if<RangeResult>(&read->body);
   if (range == nullptr || range->kvs.empty())
@@ -171,8 +164,7 @@ Task<Result<Agent::SessionPtr>> Agent::enroll(Self self) {
     self->replaced_ = !other || other->incarnation != self->options_.record.incarnation;
     co_return fail(Errc::already_exists, "another agent is registered under this name");
   }
-  auto remembering = remember(self, call);
-  Result<bool> remembered = co_await std::move(remembering);
+  Result<bool> remembered = co_await remember(self, call);
   if (!remembered) co_return fail(std::move(remembered.error()));
   self->first_ = false;
   auto session = std::make_shared<Session>();
@@ -199,8 +191,7 @@ void Agent::heard(const WatchNotice& notice, const SessionPtr& session) {
 /// How often earlier processes of this name were refused. They are replaced by now: none of them can add to it any more.
 Task<Result<bool>> Agent::remember(Self self, Call call) {
   if (self->refused_before_) co_return true;
-  auto reading = execute(self->store(), newest(row_of(self->keys_.refused(self->options_.name))), std::move(call));
-  Result<Reply> read = co_await std::move(reading);
+  Result<Reply> read = co_await execute(self->store(), newest(row_of(self->keys_.refused(self->options_.name))), std::move(call));
   if (!read) co_return fail(std::move(read.error()));
   const auto* range = std::get_if<RangeResult>(&read->body);
   const auto before = range != nullptr && !range->kvs.empty() ? refused_from_json(range->kvs.front().value) : std::nullopt;
@@ -213,12 +204,10 @@ Detached Agent::announce(Self self) {
   if (std::exchange(self->announcing_, true)) co_return;
   while (const SessionPtr session = self->session_) {
     if (self->announced_ == self->counts_.refused || !session->lease->is_alive() || self->is_over()) break;
-    auto telling = tell_refused(self, session, Call{self->store().now() + write_patience, self->stop_});
-    Result<bool> told = co_await std::move(telling);
+    Result<bool> told = co_await tell_refused(self, session, Call{self->store().now() + write_patience, self->stop_});
     if (told) continue;
     if (told.error().code == Errc::fenced) break;
-    auto resting = pause(self->store(), pause_after_failure, Call{Instant::max(), self->stop_});
-    (void)co_await std::move(resting);
+    (void)co_await pause(self->store(), pause_after_failure, Call{Instant::max(), self->stop_});
   }
   self->announcing_ = false;
 }
@@ -229,8 +218,7 @@ Task<Result<bool>> Agent::tell_refused(Self self, SessionPtr session, Call call)
   PutOp put;
   put.key = self->keys_.refused(self->options_.name);
   put.value = to_json(RefusedRecord{self->refused_before_.value_or(0) + refused, self->store().wall_millis()});
-  auto putting = execute(self->store(), Write{std::move(put), {session->guard}}, std::move(call));
-  Result<Reply> done = co_await std::move(putting);
+  Result<Reply> done = co_await execute(self->store(), Write{std::move(put), {session->guard}}, std::move(call));
   if (!done) co_return fail(std::move(done.error()));
   self->announced_ = refused;
   co_return true;
@@ -347,9 +335,8 @@ Task<Result<bool>> Agent::leave_in_order(Self self, Duration within, Call call) 
   if (within <= Duration::zero()) self->give_back_all();
   if (const SessionPtr session = self->session_) {
     Txn put = self->put_wanted(session->lease->id());
-    auto putting = execute(self->store(), Write{std::move(put), {session->guard}},
+    (void)co_await execute(self->store(), Write{std::move(put), {session->guard}},
                            Call{std::min(call.deadline, self->store().now() + write_patience), call.stop});
-    (void)co_await std::move(putting);
   }
   bool given_back = false;
   while (self->holds_work_here() && self->session_ && self->store().now() < call.deadline && !self->is_over() &&
@@ -365,16 +352,14 @@ Task<Result<bool>> Agent::leave_in_order(Self self, Duration within, Call call) 
   const bool all_told = !self->holds_work_here() && self->executor_.runs().empty();
   const SessionPtr session = self->session_;
   if (session && self->announced_ != self->counts_.refused) {
-    auto telling = tell_refused(self, session, call);
-    (void)co_await std::move(telling);
+    (void)co_await tell_refused(self, session, call);
   }
   self->left_ = session;
   self->stop();
   // A run that was not reported may still be ending, and the lease keeps others from starting its job.
   if (!session || !all_told) co_return all_told;
   session->lease->declare_lost();  // the client must not trust a lease that the servers may have ended
-  auto revoking = execute(self->store(), Write{Write::LeaseRevoke{session->lease->id()}, {}}, call);
-  Result<Reply> revoked = co_await std::move(revoking);
+  Result<Reply> revoked = co_await execute(self->store(), Write{Write::LeaseRevoke{session->lease->id()}, {}}, call);
   co_return revoked.has_value();
 }
 
@@ -389,8 +374,7 @@ Detached Agent::serve_file(Self self, KeyValue stored) {
   Txn txn;
   txn.when(Compare::create_revision_is(stored.key, stored.create_revision));
   txn.then(std::move(put)).then(DeleteOp{conclave::Keys::one(stored.key), false});
-  auto writing = execute(self->store(), Write{std::move(txn), {}}, Call{self->store().now() + write_patience, self->stop_});
-  (void)co_await std::move(writing);
+  (void)co_await execute(self->store(), Write{std::move(txn), {}}, Call{self->store().now() + write_patience, self->stop_});
 }
 
 Task<Result<bool>> Agent::step_aside_in_order(Self self, milliseconds away, Call call) {
@@ -401,9 +385,8 @@ Task<Result<bool>> Agent::step_aside_in_order(Self self, milliseconds away, Call
   if (!session) co_return false;
   Store& store = self->store();
   const Instant requested = store.now();
-  auto granting =
-      execute<LeaseGranted>(store, Write{Write::LeaseGrant{{}, away, "agent " + self->options_.name, "steps aside"}, {}}, call);
-  auto lease = co_await std::move(granting);
+  auto lease = co_await execute<LeaseGranted>(
+      store, Write{Write::LeaseGrant{{}, away, "agent " + self->options_.name, "steps aside"}, {}}, call);
   if (!lease) co_return fail(std::move(lease.error()));
   const Instant until = requested + Duration(std::min(away, lease->ttl)) - Duration(self->options_.ttl) / 3;
   // A successor on another machine cannot see these runs. This key makes it wait until they have ended.
@@ -412,8 +395,7 @@ Task<Result<bool>> Agent::step_aside_in_order(Self self, milliseconds away, Call
   aside.lease = lease->id;
   Txn txn = self->put_wanted(lease->id);
   txn.then(std::move(aside));
-  auto moving = execute(store, Write{std::move(txn), {session->guard}}, call);
-  Result<Reply> moved = co_await std::move(moving);
+  Result<Reply> moved = co_await execute(store, Write{std::move(txn), {session->guard}}, call);
   if (!moved) co_return fail(std::move(moved.error()));
   self->executor_.live_until(until);
   co_return true;

@@ -46,8 +46,7 @@ std::optional<Spec> spec_in(const Result<RangeResult>& range) {
 
 /// The output of the last run of `job`, as far as the store has it, as the value of an environment variable.
 Task<std::string> failed_output(Store& store, Keys keys, std::string job, Call call) {
-  auto reading = rows_under(store, keys.runs(job), std::move(call));
-  const Result<std::vector<KeyValue>> rows = co_await std::move(reading);
+  const Result<std::vector<KeyValue>> rows = co_await rows_under(store, keys.runs(job), std::move(call));
   if (!rows) co_return "(cannot read the output: " + rows.error().message() + ")";
   const auto last = std::ranges::max_element(*rows, {}, &KeyValue::create_revision);
   const auto run = last == rows->end() ? std::nullopt : run_from_json(last->value);
@@ -59,17 +58,14 @@ Task<std::string> failed_output(Store& store, Keys keys, std::string job, Call c
 }  // namespace
 
 Detached Agent::handle(Self self, SessionPtr session, HeldPtr held) {
-  auto taking = take_on(self, session, held);
-  const bool taken = co_await std::move(taking);
+  const bool taken = co_await take_on(self, session, held);
   if (taken) {
-    auto watching = watch_over(self, session, held);
-    const bool ended = co_await std::move(watching);
+    const bool ended = co_await watch_over(self, session, held);
     if (ended) {
       const RunRecord end = self->verdict(*held);
       self->count(end.phase);
       if (end.phase == Phase::lost && !end.never_started) self->log("the run of job " + held->run.job + " is lost: " + end.reason);
-      auto telling = tell(self, session, held, self->verdict(*held));
-      (void)co_await std::move(telling);
+      (void)co_await tell(self, session, held, self->verdict(*held));
     }
   }
   self->finish(held);
@@ -91,18 +87,15 @@ void Agent::finish(const HeldPtr& held) {
 Task<bool> Agent::take_on(Self self, SessionPtr session, HeldPtr held) {
   if (self->executor_.state(held->run)) {
     held->outlives = self->executor_.outlives_by(held->run) > milliseconds(0);
-    auto adopting = adopt(self, held);
-    const bool adopted = co_await std::move(adopting);
+    const bool adopted = co_await adopt(self, held);
     co_return adopted;
   }
   if (mutants::start_unaccepted) self->executor_.start(self->order(*held, Spec()));
-  auto accepting = accept_it(self, session, held);
-  Result<Acceptance> acceptance = co_await std::move(accepting);
+  Result<Acceptance> acceptance = co_await accept_it(self, session, held);
   if (!acceptance) co_return false;
   if (acceptance->accepted == Accepted::not_ours) self->ended_[held->seat.job] = held->seat.created;
   if (acceptance->accepted == Accepted::orphan) {
-    auto waiting = wait_for_orphan(self, session, held);
-    (void)co_await std::move(waiting);
+    (void)co_await wait_for_orphan(self, session, held);
     co_return false;
   }
   if (acceptance->accepted != Accepted::yes) co_return false;
@@ -111,12 +104,11 @@ Task<bool> Agent::take_on(Self self, SessionPtr session, HeldPtr held) {
   RunOrder order = self->order(*held, std::move(acceptance->spec));
   // An --on-failure command has no credentials with which it could read the output itself.
   if (const auto failed = order.spec.env.find("CONCLAVE_FAILED_JOB"); failed != order.spec.env.end()) {
-    auto reading = failed_output(self->store(), self->keys_, failed->second, Call{self->store().now() + work_write_patience, self->stop_});
-    std::string output = co_await std::move(reading);
+    std::string output = co_await failed_output(self->store(), self->keys_, failed->second,
+                                                Call{self->store().now() + work_write_patience, self->stop_});
     order.env["CONCLAVE_FAILED_OUTPUT"] = std::move(output);
   }
-  auto waiting = await_renewal(self, session, held);
-  const bool in_time = co_await std::move(waiting);
+  const bool in_time = co_await await_renewal(self, session, held);
   held->end = self->refusal_to_start(*held, order.spec, in_time);
   if (!held->end && !mutants::start_unaccepted) self->executor_.start(order);
   co_return true;
@@ -150,8 +142,7 @@ Task<bool> Agent::await_renewal(Self self, SessionPtr session, HeldPtr held) {
       self->keep_fence(*session);  // what begins looks at it
       co_return true;
     }
-    auto resting = await_change(self, held, self->store().now() + Duration(self->options_.ttl) / 20);
-    (void)co_await std::move(resting);
+    (void)co_await await_change(self, held, self->store().now() + Duration(self->options_.ttl) / 20);
   }
   co_return false;
 }
@@ -173,8 +164,7 @@ RunOrder Agent::order(const Held& held, Spec spec) const {
 Task<bool> Agent::adopt(Self self, HeldPtr held) {
   while (!self->is_over()) {
     Call call{self->store().now() + work_write_patience, self->stop_};
-    auto reading = execute(self->store(), newest(row_of(self->keys_.job(held->seat.job))), call);
-    Result<Reply> read = co_await std::move(reading);
+    Result<Reply> read = co_await execute(self->store(), newest(row_of(self->keys_.job(held->seat.job))), call);
     const auto* range = read ? std::get_if<RangeResult>(&read->body) : nullptr;
     const auto record = range != nullptr && !range->kvs.empty() ? job_from_json(range->kvs.front().value) : std::nullopt;
     if (record && record->epoch == held->run.epoch && is_active(record->phase)) {
@@ -186,8 +176,7 @@ Task<bool> Agent::adopt(Self self, HeldPtr held) {
       if (state && state->phase != Phase::running) held->end = state;
       co_return true;
     }
-    auto resting = pause(self->store(), work_pause_after_failure, Call{Instant::max(), self->stop_});
-    (void)co_await std::move(resting);
+    (void)co_await pause(self->store(), work_pause_after_failure, Call{Instant::max(), self->stop_});
   }
   co_return false;
 }
@@ -200,8 +189,7 @@ Task<Result<Agent::Acceptance>> Agent::accept_it(Self self, SessionPtr session, 
     const std::int64_t now = self->store().wall_millis();
     tried.insert(now);
     Write write = accept(self->keys_, session->guard, held->seat, now);
-    auto asking = execute(self->store(), std::move(write), call);
-    Result<Reply> reply = co_await std::move(asking);
+    Result<Reply> reply = co_await execute(self->store(), std::move(write), call);
     Acceptance acceptance;
     if (reply) {
       const auto held_true = txn_succeeded(*reply);
@@ -224,8 +212,7 @@ Task<Result<Agent::Acceptance>> Agent::accept_it(Self self, SessionPtr session, 
       auto spec =
           txn != nullptr && txn->succeeded ? spec_in(result_at<RangeResult>(txn->results, accept_spec_result)) : std::nullopt;
       if (!spec) {
-        auto reading = execute(self->store(), newest(row_of(self->keys_.spec(spec_of(held->seat.job)))), call);
-        Result<Reply> read = co_await std::move(reading);
+        Result<Reply> read = co_await execute(self->store(), newest(row_of(self->keys_.spec(spec_of(held->seat.job)))), call);
         if (!read) continue;  // a failed read does not show that the spec is missing
         const auto* range = std::get_if<RangeResult>(&read->body);
         if (range != nullptr) spec = spec_in(*range);
@@ -239,8 +226,7 @@ Task<Result<Agent::Acceptance>> Agent::accept_it(Self self, SessionPtr session, 
       co_return fail(std::move(reply.error()));
     }
     if (!session->lease->is_alive()) co_return fail(lease_lost);
-    auto resting = pause(self->store(), work_pause_after_failure, Call{Instant::max(), self->stop_});
-    (void)co_await std::move(resting);
+    (void)co_await pause(self->store(), work_pause_after_failure, Call{Instant::max(), self->stop_});
   }
   co_return fail(Errc::shutting_down);
 }
@@ -249,32 +235,26 @@ Task<Result<Agent::Acceptance>> Agent::accept_it(Self self, SessionPtr session, 
 Task<bool> Agent::wait_for_orphan(Self self, SessionPtr session, HeldPtr held) {
   const Instant until = session->since + Duration(self->options_.ttl);
   while (self->store().now() < until && !self->is_over() && held->there && !mutants::orphan_at_once) {
-    auto waiting = await_change(self, held, until);
-    (void)co_await std::move(waiting);
+    (void)co_await await_change(self, held, until);
   }
   // A process that stepped aside left its work running for longer.
   while (!self->is_over() && held->there && !mutants::orphan_at_once) {
-    auto looking = execute(self->store(), newest(row_of(self->keys_.aside(self->options_.name))),
-                           Call{self->store().now() + work_write_patience, self->stop_});
-    const Result<Reply> looked = co_await std::move(looking);
+    const Result<Reply> looked = co_await execute(self->store(), newest(row_of(self->keys_.aside(self->options_.name))),
+                                                  Call{self->store().now() + work_write_patience, self->stop_});
     const auto* aside = looked ? std::get_if<RangeResult>(&looked->body) : nullptr;
     if (aside != nullptr && aside->kvs.empty()) break;
-    auto waiting = await_change(self, held, self->store().now() + work_pause_after_failure);
-    (void)co_await std::move(waiting);
+    (void)co_await await_change(self, held, self->store().now() + work_pause_after_failure);
   }
-  auto outwaiting = outwait_orphan(self, session, held);
-  const bool has_ended = co_await std::move(outwaiting);
+  const bool has_ended = co_await outwait_orphan(self, session, held);
   if (!has_ended) co_return false;
-  auto adopting = adopt(self, held);
-  const bool read = co_await std::move(adopting);
+  const bool read = co_await adopt(self, held);
   if (!read) co_return false;
   RunState end;
   end.agent = self->options_.name;
   end.phase = held->stop == Stop::cancel ? Phase::cancelled : Phase::lost;
   end.reason = "the agent has no record of the run";
   self->log("the run of job " + held->run.job + " is lost: " + end.reason);
-  auto telling = tell(self, session, held, end);
-  (void)co_await std::move(telling);
+  (void)co_await tell(self, session, held, end);
   co_return true;
 }
 
@@ -284,9 +264,8 @@ Task<bool> Agent::outwait_orphan(Self self, SessionPtr session, HeldPtr held) {
   std::optional<Instant> until;
   while (!self->is_over() && held->there && session->lease->is_alive()) {
     if (!until) {
-      auto reading = row_at(self->store(), self->keys_.spec(spec_of(held->seat.job)),
-                            Call{self->store().now() + work_write_patience, self->stop_});
-      const Result<std::optional<KeyValue>> row = co_await std::move(reading);
+      const Result<std::optional<KeyValue>> row = co_await row_at(self->store(), self->keys_.spec(spec_of(held->seat.job)),
+                                                                  Call{self->store().now() + work_write_patience, self->stop_});
       const milliseconds wait = row && *row ? outlive_wait(spec_from_json((*row)->value).value_or(Spec())) : milliseconds(0);
       if (row) until = self->store().now() + wait;
       held->is_elsewhere = wait > milliseconds(0);
@@ -297,8 +276,7 @@ Task<bool> Agent::outwait_orphan(Self self, SessionPtr session, HeldPtr held) {
       }
     }
     if (until && self->store().now() >= *until) co_return true;
-    auto waiting = await_change(self, held, self->store().now() + work_pause_after_failure);
-    (void)co_await std::move(waiting);
+    (void)co_await await_change(self, held, self->store().now() + work_pause_after_failure);
   }
   co_return false;
 }
@@ -327,12 +305,10 @@ Task<bool> Agent::watch_over(Self self, SessionPtr session, HeldPtr held) {
     if (is_time && state && state->phase == Phase::running && session->lease->is_alive() &&
         (held->seat.record.phase != Phase::running || state->output_bytes != told_bytes)) {
       told_bytes = state->output_bytes;
-      auto telling = tell_progress(self, session, held, *state);
-      (void)co_await std::move(telling);
+      (void)co_await tell_progress(self, session, held, *state);
       continue;
     }
-    auto waiting = await_change(self, held, next_word);
-    (void)co_await std::move(waiting);
+    (void)co_await await_change(self, held, next_word);
   }
   co_return true;
 }
@@ -349,8 +325,7 @@ Task<bool> Agent::tell_progress(Self self, SessionPtr session, HeldPtr held, Run
   run.agent = self->options_.name;
   Call call{self->store().now() + work_write_patience, self->stop_};
   Write write = progress(self->keys_, session->guard, held->seat, run, self->store().wall_millis());
-  auto asking = execute(self->store(), std::move(write), call);
-  Result<Reply> reply = co_await std::move(asking);
+  Result<Reply> reply = co_await execute(self->store(), std::move(write), call);
   // If it was refused, an earlier try that was not answered made it run; or the assignment is gone, which the report will hear.
   if (reply) held->seat.record.phase = Phase::running;
   if (!reply && reply.error().code == Errc::fenced) session->lease->declare_lost();
@@ -375,8 +350,7 @@ Task<bool> Agent::tell(Self self, SessionPtr session, HeldPtr held, RunRecord ru
     Call call{self->store().now() + work_write_patience, self->stop_};
     session = self->session_for(*held, session);
     Write write = report(self->keys_, session->guard, held->seat, run, self->store().wall_millis());
-    auto asking = execute(self->store(), std::move(write), call);
-    Result<Reply> reply = co_await std::move(asking);
+    Result<Reply> reply = co_await execute(self->store(), std::move(write), call);
     const bool is_fenced = !reply && reply.error().code == Errc::fenced;
     if (is_fenced) session->lease->declare_lost();
     if (reply || (is_fenced && (!held->outlives || self->replaced_))) {
@@ -389,8 +363,7 @@ Task<bool> Agent::tell(Self self, SessionPtr session, HeldPtr held, RunRecord ru
       co_return counts;
     }
     was_sent = was_sent || reply.error().certainty() == Certainty::unknown;
-    auto resting = pause(self->store(), work_pause_after_failure, Call{Instant::max(), self->stop_});
-    (void)co_await std::move(resting);
+    (void)co_await pause(self->store(), work_pause_after_failure, Call{Instant::max(), self->stop_});
   }
   co_return false;
 }

@@ -29,8 +29,7 @@ std::optional<JobRecord> changed_record(JobRecord record, bool retries, std::int
 
 /// Fails if `schedule` exists and is paused.
 Task<Result<bool>> refuse_if_paused(Store& store, Keys keys, std::string schedule, Call call) {
-  auto reading = row_at(store, keys.schedule(schedule), std::move(call));
-  Result<std::optional<KeyValue>> row = co_await std::move(reading);
+  Result<std::optional<KeyValue>> row = co_await row_at(store, keys.schedule(schedule), std::move(call));
   if (!row) co_return fail(std::move(row.error()));
   if (!*row) co_return true;
   const Result<ScheduleRecord> record = schedule_from_json((*row)->value);
@@ -39,8 +38,7 @@ Task<Result<bool>> refuse_if_paused(Store& store, Keys keys, std::string schedul
 }
 
 Task<Result<std::uint64_t>> count_changed(std::vector<Task<Result<bool>>> changes) {
-  auto changing = recipes::core::run_together(std::move(changes));
-  const std::vector<Result<bool>> results = co_await std::move(changing);
+  const std::vector<Result<bool>> results = co_await recipes::core::run_together(std::move(changes));
   std::uint64_t done = 0;
   for (const Result<bool>& changed : results) {
     if (!changed) co_return fail(changed.error());
@@ -55,15 +53,13 @@ Task<Result<std::uint64_t>> count_changed(std::vector<Task<Result<bool>>> change
 Task<Result<bool>> Board::one(HubPtr hub, Keys keys, std::string job, What what, Call call) {
   Store& store = hub->store();
   for (int tries = 0; tries < tries_max; ++tries) {
-    auto reading = row_at(store, keys.job(job), call);
-    Result<std::optional<KeyValue>> row = co_await std::move(reading);
+    Result<std::optional<KeyValue>> row = co_await row_at(store, keys.job(job), call);
     if (!row) co_return fail(std::move(row.error()));
     const auto record = *row ? job_from_json((*row)->value) : std::nullopt;
     if (!record) co_return false;
     Write write;
     if (what == What::cancel && is_active(record->phase)) {
-      auto fetching = row_at(store, keys.assign(record->agent, job), call);
-      Result<std::optional<KeyValue>> seat = co_await std::move(fetching);
+      Result<std::optional<KeyValue>> seat = co_await row_at(store, keys.assign(record->agent, job), call);
       if (!seat) co_return fail(std::move(seat.error()));
       auto assigned = *seat ? assign_from_json((*seat)->value) : std::nullopt;
       if (!assigned) continue;  // the run ended after the job was read
@@ -76,8 +72,7 @@ Task<Result<bool>> Board::one(HubPtr hub, Keys keys, std::string job, What what,
       if (!after) co_return false;
       write = change(keys, {{job, (*row)->mod_revision, *after}});
     }
-    auto writing = execute(store, std::move(write), call);
-    Result<Reply> reply = co_await std::move(writing);
+    Result<Reply> reply = co_await execute(store, std::move(write), call);
     if (!reply) co_return fail(std::move(reply.error()));
     if (txn_succeeded(*reply).value_or(false)) co_return true;
   }
@@ -91,15 +86,13 @@ Task<Result<std::uint64_t>> Board::together(HubPtr hub, Keys keys, std::vector<J
     const std::size_t end = std::min(changes.size(), from + changes_max);
     const std::vector<JobChange> some(changes.begin() + static_cast<std::ptrdiff_t>(from),
                                       changes.begin() + static_cast<std::ptrdiff_t>(end));
-    auto writing = execute(hub->store(), change(keys, some), call);
-    Result<Reply> reply = co_await std::move(writing);
+    Result<Reply> reply = co_await execute(hub->store(), change(keys, some), call);
     if (!reply) co_return fail(std::move(reply.error()));
     const bool all = txn_succeeded(*reply).value_or(false);
     if (all) done += some.size();
     std::vector<Task<Result<bool>>> singles;
     for (std::size_t i = 0; !all && i < some.size(); ++i) singles.push_back(one(hub, keys, some[i].job, what, call));
-    auto changing = count_changed(std::move(singles));
-    const Result<std::uint64_t> changed = co_await std::move(changing);
+    const Result<std::uint64_t> changed = co_await count_changed(std::move(singles));
     if (!changed) co_return fail(changed.error());
     done += *changed;
   }
@@ -109,13 +102,11 @@ Task<Result<std::uint64_t>> Board::together(HubPtr hub, Keys keys, std::vector<J
 Task<Result<std::uint64_t>> Board::each(HubPtr hub, Keys keys, std::string name, What what, Call call) {
   std::uint64_t done = 0;
   for (int tries = 0; tries < tries_max; ++tries) {
-    auto showing = show(hub, keys, name, call);
-    Result<Shown> shown = co_await std::move(showing);
+    Result<Shown> shown = co_await show(hub, keys, name, call);
     if (!shown) co_return fail(std::move(shown.error()));
     const std::string schedule(schedule_of(shown->spec));
     if (what == What::retry && !schedule.empty()) {
-      auto checking = refuse_if_paused(hub->store(), keys, schedule, call);
-      Result<bool> allowed = co_await std::move(checking);
+      Result<bool> allowed = co_await refuse_if_paused(hub->store(), keys, schedule, call);
       if (!allowed) co_return fail(std::move(allowed.error()));
     }
     const std::int64_t now = hub->store().wall_millis();
@@ -132,13 +123,11 @@ Task<Result<std::uint64_t>> Board::each(HubPtr hub, Keys keys, std::string name,
     for (std::uint64_t index = 0; adds && index < shown->spec.count; ++index)
       if (const std::string job = element_of(name, index); !shown->jobs.contains(job))
         idle.push_back({job, Revision(), *changed_record(JobRecord(), false, now)});
-    auto changing = together(hub, keys, std::move(idle), what, call);
-    Result<std::uint64_t> changed = co_await std::move(changing);
+    Result<std::uint64_t> changed = co_await together(hub, keys, std::move(idle), what, call);
     if (!changed) co_return fail(std::move(changed.error()));
     done += *changed;
     // Last, or the leader would give the freed places to elements that are about to be cancelled.
-    auto stopping = count_changed(std::move(stops));
-    changed = co_await std::move(stopping);
+    changed = co_await count_changed(std::move(stops));
     if (!changed) co_return fail(std::move(changed.error()));
     done += *changed;
     if (!adds) co_return done;
@@ -148,8 +137,7 @@ Task<Result<std::uint64_t>> Board::each(HubPtr hub, Keys keys, std::string name,
 
 Task<Result<bool>> Board::discard(HubPtr hub, Keys keys, std::string spec, Call call) {
   for (int tries = 0; tries < tries_max; ++tries) {
-    auto showing = show(hub, keys, spec, call);
-    Result<Shown> shown = co_await std::move(showing);
+    Result<Shown> shown = co_await show(hub, keys, spec, call);
     if (!shown) co_return fail(std::move(shown.error()));
     if (spec != shown->spec.id)
       co_return fail(Errc::invalid_argument, "cannot discard a single array element; discard the whole array");
@@ -160,8 +148,7 @@ Task<Result<bool>> Board::discard(HubPtr hub, Keys keys, std::string spec, Call 
     if (shown->jobs.size() < shown->spec.count)
       co_return fail(Errc::already_exists, spec + " still has elements to start; cancel it before you discard it");
     Write write = scheduler::discard(keys, shown->spec, shown->jobs);
-    auto writing = execute(hub->store(), std::move(write), call);
-    Result<Reply> reply = co_await std::move(writing);
+    Result<Reply> reply = co_await execute(hub->store(), std::move(write), call);
     if (!reply) co_return fail(std::move(reply.error()));
     if (txn_succeeded(*reply).value_or(false)) co_return true;
   }
@@ -170,16 +157,14 @@ Task<Result<bool>> Board::discard(HubPtr hub, Keys keys, std::string spec, Call 
 
 Task<Result<bool>> Board::put(HubPtr hub, std::string key, std::string value, Call call) {
   PutOp put{std::move(key), std::move(value)};
-  auto writing = execute(hub->store(), Write{std::move(put), {}}, std::move(call));
-  Result<Reply> reply = co_await std::move(writing);
+  Result<Reply> reply = co_await execute(hub->store(), Write{std::move(put), {}}, std::move(call));
   if (!reply) co_return fail(std::move(reply.error()));
   co_return true;
 }
 
 Task<Result<bool>> Board::erase(HubPtr hub, std::string key, Call call) {
   DeleteOp erase{conclave::Keys::one(std::move(key))};
-  auto writing = execute(hub->store(), Write{std::move(erase), {}}, std::move(call));
-  Result<Reply> reply = co_await std::move(writing);
+  Result<Reply> reply = co_await execute(hub->store(), Write{std::move(erase), {}}, std::move(call));
   if (!reply) co_return fail(std::move(reply.error()));
   const auto* erased = std::get_if<DeleteResult>(&reply->body);
   co_return erased == nullptr || erased->deleted > 0;
@@ -187,11 +172,9 @@ Task<Result<bool>> Board::erase(HubPtr hub, std::string key, Call call) {
 
 /// No assignment is made while the drain's key exists, so an empty list stays empty.
 Task<Result<std::vector<std::string>>> Board::jobs_to_drain(HubPtr hub, Keys keys, std::string agent, Call call) {
-  auto listing = rows_under(hub->store(), keys.assignments(agent), call);
-  Result<std::vector<KeyValue>> rows = co_await std::move(listing);
+  Result<std::vector<KeyValue>> rows = co_await rows_under(hub->store(), keys.assignments(agent), call);
   if (!rows) co_return fail(std::move(rows.error()));
-  auto reading = row_at(hub->store(), keys.drain(agent), call);
-  Result<std::optional<KeyValue>> drain = co_await std::move(reading);
+  Result<std::optional<KeyValue>> drain = co_await row_at(hub->store(), keys.drain(agent), call);
   if (!drain) co_return fail(std::move(drain.error()));
   if (!*drain) co_return fail(Errc::key_not_found, "agent '" + agent + "' is no longer drained");
   std::vector<std::string> jobs;
@@ -202,8 +185,7 @@ Task<Result<std::vector<std::string>>> Board::jobs_to_drain(HubPtr hub, Keys key
 Task<Result<std::uint64_t>> Board::abandon(HubPtr hub, Keys keys, std::string agent, Call call) {
   std::uint64_t done = 0;
   for (int tries = 0; tries < tries_max; ++tries) {
-    auto fetching = look(hub, keys, call);
-    Result<Picture> picture = co_await std::move(fetching);
+    Result<Picture> picture = co_await look(hub, keys, call);
     if (!picture) co_return fail(std::move(picture.error()));
     if (picture->agents.contains(agent))
       co_return fail(Errc::already_exists, "cannot abandon agent '" + agent + "': it is registered; drain it, or cancel its jobs");
@@ -215,8 +197,7 @@ Task<Result<std::uint64_t>> Board::abandon(HubPtr hub, Keys keys, std::string ag
       write->guards.clear();  // a user is no leader; the write's own compares fence it
       writes.push_back(execute(hub->store(), std::move(*write), call));
     }
-    auto writing = recipes::core::run_together(std::move(writes));
-    const std::vector<Result<Reply>> replies = co_await std::move(writing);
+    const std::vector<Result<Reply>> replies = co_await recipes::core::run_together(std::move(writes));
     bool has_conflict = false;
     for (const Result<Reply>& reply : replies) {
       if (!reply) co_return fail(reply.error());
@@ -230,8 +211,7 @@ Task<Result<std::uint64_t>> Board::abandon(HubPtr hub, Keys keys, std::string ag
 }
 
 Task<Result<std::uint64_t>> Board::unfreeze(HubPtr hub, Keys keys, Call call) {
-  auto fetching = look(hub, keys, call);
-  Result<Picture> picture = co_await std::move(fetching);
+  Result<Picture> picture = co_await look(hub, keys, call);
   if (!picture) co_return fail(std::move(picture.error()));
   Txn txn;
   std::uint64_t agents = 0;
@@ -242,8 +222,7 @@ Task<Result<std::uint64_t>> Board::unfreeze(HubPtr hub, Keys keys, Call call) {
     ++agents;
   }
   txn.then(DeleteOp{conclave::Keys::one(keys.freeze())});
-  auto writing = execute(hub->store(), Write{std::move(txn), {}}, call);
-  Result<Reply> reply = co_await std::move(writing);
+  Result<Reply> reply = co_await execute(hub->store(), Write{std::move(txn), {}}, call);
   if (!reply) co_return fail(std::move(reply.error()));
   co_return agents;
 }

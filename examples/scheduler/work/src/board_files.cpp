@@ -22,19 +22,16 @@ bool needs_agent(const LogTail& tail, std::uint64_t epoch, const RunRecord& run)
 
 Task<Result<OutputPiece>> Board::read_file(HubPtr hub, Keys keys, std::string agent, FileRequest request, Call call) {
   Store& store = hub->store();
-  auto reading = row_at(store, keys.agent(agent), call);
-  Result<std::optional<KeyValue>> row = co_await std::move(reading);
+  Result<std::optional<KeyValue>> row = co_await row_at(store, keys.agent(agent), call);
   if (!row) co_return fail(std::move(row.error()));
   const auto record = *row ? agent_from_json((*row)->value) : std::nullopt;
   if (!record || !record->answers || record->leaving)
     co_return fail(Errc::key_not_found, "agent " + agent + " has the files but is not running, or is too old to serve them");
-  auto granting = hub->keeper({request_lease_ttl, "asks agents for files"})->lease(call);
-  Result<KeptLeasePtr> lease = co_await std::move(granting);
+  Result<KeptLeasePtr> lease = co_await hub->keeper({request_lease_ttl, "asks agents for files"})->lease(call);
   if (!lease) co_return fail(std::move(lease.error()));
   const std::string id = (*lease)->unique_name();
   PutOp request_put{keys.asks(agent) + id, to_json(request), (*lease)->id()};
-  auto putting = execute(store, Write{std::move(request_put), {}}, call);
-  Result<Reply> put = co_await std::move(putting);
+  Result<Reply> put = co_await execute(store, Write{std::move(request_put), {}}, call);
   if (!put) co_return fail(std::move(put.error()));
 
   const auto response = std::make_shared<std::optional<std::string>>();
@@ -65,8 +62,7 @@ Task<Result<OutputPiece>> Board::read_file(HubPtr hub, Keys keys, std::string ag
 }
 
 Task<Result<Board::LogStep>> Board::log(HubPtr hub, Keys keys, LogAsk request, LogTail tail, Call call) {
-  auto showing = show(hub, keys, request.job, call);
-  Result<Shown> shown = co_await std::move(showing);
+  Result<Shown> shown = co_await show(hub, keys, request.job, call);
   if (!shown) co_return fail(std::move(shown.error()));
   const auto job = shown->jobs.find(request.job);
   if (job == shown->jobs.end())
@@ -93,8 +89,8 @@ Task<Result<Board::LogStep>> Board::log(HubPtr hub, Keys keys, LogAsk request, L
   if (request.last != 0 && tail.epoch() == 0) step.text += step.tail.leap(epoch, step.run, request.last);
   if (needs_agent(step.tail, epoch, step.run)) {
     const std::uint64_t from = step.tail.epoch() == epoch ? step.tail.taken() : 0;
-    auto reading = read_file(hub, keys, step.run.agent, {request.job, epoch, {}, from, file_chunk_bytes_max}, call);
-    Result<OutputPiece> piece = co_await std::move(reading);
+    Result<OutputPiece> piece =
+        co_await read_file(hub, keys, step.run.agent, {request.job, epoch, {}, from, file_chunk_bytes_max}, call);
     if (piece && !piece->bytes.empty()) {
       step.text += step.tail.take(epoch, *piece);
       step.more = step.tail.taken() < step.run.output_bytes || std::next(run) != runs.end();

@@ -30,8 +30,7 @@ Task<Result<Picture>> Board::look_at_schedule(Board board, std::string name, std
   Picture picture;
   Revision at;
   for (std::size_t i = 0; i < prefixes.size(); ++i) {
-    auto reading = rows_under(board.hub_->store(), prefixes[i], at, call);
-    Result<std::vector<KeyValue>> rows = co_await std::move(reading);
+    Result<std::vector<KeyValue>> rows = co_await rows_under(board.hub_->store(), prefixes[i], at, call);
     if (!rows) co_return fail(std::move(rows.error()));
     for (const KeyValue& kv : *rows) picture.apply(keys, kv.key, Row{kv.value, kv.create_revision, kv.mod_revision, kv.lease});
     if (const auto row = picture.schedules.find(name); i == 0 && row != picture.schedules.end())
@@ -48,14 +47,12 @@ Task<Result<ScheduleOutcome>> Board::change_schedule(Board board, std::string na
   std::vector<std::string> after;
   if (const auto* const add = std::get_if<AddSchedule>(&request)) after = add->record.job.after;
   for (int tries = 0; tries < schedule_tries_max; ++tries) {
-    auto reading = board.look_at_schedule(name, after, call);
-    Result<Picture> picture = co_await std::move(reading);
+    Result<Picture> picture = co_await board.look_at_schedule(name, after, call);
     if (!picture) co_return fail(std::move(picture.error()));
     Result<ScheduleOutcome> outcome = decide(*picture, name, request, zones, store.wall_millis());
     if (!outcome || !outcome->change) co_return outcome;
     Write write = change(board.keys_, *picture, *outcome->change, store.wall_millis());
-    auto writing = execute(store, std::move(write), call);
-    Result<Reply> reply = co_await std::move(writing);
+    Result<Reply> reply = co_await execute(store, std::move(write), call);
     if (!reply) co_return fail(std::move(reply.error()));
     if (txn_succeeded(*reply).value_or(false)) co_return outcome;
   }
@@ -70,8 +67,7 @@ Task<Result<bool>> Board::remove_schedule(HubPtr hub, Keys keys, std::string nam
   txn.then(DeleteOp{conclave::Keys::one(keys.schedule(name)), false});
   txn.then(DeleteOp{conclave::Keys::one(keys.history(name)), false});
   Write write{std::move(txn), {}};
-  auto writing = execute(hub->store(), std::move(write), std::move(call));
-  Result<Reply> reply = co_await std::move(writing);
+  Result<Reply> reply = co_await execute(hub->store(), std::move(write), std::move(call));
   if (!reply) co_return fail(std::move(reply.error()));
   co_return txn_succeeded(*reply).value_or(false);
 }

@@ -84,30 +84,25 @@ Detached Scheduler::run(Self self) {
   const Election election(self->hub_, self->options_.keeper, self->keys_.election(), "scheduler");
   const Call call{Instant::max(), self->stop_};
   while (!self->stop_->raised() && !self->store().is_closed()) {
-    auto campaigning = election.campaign(self->options_.keeper.owner, call);
-    Result<PlacePtr> place = co_await std::move(campaigning);
+    Result<PlacePtr> place = co_await election.campaign(self->options_.keeper.owner, call);
     if (place) {
       ++self->counts_.leaderships;
       self->place_ = *place;
-      auto leading = lead(self, *place);
-      (void)co_await std::move(leading);
+      (void)co_await lead(self, *place);
       self->place_.reset();
       self->clean_exits_.clear();
-      auto leaving = Place::leave(*place, Call{self->store().now() + leader_write_patience, std::make_shared<Signal>()});
-      (void)co_await std::move(leaving);
+      (void)co_await Place::leave(*place, Call{self->store().now() + leader_write_patience, std::make_shared<Signal>()});
       place = PlacePtr();
     }
     if (self->stop_->raised()) co_return;
-    auto resting = pause(self->store(), leader_pause_after_failure, call);
-    (void)co_await std::move(resting);
+    (void)co_await pause(self->store(), leader_pause_after_failure, call);
   }
 }
 
 /// Until the leadership is lost or given up. The picture has everything that leaders before wrote: their guards failed from the
 /// moment on in which this one came, and the view was brought up to date after it.
 Task<Result<bool>> Scheduler::lead(Self self, PlacePtr place) {
-  auto beginning = catch_up(self, place, Revision());
-  Result<bool> begun = co_await std::move(beginning);
+  Result<bool> begun = co_await catch_up(self, place, Revision());
   if (!begun) co_return begun;
   Planner planner(self->options_.settings, self->store().now(), self->store().random(), self->options_.zones);
   while (place->is_kept() && !self->stop_->raised() && !self->store().is_closed()) {
@@ -116,12 +111,10 @@ Task<Result<bool>> Scheduler::lead(Self self, PlacePtr place) {
     std::vector<Decision> decisions = planner.plan(self->picture_, self->store().now(), self->store().wall_millis());
     ++self->counts_.rounds;
     if (decisions.empty()) {
-      auto waiting = await_work(self, place, planner.wake_at());
-      (void)co_await std::move(waiting);
+      (void)co_await await_work(self, place, planner.wake_at());
       continue;
     }
-    auto acting = carry_out(self, place, std::move(decisions), since);
-    Result<bool> acted = co_await std::move(acting);
+    Result<bool> acted = co_await carry_out(self, place, std::move(decisions), since);
     if (!acted) co_return acted;
   }
   co_return true;
@@ -144,8 +137,7 @@ Task<Result<bool>> Scheduler::carry_out(Self self, PlacePtr place, std::vector<D
       planned.log = change->log;
   }
   if (writes.empty()) {
-    auto resting = pause(self->store(), leader_pause_after_failure, call);
-    (void)co_await std::move(resting);
+    (void)co_await pause(self->store(), leader_pause_after_failure, call);
     co_return true;
   }
   round->open = writes.size();
@@ -163,8 +155,7 @@ Task<Result<bool>> Scheduler::carry_out(Self self, PlacePtr place, std::vector<D
   self->counts_.conflicts += round->conflicts;
   if (round->fenced) co_return fail(Errc::fenced, "another scheduler has become the leader");
   if (!place->is_kept()) co_return fail(lease_lost);
-  auto catching_up = catch_up(self, place, round->unknown ? Revision() : round->newest);
-  Result<bool> caught_up = co_await std::move(catching_up);
+  Result<bool> caught_up = co_await catch_up(self, place, round->unknown ? Revision() : round->newest);
   co_return caught_up;
 }
 
@@ -183,8 +174,7 @@ Task<Result<bool>> Scheduler::catch_up(Self self, PlacePtr place, Revision goal)
     co_await wakener.woken();
   }
   if (!goal.is_zero() && self->view_->mirror().revision() >= goal) co_return true;
-  auto syncing = View::sync(self->view_, call);
-  Result<Revision> synced = co_await std::move(syncing);
+  Result<Revision> synced = co_await View::sync(self->view_, call);
   if (!synced) co_return fail(std::move(synced.error()));
   co_return true;
 }
@@ -199,8 +189,7 @@ Task<Result<bool>> Scheduler::await_work(Self self, PlacePtr place, Instant unti
     const Subscription on_stop = self->stop_->on_raise(wakener.wake());
     if (place->is_kept() && !self->stop_->raised()) co_await wakener.woken();
   }
-  auto gathering = pause(self->store(), self->options_.gather, Call{Instant::max(), self->stop_});
-  Result<bool> gathered = co_await std::move(gathering);
+  Result<bool> gathered = co_await pause(self->store(), self->options_.gather, Call{Instant::max(), self->stop_});
   co_return gathered;
 }
 

@@ -17,8 +17,7 @@ std::string made_up_name(Store& store) {
 
 Task<Result<std::vector<KeyValue>>> rows_under(Store& store, std::string prefix, Call call) {
   Revision at;
-  auto reading = rows_under(store, std::move(prefix), at, std::move(call));
-  Result<std::vector<KeyValue>> rows = co_await std::move(reading);
+  Result<std::vector<KeyValue>> rows = co_await rows_under(store, std::move(prefix), at, std::move(call));
   co_return rows;
 }
 
@@ -28,8 +27,7 @@ Task<Result<std::vector<KeyValue>>> rows_under(Store& store, std::string prefix,
   page.keys = conclave::Keys::prefix(prefix);
   page.at = at;
   while (true) {
-    auto asking = execute<RangeResult>(store, newest(page), call);
-    auto range = co_await std::move(asking);
+    auto range = co_await execute<RangeResult>(store, newest(page), call);
     if (!range) co_return fail(std::move(range.error()));
     if (page.at.is_zero()) at = page.at = range->header.revision;
     for (KeyValue& kv : range->kvs) rows.push_back(std::move(kv));
@@ -39,8 +37,7 @@ Task<Result<std::vector<KeyValue>>> rows_under(Store& store, std::string prefix,
 }
 
 Task<Result<std::optional<KeyValue>>> row_at(Store& store, std::string key, Call call) {
-  auto asking = execute<RangeResult>(store, newest(row_of(std::move(key))), call);
-  auto range = co_await std::move(asking);
+  auto range = co_await execute<RangeResult>(store, newest(row_of(std::move(key))), call);
   if (!range) co_return fail(std::move(range.error()));
   std::optional<KeyValue> row;
   if (!range->kvs.empty()) row = std::move(range->kvs.front());

@@ -60,8 +60,7 @@ Txn adoption_of(const Group& group, const Adoption& adoption, const Policy& poli
 Task<Result<bool>> adopt(Group group, Adoption adoption, Call call) {
   if (const auto valid = check_adoption(adoption); !valid) co_return fail(valid.error());
   while (true) {
-    auto looking = group.look(call);
-    Result<GroupView> view = co_await std::move(looking);
+    Result<GroupView> view = co_await group.look(call);
     if (!view) co_return fail(std::move(view.error()));
     if (view->broken) co_return fail(Errc::invalid_argument, "the group's policy cannot be read: " + *view->broken);
     if (!view->slots.empty())
@@ -71,8 +70,8 @@ Task<Result<bool>> adopt(Group group, Adoption adoption, Call call) {
     Policy policy = view->policy;
     policy.slots = Amount{Amount::Kind::absolute, adoption.slots};
     if (const auto valid = check(policy); !valid) co_return fail(valid.error());
-    auto writing = execute(group.store(), write_of(adoption_of(group, adoption, policy, view->policy_revision)), call);
-    Result<Reply> reply = co_await std::move(writing);
+    Result<Reply> reply =
+        co_await execute(group.store(), write_of(adoption_of(group, adoption, policy, view->policy_revision)), call);
     if (!reply) co_return fail(std::move(reply.error()));
     if (succeeded(*reply)) co_return true;
   }

@@ -156,8 +156,7 @@ Detached Agent::queue(Self self, Claim claim, Call call) {
     agent->activity_.queue_is_frozen = frozen;
     agent->tell();
   };
-  auto taking = self->group_.take(std::move(claim), true, on_wait, call);
-  Result<Taken> taken = co_await std::move(taking);
+  Result<Taken> taken = co_await self->group_.take(std::move(claim), true, on_wait, call);
   self->activity_.waits_for.clear();
   self->activity_.queue_is_frozen = false;
   if (taken && taken->slot && !self->slots_.is_own(*taken->slot, self->life_.journal().token)) {
@@ -191,11 +190,9 @@ Detached Agent::fulfil(Self self, Revision wish) {
   self->needs_.wish = {};
   while (!self->stop_->raised()) {
     Call call{self->group_.store().now() + seconds(10), self->stop_};
-    auto removing = self->group_.fulfil(self->options_.machine.machine, wish, call);
-    Result<bool> removed = co_await std::move(removing);
+    Result<bool> removed = co_await self->group_.fulfil(self->options_.machine.machine, wish, call);
     if (removed || removed.error().code == Errc::shutting_down) co_return;
-    auto resting = pause(self->group_.store(), self->options_.life.retry_pause, Call{Instant::max(), self->stop_});
-    (void)co_await std::move(resting);
+    (void)co_await pause(self->group_.store(), self->options_.life.retry_pause, Call{Instant::max(), self->stop_});
   }
 }
 
@@ -225,32 +222,27 @@ Detached Agent::follow(Self self) {
   Store& store = self->group_.store();
   const std::string& machine = self->options_.machine.machine;
   while (!self->stop_->raised() && !store.is_closed()) {
-    auto looking_behind = look_behind(self, Call{store.now() + look_behind_patience, self->stop_});
-    Result<bool> looked_behind = co_await std::move(looking_behind);
+    Result<bool> looked_behind = co_await look_behind(self, Call{store.now() + look_behind_patience, self->stop_});
     if (self->stop_->raised()) co_return;
     const Call call{store.now() + self->options_.check_pause, self->stop_};
-    auto looking = self->group_.look_own(machine, call);
-    Result<GroupView> view = co_await std::move(looking);
+    Result<GroupView> view = co_await self->group_.look_own(machine, call);
     // Only a machine that is about to reboot needs the whole group, whose health may interrupt its drain.
     const SlotView* const slot = view ? slot_of(*view, machine) : nullptr;
     const bool with_health = slot != nullptr && slot->claim.boot == self->options_.machine.boot;
     if (with_health) {
-      auto reading = self->group_.look(call);
-      view = co_await std::move(reading);
+      view = co_await self->group_.look(call);
     }
     if (self->stop_->raised()) co_return;
     if (!looked_behind) view = fail(std::move(looked_behind.error()));
     if (!view) {
       self->last_read_.trouble = view.error().message();
       self->tell();
-      auto resting = pause(store, self->options_.life.retry_pause, call);
-      (void)co_await std::move(resting);
+      (void)co_await pause(store, self->options_.life.retry_pause, call);
       continue;
     }
     self->seen(*view);
     if (self->stop_->raised()) co_return;
-    auto waiting = await_change(self, std::move(*view), with_health);
-    (void)co_await std::move(waiting);
+    (void)co_await await_change(self, std::move(*view), with_health);
   }
 }
 

@@ -16,8 +16,7 @@ constexpr const char* not_connected = "not yet connected to the cluster";
 Task<Result<bool>> Agent::store_checks(Self self, MachineChecks machine, MemberChecks cluster, Call call) {
   std::vector<SlotView> others;
   if (runs_protected_voter(cluster) && cluster.error.empty()) {
-    auto reading = other_member_slots(self->group_, self->options_.machine.machine, call);
-    Result<std::vector<SlotView>> slots = co_await std::move(reading);
+    Result<std::vector<SlotView>> slots = co_await other_member_slots(self->group_, self->options_.machine.machine, call);
     if (!slots) co_return fail(std::move(slots.error()));
     others = std::move(*slots);
   }
@@ -45,8 +44,7 @@ void Agent::check_while_waiting() {
 
 Detached Agent::finish_check(Self self, MachineChecks machine, MemberChecks cluster) {
   const Call call{self->group_.store().now() + check_timeout, self->stop_};
-  auto storing = store_checks(self, std::move(machine), cluster, call);
-  Result<bool> stored = co_await std::move(storing);
+  Result<bool> stored = co_await store_checks(self, std::move(machine), cluster, call);
   if (!stored) {
     cluster.error = stored.error().message();
     self->conditions_.checked = true;
@@ -90,30 +88,25 @@ Detached Agent::look(Self self, bool goes_down, MachineChecks machine, MemberChe
   const std::string missing_report = self->reports_.missing;
   Result<bool> asked = true;
   if (with_slot) {
-    auto asking = await_registration(self, call);
-    asked = co_await std::move(asking);
+    asked = co_await await_registration(self, call);
   }
   if (asked && with_slot) {
-    auto looking_behind = look_behind(self, call);
-    asked = co_await std::move(looking_behind);
+    asked = co_await look_behind(self, call);
   }
   if (asked) {
-    auto storing = store_checks(self, machine, cluster, call);
-    asked = co_await std::move(storing);
+    asked = co_await store_checks(self, machine, cluster, call);
   }
   if (!asked) co_return self->handle(happened::LookFailed{asked.error().message()});
   // Without a slot the machine does not depend on the cluster, but it obeys a pause that it can read.
   if (!with_slot && cluster.error.empty()) {
-    auto reading = self->group_.look(call);
-    Result<GroupView> group = co_await std::move(reading);
+    Result<GroupView> group = co_await self->group_.look(call);
     if (group) self->use_policy(*group);
   }
   if (!with_slot)
     co_return self->handle(happened::Looked{self->needs_.whole(), self->life_.slot(), goes_down, false, {}, missing_report});
   // A check that began while the machine waited may end during the read, and its results are older than the slot.
   const Conditions fresh = self->conditions_;
-  auto looking = self->group_.look(call);
-  Result<GroupView> view = co_await std::move(looking);
+  Result<GroupView> view = co_await self->group_.look(call);
   if (!view) co_return self->handle(happened::LookFailed{view.error().message()});
   self->conditions_ = fresh;
   self->use_policy(*view);

@@ -33,8 +33,7 @@ Detached Agent::monitor(Self self) {
     }
     if (is_slow_due && (self->life_.is_at_rest() || self->life_.is_recovering())) self->review_retry();
     if (is_slow_due) self->poll_probation();
-    auto resting = recipes::core::pause(store, interval, Call{Instant::max(), self->stop_});
-    (void)co_await std::move(resting);
+    (void)co_await recipes::core::pause(store, interval, Call{Instant::max(), self->stop_});
   }
 }
 
@@ -81,8 +80,8 @@ void Agent::review_retry() {
 
 Detached Agent::review_turn(Self self) {
   const std::uint64_t epoch = self->epoch_;
-  auto looking = self->group_.look(Call{self->group_.store().now() + self->options_.check_pause, self->stop_});
-  const Result<GroupView> view = co_await std::move(looking);
+  const Result<GroupView> view =
+      co_await self->group_.look(Call{self->group_.store().now() + self->options_.check_pause, self->stop_});
   if (!view || self->stop_->raised() || epoch != self->epoch_ || !self->life_.is_at_rest()) co_return;
   if (!gets_slot_in_turn(*view, self->host_.wall(), self->options_.machine.machine)) self->end_retry();
 }

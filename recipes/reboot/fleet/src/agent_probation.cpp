@@ -50,15 +50,14 @@ Detached Agent::judge_probation(Self self, Checks checks, Revision asked, std::u
   const bool has_regressed = !self->safeguards_.regression.empty();
   bool is_valid = true;
   if (may_fail_for_drains(self->safeguards_, checks)) {
-    auto looking = self->group_.look(Call{store.now() + probation_request_timeout, self->stop_});
-    Result<GroupView> view = co_await std::move(looking);
+    Result<GroupView> view = co_await self->group_.look(Call{store.now() + probation_request_timeout, self->stop_});
     is_valid = view.has_value();
     if (view) checks = excuse_drains(std::move(checks), *view, self->options_.machine.machine);
   }
   const bool passes = !first_regression(self->safeguards_, checks);
   if (is_valid && !has_regressed && !passes) {  // a shutdown may stop the services before it stops the daemon
-    auto asking = host_answer<bool>(store, self->stop_, [self](auto done) { self->host_.check_shutdown(false, std::move(done)); });
-    const Result<bool> goes_down = co_await std::move(asking);
+    const Result<bool> goes_down =
+        co_await host_answer<bool>(store, self->stop_, [self](auto done) { self->host_.check_shutdown(false, std::move(done)); });
     is_valid = goes_down && !*goes_down;
   }
   self->running_.probation = false;
@@ -87,8 +86,7 @@ Detached Agent::follow_requests(Self self) {
   const std::string& machine = self->options_.machine.machine;
   const std::vector<RangeOp> query{row_of(self->group_.key("ask", machine)), row_of(self->group_.key("accept", machine))};
   while (!self->stop_->raised() && !store.is_closed()) {
-    auto reading = read_ranges(store, query, Call{store.now() + probation_request_timeout, self->stop_});
-    Result<Ranges> read = co_await std::move(reading);
+    Result<Ranges> read = co_await read_ranges(store, query, Call{store.now() + probation_request_timeout, self->stop_});
     Result<bool> served = read.has_value();
     if (read) {
       self->reports_.asked = read->parts[0].kvs.empty() ? Revision{} : read->parts[0].kvs.front().mod_revision;
@@ -97,8 +95,7 @@ Detached Agent::follow_requests(Self self) {
       if (self->reports_.asked != self->reports_.answered) self->poll_probation();
     }
     if (read && first_value(read->parts[1]) == self->options_.machine.boot) {
-      auto accepting = accept(self, read->parts[1].kvs.front());
-      served = co_await std::move(accepting);
+      served = co_await accept(self, read->parts[1].kvs.front());
     }
     if (self->stop_->raised()) co_return;
     if (served.value_or(false)) {
@@ -108,8 +105,7 @@ Detached Agent::follow_requests(Self self) {
       served = co_await waiting.wait();
     }
     if (served.value_or(false)) continue;
-    auto resting = pause(store, self->options_.life.retry_pause, Call{Instant::max(), self->stop_});
-    (void)co_await std::move(resting);
+    (void)co_await pause(store, self->options_.life.retry_pause, Call{Instant::max(), self->stop_});
   }
 }
 
@@ -119,14 +115,12 @@ Task<Result<bool>> Agent::accept(Self self, KeyValue request) {
   if (!self->life_.is_at_rest() && !self->life_.is_recovering()) co_return false;
   const std::uint64_t epoch = self->epoch_;
   // A step that cannot narrow what it expects still fails below, and is then accepted as a whole.
-  auto telling = host_answer<Done>(store, self->stop_,
+  (void)co_await host_answer<Done>(store, self->stop_,
                                    [self](auto done) { self->host_.check_services(ServiceCheck::accept, std::move(done)); });
-  (void)co_await std::move(telling);
   HealthScope scope = self->life_.is_recovering() ? HealthScope::commands : HealthScope::monitored;
   if (self->life_.stage() == Stage::verifying) scope = HealthScope::all;
-  auto checking =
-      host_answer<Checks>(store, self->stop_, [self, scope](auto done) { self->host_.check_health(scope, std::move(done)); });
-  Result<Checks> checks = co_await std::move(checking);
+  Result<Checks> checks = co_await host_answer<Checks>(
+      store, self->stop_, [self, scope](auto done) { self->host_.check_health(scope, std::move(done)); });
   if (!checks || epoch != self->epoch_) co_return false;
   ++self->epoch_;
   self->set_safeguards(self->probation_.accept(self->safeguards_, *checks));
@@ -134,15 +128,13 @@ Task<Result<bool>> Agent::accept(Self self, KeyValue request) {
   // Only this part is repeated, so that nothing is accepted that begins to fail later.
   const Call call{Instant::max(), self->stop_};
   while (!self->stop_->raised() && !store.is_closed()) {
-    auto flushing = Registrar::flush(self->registrar_, call);
-    (void)co_await std::move(flushing);
+    (void)co_await Registrar::flush(self->registrar_, call);
     Txn txn;
     txn.when(Compare::mod_revision_is(request.key, request.mod_revision)).then(erase(request.key));
-    auto writing = execute(store, write_of(std::move(txn)), Call{store.now() + probation_request_timeout, self->stop_});
-    Result<Reply> reply = co_await std::move(writing);
+    Result<Reply> reply =
+        co_await execute(store, write_of(std::move(txn)), Call{store.now() + probation_request_timeout, self->stop_});
     if (reply) break;
-    auto resting = pause(store, self->options_.life.retry_pause, call);
-    (void)co_await std::move(resting);
+    (void)co_await pause(store, self->options_.life.retry_pause, call);
   }
   co_return true;
 }
@@ -156,12 +148,10 @@ Detached Agent::gather_reports(Self self) {
         "waiting for a fresh report from " + name + ", which has rebooted recently";
     agent.tell();
   });
-  auto waiting = await_reports(self->group_, self->options_.machine.machine, on_wait, call);
-  Result<bool> reported = co_await std::move(waiting);
+  Result<bool> reported = co_await await_reports(self->group_, self->options_.machine.machine, on_wait, call);
   if (reported.value_or(false) && !self->activity_.slow_report.empty()) {  // the other answers have aged during that wait
-    auto repeating = await_reports(self->group_, self->options_.machine.machine, on_wait,
-                                   Call{self->group_.store().now() + report_timeout, call.stop});
-    reported = co_await std::move(repeating);
+    reported = co_await await_reports(self->group_, self->options_.machine.machine, on_wait,
+                                      Call{self->group_.store().now() + report_timeout, call.stop});
   }
   if (self->stop_->raised() || self->reports_.end_wait != call.stop) co_return;
   self->reports_.end_wait.reset();
@@ -178,8 +168,8 @@ Detached Agent::notify_silence(Self self, std::string freeze) {
   Store& store = self->group_.store();
   Txn txn;
   txn.when(Compare::value_is(self->group_.notified_key(), freeze)).otherwise(put(self->group_.notified_key(), freeze));
-  auto writing = execute(store, write_of(std::move(txn)), Call{store.now() + probation_request_timeout, self->stop_});
-  Result<Reply> reply = co_await std::move(writing);
+  Result<Reply> reply =
+      co_await execute(store, write_of(std::move(txn)), Call{store.now() + probation_request_timeout, self->stop_});
   if (reply && !succeeded(*reply) && !self->stop_->raised()) self->host_.notify({"failure", freeze});
 }
 
@@ -188,8 +178,7 @@ Detached Agent::sign_off(Self self, std::function<void()> done) {
   self->update_safeguards();
   if (!self->stop_->raised() && self->safeguards_.on_probation) {
     self->tell();
-    auto flushing = Registrar::flush(self->registrar_, Call{self->group_.store().now() + sign_off_timeout, self->stop_});
-    (void)co_await std::move(flushing);
+    (void)co_await Registrar::flush(self->registrar_, Call{self->group_.store().now() + sign_off_timeout, self->stop_});
   }
   self->stop();
   done();

@@ -8,8 +8,7 @@ using namespace recipes::core;
 
 Task<Result<bool>> Agent::look_behind(Self self, Call call) {
   if (!self->slots_.needs_search()) co_return true;
-  auto reading = all_slots(self->group_, call);
-  Result<std::vector<GroupSlot>> slots = co_await std::move(reading);
+  Result<std::vector<GroupSlot>> slots = co_await all_slots(self->group_, call);
   if (!slots) co_return fail(std::move(slots.error()));
   std::vector<SlotOwnership::SlotInGroup> all;
   for (GroupSlot& one : *slots) all.push_back({one.group.name(), std::move(one.slot)});
@@ -27,8 +26,7 @@ Detached Agent::release(Self self, todo::Release what) {
   if (!what.token.is_zero() && self->safeguards_.on_probation) {
     // The next machine must find this one on probation, however soon after the release it dies.
     self->tell();
-    auto flushing = Registrar::flush(self->registrar_, call);
-    released = co_await std::move(flushing);
+    released = co_await Registrar::flush(self->registrar_, call);
   }
   if (released && !what.token.is_zero()) {
     ReleaseRequest request;
@@ -39,8 +37,7 @@ Detached Agent::release(Self self, todo::Release what) {
     request.detail = what.detail;
     request.token = what.token;
     request.has_moved = is_behind;
-    auto releasing = group.release(std::move(request), call);
-    released = co_await std::move(releasing);
+    released = co_await group.release(std::move(request), call);
   }
   if (self->stop_->raised()) co_return;
   if (!released) {

@@ -40,8 +40,7 @@ bool is_id_used_by_another(const GroupView& view, const Claim& claim, const std:
 }  // namespace
 
 Task<Result<bool>> Group::give_back(Group self, ReleaseRequest request, Call call) {
-  auto settling = self.slots().settle(request.machine, call);
-  Result<bool> settled = co_await std::move(settling);
+  Result<bool> settled = co_await self.slots().settle(request.machine, call);
   if (!settled) co_return settled;
   // A daemon's own release depends on nothing but its slot and the policy.
   const bool is_own = request.deed == Deed::released || request.deed == Deed::returned;
@@ -64,8 +63,7 @@ Task<Result<bool>> Group::give_back(Group self, ReleaseRequest request, Call cal
   const bool has_rebooted = request.deed == Deed::released || request.deed == Deed::unlocked;
   if (has_rebooted && view->rests_after_release && view->policy.spacing.count() > 0) {
     Write::LeaseGrant grant{LeaseId{}, view->policy.spacing, self.keeper_.owner, "locksmith: spacing"};
-    auto granting = execute<LeaseGranted>(self.store(), Write{std::move(grant), {}}, call);
-    auto rest = co_await std::move(granting);
+    auto rest = co_await execute<LeaseGranted>(self.store(), Write{std::move(grant), {}}, call);
     if (!rest) co_return fail(std::move(rest.error()));
     txn.then(put(self.rest_key(), request.machine, rest->id));
   }
@@ -77,8 +75,7 @@ Task<Result<bool>> Group::give_back(Group self, ReleaseRequest request, Call cal
                   view->revision.next().value(), {}});
     txn.then(std::move(removal));
   }
-  auto writing = execute(self.store(), write_of(std::move(txn)), call);
-  Result<Reply> reply = co_await std::move(writing);
+  Result<Reply> reply = co_await execute(self.store(), write_of(std::move(txn)), call);
   if (!reply) co_return fail(std::move(reply.error()));
   trim_history(self);
   co_return succeeded(*reply);
@@ -86,13 +83,11 @@ Task<Result<bool>> Group::give_back(Group self, ReleaseRequest request, Call cal
 
 Task<Result<Policy>> Group::change_policy(Group self, Edit edit, Entry entry, bool over_broken, Call call) {
   if (entry.deed == Deed::resumed) {
-    auto ending = end_restored_probations(self, call);
-    Result<bool> ended = co_await std::move(ending);
+    Result<bool> ended = co_await end_restored_probations(self, call);
     if (!ended) co_return fail(std::move(ended.error()));
   }
   while (true) {
-    auto asked = execute<RangeResult>(self.store(), newest(row_of(self.budget_)), call);
-    auto row = co_await std::move(asked);
+    auto row = co_await execute<RangeResult>(self.store(), newest(row_of(self.budget_)), call);
     if (!row) co_return fail(std::move(row.error()));
     Policy policy;
     Compare unchanged = Compare::missing(self.budget_);
@@ -117,8 +112,7 @@ Task<Result<Policy>> Group::change_policy(Group self, Edit edit, Entry entry, bo
     if (sets_spacing) txn.then(put(self.rest_after_release_key(), {}));
     if (resumes) txn.then(put(self.resumed_key(), std::to_string(row->header.cluster.value())));
     if (resumes || !entry.by.empty()) txn.then(self.entry_op(entry));
-    auto writing = execute(self.store(), write_of(std::move(txn)), call);
-    Result<Reply> written = co_await std::move(writing);
+    Result<Reply> written = co_await execute(self.store(), write_of(std::move(txn)), call);
     if (!written) co_return fail(std::move(written.error()));
     if (succeeded(*written) || is_same) co_return edited;
   }
@@ -129,8 +123,7 @@ Task<Result<std::vector<Entry>>> Group::read_history(Group self, std::uint64_t c
   op.keys = Keys::prefix(self.directory("history"));
   op.limit = count;
   op.sort_order = SortOrder::descending;
-  auto asked = execute<RangeResult>(self.store(), newest(std::move(op)), call);
-  auto range = co_await std::move(asked);
+  auto range = co_await execute<RangeResult>(self.store(), newest(std::move(op)), call);
   if (!range) co_return fail(std::move(range.error()));
   std::vector<Entry> entries;
   for (const KeyValue& kv : range->kvs)
@@ -143,21 +136,18 @@ Task<Result<std::vector<Entry>>> Group::read_history(Group self, std::uint64_t c
 Detached Group::trim_history(Group self) {
   Call call;
   call.deadline = self.store().now() + seconds(10);
-  auto counting = execute(self.store(), newest(count_of(self.directory("history"))), call);
-  Result<Reply> counted = co_await std::move(counting);
+  Result<Reply> counted = co_await execute(self.store(), newest(count_of(self.directory("history"))), call);
   const auto* count = counted ? std::get_if<RangeResult>(&counted->body) : nullptr;
   if (count == nullptr || count->count < history_entries_max + history_entries_slack) co_return;
   RangeOp oldest;
   oldest.keys = Keys::prefix(self.directory("history"));
   oldest.limit = count->count - history_entries_max;
   oldest.keys_only = true;
-  auto asked = execute(self.store(), newest(std::move(oldest)), call);
-  Result<Reply> reply = co_await std::move(asked);
+  Result<Reply> reply = co_await execute(self.store(), newest(std::move(oldest)), call);
   const auto* range = reply ? std::get_if<RangeResult>(&reply->body) : nullptr;
   if (range == nullptr || range->kvs.empty()) co_return;
   DeleteOp all{Keys::range(self.directory("history"), range->kvs.back().key + std::string(1, '\0')), false};
-  auto deleting = execute(self.store(), Write{std::move(all), {}}, call);
-  (void)co_await std::move(deleting);
+  (void)co_await execute(self.store(), Write{std::move(all), {}}, call);
 }
 
 Task<Result<bool>> Group::make_wish(Group self, std::string machine, Wish wish, Call call) {
@@ -165,8 +155,7 @@ Task<Result<bool>> Group::make_wish(Group self, std::string machine, Wish wish, 
   Txn txn;
   txn.then(put(self.key("wish", machine), to_json(wish)));
   txn.then(self.entry_op({0, Deed::wished, machine, {}, wish.reason, wish.by}));
-  auto writing = execute(self.store(), write_of(std::move(txn)), call);
-  Result<Reply> reply = co_await std::move(writing);
+  Result<Reply> reply = co_await execute(self.store(), write_of(std::move(txn)), call);
   if (!reply) co_return fail(std::move(reply.error()));
   co_return true;
 }
@@ -174,8 +163,7 @@ Task<Result<bool>> Group::make_wish(Group self, std::string machine, Wish wish, 
 Task<Result<bool>> Group::remove_wish(Group self, std::string machine, Revision made, Call call) {
   Txn txn;
   txn.when(Compare::mod_revision_is(self.key("wish", machine), made)).then(erase(self.key("wish", machine)));
-  auto writing = execute(self.store(), write_of(std::move(txn)), call);
-  Result<Reply> reply = co_await std::move(writing);
+  Result<Reply> reply = co_await execute(self.store(), write_of(std::move(txn)), call);
   if (!reply) co_return fail(std::move(reply.error()));
   co_return succeeded(*reply);
 }
@@ -195,8 +183,7 @@ Txn Group::removal(const GroupView& view, const std::string& machine, std::strin
 }
 
 Task<Result<bool>> Group::forget_machine(Group self, std::string machine, std::string by, Call call) {
-  auto looking = self.look(call);
-  Result<GroupView> view = co_await std::move(looking);
+  Result<GroupView> view = co_await self.look(call);
   if (!view) co_return fail(std::move(view.error()));
   if (slot_of(*view, machine) != nullptr) co_return fail(Errc::invalid_argument, machine + " has a slot; evict it first");
   const MachineView* const known = machine_of(*view, machine);
@@ -205,8 +192,7 @@ Task<Result<bool>> Group::forget_machine(Group self, std::string machine, std::s
                    "the daemon of " + machine + " is running and would register it again; stop the daemon first");
   Txn txn = self.removal(*view, machine, std::move(by));
   txn.when(Compare::missing(self.key("machine", machine))).when(Compare::missing(self.key("alive", machine)));
-  auto writing = execute(self.store(), write_of(std::move(txn)), call);
-  Result<Reply> reply = co_await std::move(writing);
+  Result<Reply> reply = co_await execute(self.store(), write_of(std::move(txn)), call);
   if (!reply) co_return fail(std::move(reply.error()));
   co_return known != nullptr&& succeeded(*reply);
 }
@@ -215,15 +201,13 @@ Task<Result<bool>> Group::meet_machine(Group self, std::string machine, Call cal
   const std::string key = self.key("visitor", machine);
   Txn txn;
   txn.when(Compare::missing(key)).then(put(key, to_json(Presence{})));
-  auto writing = execute(self.store(), write_of(std::move(txn)), call);
-  Result<Reply> reply = co_await std::move(writing);
+  Result<Reply> reply = co_await execute(self.store(), write_of(std::move(txn)), call);
   if (!reply) co_return fail(std::move(reply.error()));
   co_return succeeded(*reply);
 }
 
 Task<Result<bool>> Group::remove_group(Group self, Call call) {
-  auto looking = self.look(call);
-  Result<GroupView> view = co_await std::move(looking);
+  Result<GroupView> view = co_await self.look(call);
   if (!view) co_return fail(std::move(view.error()));
   const auto heard = std::count_if(view->machines.begin(), view->machines.end(), [](const auto& one) { return one.presence.has_value(); });
   const auto in_use = view->slots.size() + view->waiters.size() + static_cast<std::size_t>(heard);
@@ -234,8 +218,7 @@ Task<Result<bool>> Group::remove_group(Group self, Call call) {
   Txn txn;
   for (const char* const part : {"slot", "queue", "alive"}) txn.when(no_key_under(self.directory(part)));
   txn.then(erase(self.budget_)).then(DeleteOp{Keys::prefix(self.budget_ + "//"), false});
-  auto writing = execute(self.store(), write_of(std::move(txn)), call);
-  Result<Reply> reply = co_await std::move(writing);
+  Result<Reply> reply = co_await execute(self.store(), write_of(std::move(txn)), call);
   if (!reply) co_return fail(std::move(reply.error()));
   if (!succeeded(*reply)) co_return fail(Errc::invalid_argument, "a machine began to use the group during the removal");
   co_return !view->policy_revision.is_zero() || !view->machines.empty() || !view->wishes.empty();

@@ -36,8 +36,7 @@ ClusterId cluster_id_in(const RangeResult& row) {
 Task<Result<Ranges>> read_ranges(Store& store, std::vector<RangeOp> ranges, Call call) {
   Txn query;
   for (const RangeOp& range : ranges) query.then(range);
-  auto asked = execute<TxnResult>(store, read_of(std::move(query)), call);
-  auto txn = co_await std::move(asked);
+  auto txn = co_await execute<TxnResult>(store, read_of(std::move(query)), call);
   if (!txn) co_return fail(std::move(txn.error()));
   Ranges read{{}, txn->header};
   for (std::size_t i = 0; i < ranges.size(); ++i) {
@@ -78,8 +77,7 @@ Task<Result<GroupView>> Group::look_at_own(Group self, std::string machine, Call
                                row_of(self.rest_key()), row_of(self.rest_after_release_key()), row_of(self.resumed_key())};
     const bool has_slot = slot.starts_with(self.directory("slot"));
     if (has_slot) query.push_back(row_of(slot));
-    auto reading = read_ranges(self.store(), std::move(query), call);
-    Result<Ranges> read = co_await std::move(reading);
+    Result<Ranges> read = co_await read_ranges(self.store(), std::move(query), call);
     if (!read) co_return fail(std::move(read.error()));
     const std::vector<RangeResult>& parts = read->parts;
     if (first_value(parts[1]) != slot) {
@@ -101,8 +99,7 @@ Task<Result<GroupView>> Group::look_at(Group self, Call call) {
   std::vector<RangeOp> query{row_of(self.budget_), all("slot"), all("queue"), all("known"), all("alive"), row_of(self.rest_key()),
                              all("lost"), all("due"), all("wish"), all("visitor"), row_of(self.rest_after_release_key()),
                              all("unhealthy"), row_of(self.frozen_key()), all("exempt"), row_of(self.resumed_key())};
-  auto reading = read_ranges(self.store(), std::move(query), call);
-  Result<Ranges> read = co_await std::move(reading);
+  Result<Ranges> read = co_await read_ranges(self.store(), std::move(query), call);
   if (!read) co_return fail(std::move(read.error()));
   const std::vector<RangeResult>& parts = read->parts;
   GroupView view = policy_view(self, *read);
@@ -165,8 +162,7 @@ Task<Result<std::vector<std::string>>> group_names(HubPtr hub, Call call) {
     op.keys = Keys::range(from, end);
     op.limit = 1;
     op.keys_only = true;
-    auto asked = execute<RangeResult>(hub->store(), newest(std::move(op)), call);
-    auto range = co_await std::move(asked);
+    auto range = co_await execute<RangeResult>(hub->store(), newest(std::move(op)), call);
     if (!range) co_return fail(std::move(range.error()));
     if (range->kvs.empty()) co_return names;
     const std::string& key = range->kvs.front().key;

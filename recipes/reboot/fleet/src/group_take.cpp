@@ -86,8 +86,7 @@ class Group::Admission final : public SlotPolicy {
 };
 
 Task<Result<Taken>> Group::Admission::take(Call call) {
-  auto taking = group_.slots().take(claim_.machine, *this, call);
-  const Result<Guard> guard = co_await std::move(taking);
+  const Result<Guard> guard = co_await group_.slots().take(claim_.machine, *this, call);
   if (!guard) co_return fail(guard.error());
   if (!rest_.is_zero()) send(Write{Write::LeaseRenew{std::vector<LeaseId>(1, rest_)}, {}});
   taken_.slot->token = guard->create_revision;
@@ -98,13 +97,11 @@ Task<Result<std::optional<HeldSlot>>> Group::Admission::read(Entered& queued, Ca
   taken_ = Taken();
   const bool is_waiting = wait_ && queued.place;
   if (is_waiting && !place_ && claim_.by == "locksmithd") {  // other programs may wait several times for one machine
-    auto replacing = replace_earlier_entry(group_, queued.place, claim_.machine, call);
-    (void)co_await std::move(replacing);  // if it fails, the lease removes the entry
+    (void)co_await replace_earlier_entry(group_, queued.place, claim_.machine, call);  // if it fails, the lease removes the entry
   }
   place_ = queued.place;
   if (is_waiting) {
-    auto advancing = await_head(group_, place_, claim_, std::bind_front(&Admission::report, this), call);
-    const Result<bool> advanced = co_await std::move(advancing);
+    const Result<bool> advanced = co_await await_head(group_, place_, claim_, std::bind_front(&Admission::report, this), call);
     if (!advanced) co_return end_wait(advanced.error());
   }
   auto looking = wait_ && !place_ ? group_.look_own(claim_.machine, call) : group_.look(call);
@@ -129,16 +126,15 @@ Task<Result<std::optional<PlaceRequest>>> Group::Admission::queue_entry(Call cal
   if (window->opens_in.count() > 0) {
     if (!wait_) co_return refuse("the reboot window is closed");
     report("the reboot window is closed", false);
-    auto waiting = await_window(window->opens_in, call);
-    const Result<bool> changed = co_await std::move(waiting);
+    const Result<bool> changed = co_await await_window(window->opens_in, call);
     if (!changed) co_return end_wait(changed.error());
     co_return std::nullopt;
   }
   const Verdict first = judge(view_, "", store().wall_millis(), claim_.machine);
   if (!wait_ && !first.slot) co_return refuse(first.why_not);
   if (view_.policy_revision.is_zero()) {
-    auto making = group_.change([](Policy policy) { return Result<Policy>(std::move(policy)); }, Entry{}, call);
-    const Result<Policy> made = co_await std::move(making);
+    const Result<Policy> made =
+        co_await group_.change([](Policy policy) { return Result<Policy>(std::move(policy)); }, Entry{}, call);
     if (!made) co_return fail(made.error());
   }
   claim_.at = store().wall_millis();
@@ -150,8 +146,7 @@ Task<Result<std::optional<PlaceRequest>>> Group::Admission::queue_entry(Call cal
 
 Task<Result<std::optional<SlotOffer>>> Group::Admission::offer(PlacePtr place, Call call) {
   if (wait_) {
-    auto publishing = publish_notice(group_, place, view_, call);
-    (void)co_await std::move(publishing);  // only a hint, and the next read tries again
+    (void)co_await publish_notice(group_, place, view_, call);  // only a hint, and the next read tries again
   }
   const Result<WindowState> window = window_state();
   if (!window) co_return fail(window.error());
@@ -162,13 +157,11 @@ Task<Result<std::optional<SlotOffer>>> Group::Admission::offer(PlacePtr place, C
   if (!verdict.slot) {
     if (!wait_) co_return refuse(verdict.why_not);
     report(verdict.why_not, state_of(view_, now, claim_.machine) == GroupState::frozen);
-    auto waiting = await_verdict(call);
-    const Result<bool> changed = co_await std::move(waiting);
+    const Result<bool> changed = co_await await_verdict(call);
     if (!changed) co_return end_wait(changed.error());
     co_return std::nullopt;
   }
-  auto granting = grant_leases(call);
-  const Result<bool> are_fresh = co_await std::move(granting);
+  const Result<bool> are_fresh = co_await grant_leases(call);
   if (!are_fresh) co_return fail(are_fresh.error());
   if (*are_fresh) co_return offer_of(*verdict.slot, window->closes);
   if (const Result<void> goes_on = on_conflict(); !goes_on) co_return fail(goes_on.error());
@@ -208,12 +201,10 @@ Task<Result<bool>> Group::Admission::await_verdict(Call call) {
   if (const SlotView* const due = due_for_auto_release(view_)) {
     ReleaseRequest request{due->claim.machine, {}, Deed::auto_released, claim_.machine, "unreachable since it took its slot",
                            due->token};
-    auto releasing = group_.release(std::move(request), call);
-    (void)co_await std::move(releasing);
+    (void)co_await group_.release(std::move(request), call);
     co_return true;
   }
-  auto waiting = await_change(group_, place_, claim_.machine, view_, call);
-  Result<bool> changed = co_await std::move(waiting);
+  Result<bool> changed = co_await await_change(group_, place_, claim_.machine, view_, call);
   co_return changed;
 }
 
@@ -222,16 +213,14 @@ Task<Result<bool>> Group::Admission::grant_leases(Call call) {
   Instant began = store().now();
   if (view_.policy.auto_release) {
     Write::LeaseGrant grant{LeaseId{}, view_.policy.auto_release->after, group_.keeper_.owner, "locksmith: a slot's time"};
-    auto granting = execute(store(), Write{std::move(grant), {}}, call);
-    const Result<Reply> granted = co_await std::move(granting);
+    const Result<Reply> granted = co_await execute(store(), Write{std::move(grant), {}}, call);
     if (!granted) co_return fail(granted.error());
     if (const auto* lease = std::get_if<LeaseGranted>(&granted->body)) due_ = lease->id;
   }
   if (view_.policy.spacing.count() > 0) {
     began = store().now();
     Write::LeaseGrant grant{LeaseId{}, view_.policy.spacing, group_.keeper_.owner, "locksmith: spacing"};
-    auto granting = execute(store(), Write{std::move(grant), {}}, call);
-    const Result<Reply> granted = co_await std::move(granting);
+    const Result<Reply> granted = co_await execute(store(), Write{std::move(grant), {}}, call);
     if (!granted) co_return fail(granted.error());
     if (const auto* lease = std::get_if<LeaseGranted>(&granted->body)) rest_ = lease->id;
   }
@@ -288,16 +277,14 @@ Op Group::entry_op(Entry entry) const {
 
 Task<Result<Taken>> Group::take_slot(Group self, Claim claim, bool wait, OnWait on_wait, Call call) {
   Admission admission(std::move(self), std::move(claim), wait, std::move(on_wait), nullptr);
-  auto taking = admission.take(call);
-  Result<Taken> taken = co_await std::move(taking);
+  Result<Taken> taken = co_await admission.take(call);
   if (admission.is_refused()) co_return Taken{std::nullopt, false, admission.why_not()};
   co_return taken;
 }
 
 Task<Result<SlotView>> Group::take_slot_in_window(Group self, Claim claim, ZoneLoader zones, Call call) {
   Admission admission(self, std::move(claim), !call.no_wait, nullptr, std::move(zones));
-  auto taking = admission.take(call);
-  const Result<Taken> taken = co_await std::move(taking);
+  const Result<Taken> taken = co_await admission.take(call);
   if (taken) co_return *taken->slot;
   if (admission.had_slot()) co_return fail(self.slots().error_of_holder(taken.error()));
   if (admission.last_place()) co_return fail(why_wait_failed(*admission.last_place(), taken.error()));

@@ -38,8 +38,7 @@ Task<Result<std::set<std::string>>> machines_to_ask(Group group, Call call) {
   std::vector<RangeOp> query(2, range);
   query[1].sort_order = SortOrder::descending;
   query[1].limit = newest_asked_max;
-  auto reading = read_ranges(group.store(), std::move(query), call);
-  Result<Ranges> read = co_await std::move(reading);
+  Result<Ranges> read = co_await read_ranges(group.store(), std::move(query), call);
   if (!read) co_return fail(std::move(read.error()));
   std::set<std::string> machines;
   for (const RangeResult& part : read->parts)
@@ -53,8 +52,7 @@ Task<Result<bool>> await_report(Group group, std::string machine, Revision reque
   const std::string key = group.key("probation", machine);
   while (true) {
     std::vector<RangeOp> query{row_of(key), row_of(group.key("known", machine)), row_of(group.key("ask", machine))};
-    auto reading = read_ranges(store, std::move(query), for_one_request(group, call));
-    Result<Ranges> read = co_await std::move(reading);
+    Result<Ranges> read = co_await read_ranges(store, std::move(query), for_one_request(group, call));
     if (!read) co_return fail(std::move(read.error()));
     if (read->parts[0].kvs.empty()) co_return true;
     if (read->parts[2].kvs.empty()) co_return false;  // a restart of its daemon has dropped the request
@@ -75,8 +73,7 @@ Task<Result<bool>> await_report(Group group, std::string machine, Revision reque
 Task<Result<bool>> await_acceptance(Group group, MachineStatus machine, Call call) {
   const std::string key = group.key("accept", machine.id);
   while (true) {
-    auto reading = execute<RangeResult>(group.store(), newest(row_of(key)), call);
-    auto row = co_await std::move(reading);
+    auto row = co_await execute<RangeResult>(group.store(), newest(row_of(key)), call);
     if (!row) co_return fail(std::move(row.error()));
     if (row->kvs.empty()) co_return true;
     Waiting waiting(group.store(), call);
@@ -91,19 +88,16 @@ Task<Result<bool>> await_acceptance(Group group, MachineStatus machine, Call cal
 }  // namespace
 
 Task<Result<bool>> await_reports(Group group, std::string own, std::function<void(const std::string&)> on_wait, Call call) {
-  auto choosing = machines_to_ask(group, for_one_request(group, call));
-  Result<std::set<std::string>> machines = co_await std::move(choosing);
+  Result<std::set<std::string>> machines = co_await machines_to_ask(group, for_one_request(group, call));
   if (!machines) co_return fail(std::move(machines.error()));
   machines->erase(own);
   if (machines->empty()) co_return true;
   Txn txn;
   for (const std::string& machine : *machines) txn.then(put(group.key("ask", machine), own));
-  auto writing = execute(group.store(), write_of(std::move(txn)), for_one_request(group, call));
-  Result<Reply> asked = co_await std::move(writing);
+  Result<Reply> asked = co_await execute(group.store(), write_of(std::move(txn)), for_one_request(group, call));
   if (!asked) co_return fail(std::move(asked.error()));
   for (const std::string& machine : *machines) {
-    auto waiting = await_report(group, machine, asked->header.revision, on_wait, call);
-    Result<bool> reported = co_await std::move(waiting);
+    Result<bool> reported = co_await await_report(group, machine, asked->header.revision, on_wait, call);
     if (!reported || !*reported) co_return reported;
   }
   co_return true;
@@ -111,24 +105,21 @@ Task<Result<bool>> await_reports(Group group, std::string own, std::function<voi
 
 Task<Result<bool>> end_restored_probations(Group group, Call call) {
   std::vector<RangeOp> query(1, rows_of(group.directory("unhealthy")));
-  auto reading = read_ranges(group.store(), std::move(query), call);
-  Result<Ranges> read = co_await std::move(reading);
+  Result<Ranges> read = co_await read_ranges(group.store(), std::move(query), call);
   if (!read) co_return fail(std::move(read.error()));
   for (const KeyValue& kv : read->parts[0].kvs) {
     const Presence record = presence_from_json(kv.value);
     if (!record.on_probation || record.cluster == read->header.cluster) continue;
     Txn txn;
     txn.when(Compare::mod_revision_is(kv.key, kv.mod_revision)).then(erase(kv.key));
-    auto writing = execute(group.store(), write_of(std::move(txn)), call);
-    Result<Reply> reply = co_await std::move(writing);
+    Result<Reply> reply = co_await execute(group.store(), write_of(std::move(txn)), call);
     if (!reply) co_return fail(std::move(reply.error()));
   }
   co_return true;
 }
 
 Task<Result<bool>> Group::accept_machine(Group self, std::string machine, std::string by, Call call) {
-  auto looking = self.look(call);
-  Result<GroupView> view = co_await std::move(looking);
+  Result<GroupView> view = co_await self.look(call);
   if (!view) co_return fail(std::move(view.error()));
   const MachineView* const known = machine_of(*view, machine);
   if (known == nullptr) co_return false;
@@ -144,13 +135,11 @@ Task<Result<bool>> Group::accept_machine(Group self, std::string machine, std::s
     txn.when(Compare::missing(self.key("alive", machine))).then(erase(self.key("unhealthy", machine)));
   const std::string& problem = status.suspect.empty() ? status.detail : status.suspect;
   txn.then(self.entry_op({0, Deed::accepted, machine, status.host, status.has_regressed ? status.failure : problem, by}));
-  auto writing = execute(self.store(), write_of(std::move(txn)), call);
-  Result<Reply> reply = co_await std::move(writing);
+  Result<Reply> reply = co_await execute(self.store(), write_of(std::move(txn)), call);
   if (!reply) co_return fail(std::move(reply.error()));
   if (!succeeded(*reply)) co_return fail(Errc::invalid_argument, status.name() + " has just returned; check its state again");
   if (!known->presence) co_return true;
-  auto waiting = await_acceptance(self, status, call);
-  Result<bool> accepted = co_await std::move(waiting);
+  Result<bool> accepted = co_await await_acceptance(self, status, call);
   co_return accepted;
 }
 

@@ -28,8 +28,7 @@ Task<Result<std::string>> find_predecessor(Group group, PlacePtr place, std::int
   std::vector<RangeOp> query(1, older);
   last.keys = Keys::range(ranked_prefix(group), queue_prefix(group, priority));
   if (order == Order::priority) query.push_back(last);
-  auto reading = read_ranges(group.store(), std::move(query), call);
-  Result<Ranges> read = co_await std::move(reading);
+  Result<Ranges> read = co_await read_ranges(group.store(), std::move(query), call);
   if (!read) co_return fail(std::move(read.error()));
   for (const RangeResult& part : read->parts)
     for (const KeyValue& kv : part.kvs)
@@ -61,15 +60,13 @@ bool is_head(const Group& group, const GroupView& view, const std::string& key) 
 Task<Result<bool>> replace_earlier_entry(Group group, PlacePtr place, std::string machine, Call call) {
   const std::string pointer = group.key("queued", machine);
   std::vector<RangeOp> query(1, row_of(pointer));
-  auto reading = read_ranges(group.store(), std::move(query), call);
-  Result<Ranges> read = co_await std::move(reading);
+  Result<Ranges> read = co_await read_ranges(group.store(), std::move(query), call);
   if (!read) co_return fail(std::move(read.error()));
   Txn txn;
   txn.when(Compare::exists(place->key())).then(put(pointer, place->key(), place->lease()->id()));
   for (const KeyValue& earlier : read->parts[0].kvs)
     if (earlier.mod_revision < place->token() && earlier.value.starts_with(ranked_prefix(group))) txn.then(erase(earlier.value));
-  auto writing = execute(group.store(), write_of(std::move(txn)), call);
-  Result<Reply> reply = co_await std::move(writing);
+  Result<Reply> reply = co_await execute(group.store(), write_of(std::move(txn)), call);
   if (!reply) co_return fail(std::move(reply.error()));
   co_return succeeded(*reply);
 }
@@ -82,8 +79,7 @@ Task<Result<bool>> await_head(Group group, PlacePtr place, Claim claim, OnWait o
     std::vector<RangeOp> query{row_of(group.policy_key()), row_of(place->key()), row_of(group.key("machine", claim.machine)),
                                row_of(group.key("exempt", claim.machine)), row_of(group.frozen_key())};
     if (!predecessor.empty()) query.push_back(row_of(predecessor));
-    auto reading = read_ranges(store, query, call);
-    Result<Ranges> read = co_await std::move(reading);
+    Result<Ranges> read = co_await read_ranges(store, query, call);
     if (!read) co_return fail(std::move(read.error()));
     const std::vector<RangeResult>& parts = read->parts;
     if (parts[1].kvs.empty()) co_return fail(lease_lost, "the queue entry expired or was deleted; no slot was acquired");
@@ -92,8 +88,7 @@ Task<Result<bool>> await_head(Group group, PlacePtr place, Claim claim, OnWait o
     // The search makes the member scan the queue, so its result is kept for as long as it is valid.
     if (predecessor.empty() || parts[5].kvs.empty() || order != view.policy.order) {
       order = view.policy.order;
-      auto finding = find_predecessor(group, place, claim.priority, order, call);
-      Result<std::string> found = co_await std::move(finding);
+      Result<std::string> found = co_await find_predecessor(group, place, claim.priority, order, call);
       if (!found) co_return fail(std::move(found.error()));
       if (found->empty()) co_return true;
       predecessor = std::move(*found);
@@ -123,8 +118,7 @@ Task<Result<bool>> publish_notice(Group group, PlacePtr place, GroupView view, C
     if (!view.notice.exempt.empty()) txn.then(erase(group.key("exempt", view.notice.exempt)));
     if (!notice.exempt.empty()) txn.then(put(group.key("exempt", notice.exempt), {}));
   }
-  auto writing = execute(group.store(), write_of(std::move(txn)), call);
-  Result<Reply> reply = co_await std::move(writing);
+  Result<Reply> reply = co_await execute(group.store(), write_of(std::move(txn)), call);
   if (!reply) co_return fail(std::move(reply.error()));
   co_return succeeded(*reply);
 }

@@ -119,17 +119,14 @@ Detached Registrar::run(Self self) {
   Store& store = self->group_.store();
   const Call call{Instant::max(), self->stop_};
   while (!self->stop_->raised() && !store.is_closed()) {
-    auto granting = self->keeper_->lease(call);
-    Result<KeptLeasePtr> lease = co_await std::move(granting);
+    Result<KeptLeasePtr> lease = co_await self->keeper_->lease(call);
     if (lease) {
       self->lease_ = *lease;
       self->stored_health_.clear();  // an operator may have accepted the silence, which deletes the record
       self->dirty_ = true;
-      auto serving = serve(self, *lease);
-      (void)co_await std::move(serving);
+      (void)co_await serve(self, *lease);
     }
-    auto resting = pause(store, pause_after_failure, call);
-    (void)co_await std::move(resting);
+    (void)co_await pause(store, pause_after_failure, call);
   }
 }
 
@@ -142,8 +139,7 @@ Task<Result<bool>> Registrar::make_known(Self self) {
   Txn txn;
   txn.when(Compare::missing(key)).then(put(key, to_json(known)));
   Call call{store.now() + write_patience, self->stop_};
-  auto writing = execute(store, write_of(std::move(txn)), call);
-  Result<Reply> reply = co_await std::move(writing);
+  Result<Reply> reply = co_await execute(store, write_of(std::move(txn)), call);
   if (!reply) co_return fail(std::move(reply.error()));
   co_return true;
 }
@@ -181,8 +177,7 @@ Task<Result<bool>> Registrar::announce(Self self, LeaseId lease) {
     co_return false;
   }
   if (std::exchange(self->written_, stands) == stands) {  // so it is the other compare that does not hold
-    auto knowing = make_known(self);
-    Result<bool> known = co_await std::move(knowing);
+    Result<bool> known = co_await make_known(self);
     if (!known) co_return known;
   }
   co_return true;
@@ -193,8 +188,7 @@ Task<Result<bool>> Registrar::serve(Self self, KeptLeasePtr lease) {
   Store& store = self->group_.store();
   while (!self->stop_->raised() && lease->is_alive()) {
     if (self->dirty_) {
-      auto announcing = announce(self, lease->id());
-      Result<bool> announced = co_await std::move(announcing);
+      Result<bool> announced = co_await announce(self, lease->id());
       if (!announced && announced.error().code == Errc::lease_not_found) lease->declare_lost();
       if (!announced) co_return announced;
       if (*announced) continue;

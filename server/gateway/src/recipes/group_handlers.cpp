@@ -89,9 +89,8 @@ ServedStream join_partitions(RecipeCall& call, const api::JoinRequest& request) 
     const std::string bytes = parts.SerializeAsString();
     if (std::exchange(sent, bytes) != bytes) call.publish([parts] { return std::make_unique<api::Parts>(parts); });
   };
-  auto reporting =
-      core::PartitionMember::report(std::make_shared<core::PartitionMember>(*hub, std::move(group)), on_parts, call.attempt.call);
-  co_return co_await std::move(reporting);
+  co_return co_await core::PartitionMember::report(std::make_shared<core::PartitionMember>(*hub, std::move(group)), on_parts,
+                                                   call.attempt.call);
 }
 
 }  // namespace conclave::gateway::served

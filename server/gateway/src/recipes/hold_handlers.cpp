@@ -118,8 +118,7 @@ Served<api::Empty> proclaim(RecipeCall& call, const api::ProclaimRequest& reques
   if (!guard) co_return fail(guard.error());
   if (request.has_write_id())
     if (auto valid = identify_write(call, request.write_id()); !valid) co_return fail(valid.error());
-  auto proclaiming = election_of(call, request.name()).proclaim_as(*guard, request.value(), call.attempt.call);
-  const Result<bool> done = co_await std::move(proclaiming);
+  const Result<bool> done = co_await election_of(call, request.name()).proclaim_as(*guard, request.value(), call.attempt.call);
   co_return emptied(done);
 }
 
@@ -157,8 +156,7 @@ Served<api::Empty> release_reboot_slot(RecipeCall& call, const api::ReleaseReboo
 }
 
 Served<api::RebootGroup> show_reboot_group(RecipeCall& call, const api::NameRequest& request) {
-  auto looking = reboot_lock_of(call, request.name()).view(call.attempt.call);
-  const Result<core::RebootView> view = co_await std::move(looking);
+  const Result<core::RebootView> view = co_await reboot_lock_of(call, request.name()).view(call.attempt.call);
   if (!view) co_return fail(view.error());
   api::RebootGroup group;
   for (const core::RebootHolding& holding : view->holders) *group.add_holders() = slot_of(holding);

@@ -20,8 +20,7 @@ Served<bool> InstanceWriter::run() {
     if (step) step = co_await may_write();
     if (step) {
       Write write{transaction(), {}};
-      auto writing = core::execute(*attempt_.store, std::move(write), attempt_.call);
-      const Result<Reply> reply = co_await std::move(writing);
+      const Result<Reply> reply = co_await core::execute(*attempt_.store, std::move(write), attempt_.call);
       step = reply.transform([](const Reply& done) { return core::txn_succeeded(done).value_or(false); });
       if (step && !*step) continue;
     }
@@ -36,8 +35,7 @@ Served<bool> InstanceWriter::read() {
   both.then(core::row_of(key_));
   if (uses_marker_) both.then(core::row_of(marker_));
   Read request{std::move(both)};
-  auto reading = core::execute<TxnResult>(*attempt_.store, std::move(request), attempt_.call);
-  const auto found = co_await std::move(reading);
+  const auto found = co_await core::execute<TxnResult>(*attempt_.store, std::move(request), attempt_.call);
   if (!found) co_return fail(found.error());
   const std::vector<KeyValue>& rows = std::get<RangeResult>(found->results.front().body).kvs;
   current_ = rows.empty() ? std::nullopt : std::optional(rows.front());
@@ -54,8 +52,7 @@ Served<bool> InstanceWriter::may_write() {
   if (current_) {  // the keys of an ended lease stay for a moment, but fail as guards
     Read probe{core::row_of(key_)};
     probe.guards.push_back({current_->lease, key_, current_->create_revision});
-    auto probing = core::execute(*attempt_.store, std::move(probe), attempt_.call);
-    const Result<Reply> alive = co_await std::move(probing);
+    const Result<Reply> alive = co_await core::execute(*attempt_.store, std::move(probe), attempt_.call);
     if (!alive && alive.error().code != Errc::fenced) co_return fail(alive.error());
     is_taken = alive.has_value();
   }
@@ -64,8 +61,7 @@ Served<bool> InstanceWriter::may_write() {
 
   // The end of the caller's own lease is the better explanation.
   Read own_lease{Read::LeaseTimeToLive{attempt_.lease}};
-  auto reading = core::execute(*attempt_.store, std::move(own_lease), attempt_.call);
-  const Result<Reply> lease = co_await std::move(reading);
+  const Result<Reply> lease = co_await core::execute(*attempt_.store, std::move(own_lease), attempt_.call);
   if (!lease) co_return fail(lease.error());
   co_return fail(core::request_ended, is_taken ? "replaced: another process has registered this instance id"
                                                : "replaced: this instance was replaced or deleted, so it has nothing to drain");

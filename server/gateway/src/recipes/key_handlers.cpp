@@ -7,8 +7,7 @@ namespace {
 
 Served<api::WriteResponse> write_once(RecipeCall& call, const api::WriteId& id, Write write) {
   if (auto valid = identify_write(call, id); !valid) co_return fail(valid.error());
-  auto writing = core::execute(*call.store, std::move(write), call.attempt.call);
-  const Result<Reply> reply = co_await std::move(writing);
+  const Result<Reply> reply = co_await core::execute(*call.store, std::move(write), call.attempt.call);
   if (!reply) co_return fail(reply.error());
   const auto* const erased = std::get_if<DeleteResult>(&reply->body);
   api::WriteResponse response;

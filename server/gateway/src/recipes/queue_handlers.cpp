@@ -20,8 +20,7 @@ Served<api::Empty> settle(RecipeCall& call, const std::string& name, const googl
   const auto guards = check_batch(texts.size(), "guards").and_then([&] { return guards_of(texts); });
   if (!guards) co_return fail(guards.error());
   if (!how.with.empty() && guards->size() > 1) co_return fail(Errc::invalid_argument, "puts go with exactly one guard");
-  auto settling = core::served::settle(call.attempt, queue_keys(name), *guards, std::move(how));
-  const Result<bool> done = co_await std::move(settling);
+  const Result<bool> done = co_await core::served::settle(call.attempt, queue_keys(name), *guards, std::move(how));
   call.may_be_partly_applied = !call.store->warning().empty();  // the only warning of these calls
   co_return emptied(done);
 }
@@ -35,8 +34,8 @@ Served<api::PushResponse> push(RecipeCall& call, const api::PushRequest& request
     items.push_back({.body = item.body(), .id = item.id(), .priority = item.priority(), .delay = milliseconds(item.delay_ms())});
     if (item.max_attempts() != 0) items.back().attempts_max = item.max_attempts();
   }
-  auto pushing = core::served::push(call.attempt, queue_keys(request.name()), std::move(items));
-  const Result<std::vector<core::Pushed>> pushed = co_await std::move(pushing);
+  const Result<std::vector<core::Pushed>> pushed =
+      co_await core::served::push(call.attempt, queue_keys(request.name()), std::move(items));
   call.may_be_partly_applied = !call.store->warning().empty();  // the only warning of a push
   if (!pushed) co_return fail(pushed.error());
   api::PushResponse response;
@@ -52,8 +51,8 @@ Served<api::TakeResponse> take(RecipeCall& call, const api::TakeRequest& request
   const milliseconds hold_for(request.hold_for_ms());
   if (request.hold_for_ms() != 0 && (hold_for < core::delay_min || hold_for > core::delay_max))
     co_return fail(Errc::invalid_argument, "hold_for_ms must be between 2 seconds and 24 hours");
-  auto taking = core::served::take(call.attempt, queue_keys(request.name()), request.max_items(), hold_for);
-  Result<std::vector<core::served::Item>> taken = co_await std::move(taking);
+  Result<std::vector<core::served::Item>> taken =
+      co_await core::served::take(call.attempt, queue_keys(request.name()), request.max_items(), hold_for);
   if (!taken) co_return fail(taken.error());
   api::TakeResponse response;
   for (core::served::Item& one : *taken) {

@@ -43,7 +43,7 @@ static inline int same(conclave_bytes left, const char* right) {
 /* Something that a callback says and the main thread waits for. */
 #include <threads.h>
 #ifdef __SANITIZE_THREAD__
-// The thread sanitizer of g++ 12 does not see C11's threads and locks. In glibc they are those of POSIX, which it sees.
+// GCC's thread sanitizer does not see C11's threads and locks. In glibc they are those of POSIX, which it sees.
 #include <pthread.h>
 #define thrd_create(thread, run, argument) pthread_create(thread, NULL, (void* (*)(void*))(void (*)(void))(run), argument)
 static inline int join_posix_thread(thrd_t thread, int* result) {

@@ -103,8 +103,7 @@ class MockResolver {
       asio::ip::tcp::socket socket(io_);
       co_await tcp_.async_accept(socket, asio::redirect_error(asio::use_awaitable, error));
       if (error) co_return;
-      auto reading = read_framed(socket);
-      const std::string packet = co_await std::move(reading);
+      const std::string packet = co_await read_framed(socket);
       const std::string reply = framed(reply_to(packet, false));
       co_await asio::async_write(socket, asio::buffer(reply), asio::redirect_error(asio::use_awaitable, error));
     }

@@ -185,8 +185,7 @@ asio::awaitable<void> Agent::follow_check(ServedPtr served, ChecksPtr checks, st
   asio::steady_timer timer(io_);
   while (served->checks == checks) {
     timer.expires_after(served->health.was_ever_healthy() ? check.interval : std::min(check.interval, first_interval));
-    auto running = runner_.run(check);
-    const std::string failure = co_await std::move(running);
+    const std::string failure = co_await runner_.run(check);
     if (served->checks != checks) break;
     const HealthReport before = served->health.report();
     served->health.note(number, failure, time_now(), time_text());
@@ -281,8 +280,7 @@ void Agent::drains_changed(const recipes::ViewStep& step) {
 }
 
 asio::awaitable<void> Agent::retire(ServedPtr served) {
-  auto retiring = Publisher::retire(served->publisher, options_.leave_after);
-  co_await std::move(retiring);
+  co_await Publisher::retire(served->publisher, options_.leave_after);
   --retiring_;
   if (left_ && retiring_ == 0) left_();
 }

@@ -51,8 +51,7 @@ asio::awaitable<Result<net::Lookups::Endpoints>> look_up(net::Lookups& lookups, 
 /// Connects to one of the server's addresses. Returns the error, or an empty string.
 asio::awaitable<std::string> connect_to(net::Lookups& lookups, TcpCheck server, SocketPtr socket, const Deadline& deadline,
                                         std::chrono::milliseconds timeout) {
-  auto looking = look_up(lookups, std::move(server), timeout);
-  const auto endpoints = co_await std::move(looking);
+  const auto endpoints = co_await look_up(lookups, std::move(server), timeout);
   if (!endpoints) co_return endpoints.error().message();
   std::string failure = "the host has no address";
   for (const Tcp::endpoint& endpoint : *endpoints) {
@@ -70,8 +69,7 @@ asio::awaitable<std::string> check_tcp(net::Lookups& lookups, TcpCheck check, st
   const auto executor = co_await asio::this_coro::executor;
   const auto socket = std::make_shared<Tcp::socket>(executor);
   const Deadline deadline(socket, timeout);
-  auto connecting = connect_to(lookups, std::move(check), socket, deadline, timeout);
-  std::string failure = co_await std::move(connecting);
+  std::string failure = co_await connect_to(lookups, std::move(check), socket, deadline, timeout);
   co_return failure;
 }
 
@@ -163,8 +161,7 @@ asio::awaitable<CheckResult> check_command(CommandCheck check, std::chrono::mill
     co_return result;
   }
   output->follow();
-  auto waiting = await_exit(*started, timeout);
-  result.error = co_await std::move(waiting);
+  result.error = co_await await_exit(*started, timeout);
   result.output = output->last_line();
   co_return result;
 }
@@ -199,8 +196,7 @@ std::string CheckRunner::check_heartbeat(const HeartbeatCheck& check) {
 }
 
 asio::awaitable<std::string> CheckRunner::run(Check check) {
-  auto running = result_of(check);
-  const CheckResult result = co_await std::move(running);
+  const CheckResult result = co_await result_of(check);
   if (result.error.empty()) co_return std::string();
   const std::string output = output_summary(result.output);
   co_return terminal::clean(describe(check) + ": " + result.error) + (output.empty() ? "" : ": ") + output;
@@ -211,14 +207,11 @@ asio::awaitable<CheckResult> CheckRunner::result_of(Check check) {
   if (const auto* const heartbeat = std::get_if<HeartbeatCheck>(&check.what)) {
     result.error = check_heartbeat(*heartbeat);
   } else if (const auto* const tcp_check = std::get_if<TcpCheck>(&check.what)) {
-    auto checking = check_tcp(lookups_, *tcp_check, check.timeout);
-    result.error = co_await std::move(checking);
+    result.error = co_await check_tcp(lookups_, *tcp_check, check.timeout);
   } else if (const auto* const http_check = std::get_if<HttpCheck>(&check.what)) {
-    auto checking = http_.run(*http_check, check.timeout);
-    result = co_await std::move(checking);
+    result = co_await http_.run(*http_check, check.timeout);
   } else {
-    auto checking = check_command(std::get<CommandCheck>(check.what), check.timeout);
-    result = co_await std::move(checking);
+    result = co_await check_command(std::get<CommandCheck>(check.what), check.timeout);
   }
   co_return result;
 }

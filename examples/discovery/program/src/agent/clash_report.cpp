@@ -27,19 +27,16 @@ void ClashReport::start(const Ptr& self, std::chrono::milliseconds ttl) {
 asio::awaitable<void> ClashReport::end(Ptr self) {
   self->has_ended_ = true;
   self->timer_.cancel();
-  auto revoking = self->revoke();
-  co_await std::move(revoking);
+  co_await self->revoke();
 }
 
 asio::awaitable<void> ClashReport::keep(Ptr self, std::chrono::milliseconds ttl) {
   bool has_logged = false;
   while (!self->has_ended_) {
     self->timer_.expires_after(ttl / 3);
-    auto renewing = self->renew();
-    co_await std::move(renewing);
+    co_await self->renew();
     if (self->lease_.is_zero() && !self->has_ended_) {
-      auto writing = self->write(ttl);
-      const Result<void> written = co_await std::move(writing);
+      const Result<void> written = co_await self->write(ttl);
       if (!written && !std::exchange(has_logged, true))
         log_line("cannot store the id clash below " + std::string(clashes_prefix) + ": " + written.error().message());
     }
@@ -47,19 +44,17 @@ asio::awaitable<void> ClashReport::keep(Ptr self, std::chrono::milliseconds ttl)
     std::error_code ignored;
     co_await self->timer_.async_wait(asio::redirect_error(asio::use_awaitable, ignored));
   }
-  auto revoking = self->revoke();  // end() may have come during a write
-  co_await std::move(revoking);
+  // end() may have come during a write
+  co_await self->revoke();
 }
 
 asio::awaitable<Result<void>> ClashReport::write(std::chrono::milliseconds ttl) {
   Write grant{Write::LeaseGrant{LeaseId(), ttl, record_.owner, "id clash"}};
-  auto granting = async_execute<LeaseGranted>(client_, std::move(grant), ttl, asio::use_awaitable);
-  const auto granted = co_await std::move(granting);
+  const auto granted = co_await async_execute<LeaseGranted>(client_, std::move(grant), ttl, asio::use_awaitable);
   if (!granted) co_return fail(granted.error());
   const std::string key = key_of(name_, clashes_prefix) + "/" + std::to_string(granted->id.value());
   Write put{PutOp{key, recipes::core::to_json(record_), granted->id}};
-  auto putting = async_execute<PutResult>(client_, std::move(put), ttl, asio::use_awaitable);
-  const auto stored = co_await std::move(putting);
+  const auto stored = co_await async_execute<PutResult>(client_, std::move(put), ttl, asio::use_awaitable);
   if (!stored) co_return fail(stored.error());
   lease_ = granted->id;
   co_return Result<void>();
@@ -68,16 +63,14 @@ asio::awaitable<Result<void>> ClashReport::write(std::chrono::milliseconds ttl) 
 asio::awaitable<void> ClashReport::renew() {
   if (lease_.is_zero()) co_return;
   Write request{Write::LeaseRenew{{lease_}}};
-  auto renewing = async_execute<LeaseRenewed>(client_, std::move(request), std::nullopt, asio::use_awaitable);
-  const auto renewed = co_await std::move(renewing);
+  const auto renewed = co_await async_execute<LeaseRenewed>(client_, std::move(request), std::nullopt, asio::use_awaitable);
   if (renewed && (renewed->rows.empty() || renewed->rows.front().ttl.count() == 0)) lease_ = LeaseId();
 }
 
 asio::awaitable<void> ClashReport::revoke() {
   if (lease_.is_zero()) co_return;
   Write request{Write::LeaseRevoke{std::exchange(lease_, LeaseId())}};
-  auto revoking = async_execute<LeaseRevoked>(client_, std::move(request), clash_removal_timeout, asio::use_awaitable);
-  (void)co_await std::move(revoking);
+  (void)co_await async_execute<LeaseRevoked>(client_, std::move(request), clash_removal_timeout, asio::use_awaitable);
 }
 
 }  // namespace conclave::discovery

@@ -172,21 +172,18 @@ void Publisher::end_clash() {
 asio::awaitable<void> Publisher::retire(Ptr self, std::chrono::milliseconds leave_after) {
   self->is_retiring_ = true;
   if (self->clash_) {
-    auto ending = ClashReport::end(std::exchange(self->clash_, nullptr));
-    co_await std::move(ending);
+    co_await ClashReport::end(std::exchange(self->clash_, nullptr));
   }
   if (!self->registration_) co_return;
   if (self->is_registered()) {
     const recipes::Wait wait{drain_timeout, {}};
-    auto draining = recipes::async_drain(*self->registration_, wait, asio::use_awaitable);
-    (void)co_await std::move(draining);
+    (void)co_await recipes::async_drain(*self->registration_, wait, asio::use_awaitable);
     std::error_code ignored;
     asio::steady_timer timer(self->io_, leave_after);
     co_await timer.async_wait(asio::redirect_error(asio::use_awaitable, ignored));
   }
   const recipes::Wait wait{removal_timeout, {}};
-  auto removing = recipes::async_deregister(*self->registration_, wait, asio::use_awaitable);
-  const Result<void> removed = co_await std::move(removing);
+  const Result<void> removed = co_await recipes::async_deregister(*self->registration_, wait, asio::use_awaitable);
   self->registration_.reset();
   self->log(removed ? "removed" : "cannot deregister; the instance will expire with its lease: " + removed.error().message());
 }
@@ -198,14 +195,12 @@ asio::awaitable<Result<void>> Publisher::hand_over(Ptr self, LeaseId lease, std:
   };
   // A write that is still under way would put the record back on the lease that ends with this process.
   const recipes::Wait wait{time_left(), {}};
-  auto settling = recipes::async_ready(*self->registration_, wait, asio::use_awaitable);
-  const Result<void> settled = co_await std::move(settling);
+  const Result<void> settled = co_await recipes::async_ready(*self->registration_, wait, asio::use_awaitable);
   if (!settled && settled.error().code == Errc::already_exists) co_return Result<void>();
   if (!settled) co_return fail(settled.error());
   const std::string key = key_of(self->options_.name);
   Read read{RangeOp{Keys::one(key)}};
-  auto reading = async_execute<RangeResult>(self->client_, std::move(read), time_left(), asio::use_awaitable);
-  const auto stored = co_await std::move(reading);
+  const auto stored = co_await async_execute<RangeResult>(self->client_, std::move(read), time_left(), asio::use_awaitable);
   if (!stored) co_return fail(stored.error());
   if (stored->kvs.empty()) co_return Result<void>();
   const KeyValue& kv = stored->kvs.front();
@@ -214,8 +209,7 @@ asio::awaitable<Result<void>> Publisher::hand_over(Ptr self, LeaseId lease, std:
   Txn txn;
   txn.when(Compare::mod_revision_is(key, kv.mod_revision)).then(PutOp{key, restarting_json(*record), lease});
   Write write{std::move(txn)};
-  auto moving = async_execute<TxnResult>(self->client_, std::move(write), time_left(), asio::use_awaitable);
-  const auto moved = co_await std::move(moving);
+  const auto moved = co_await async_execute<TxnResult>(self->client_, std::move(write), time_left(), asio::use_awaitable);
   if (!moved) co_return fail(moved.error());
   if (!moved->succeeded) co_return fail(Errc::already_exists, key + " changed meanwhile");
   co_return Result<void>();

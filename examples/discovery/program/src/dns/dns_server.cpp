@@ -185,12 +185,10 @@ asio::awaitable<void> DnsServer::serve(asio::ip::tcp::socket moved) {
       std::error_code ignored;
       if (!cancelled) socket->close(ignored);
     });
-    auto reading = read_framed(*socket);
-    std::string packet = co_await std::move(reading);
+    std::string packet = co_await read_framed(*socket);
     if (packet.empty()) break;
     ++counts_.tcp;
-    auto answering = reply_over_tcp(std::move(packet));
-    const std::string reply = co_await std::move(answering);
+    const std::string reply = co_await reply_over_tcp(std::move(packet));
     if (reply.empty()) break;
     const std::string whole = framed(reply);
     co_await asio::async_write(*socket, asio::buffer(whole), asio::redirect_error(asio::use_awaitable, error));

@@ -65,8 +65,7 @@ void Upstream::forward(const ForwardedQuestion& question, Done done) {
 }
 
 asio::awaitable<void> Upstream::look_up(std::string key, ForwardedQuestion question) {
-  auto querying = query_resolvers(std::move(question));
-  const std::string reply = co_await std::move(querying);
+  const std::string reply = co_await query_resolvers(std::move(question));
   if (reply.empty()) ++counts_.failures;
   const Instant now = time_now();
   const std::chrono::seconds lifetime = reply.empty() ? failure_lifetime : lifetime_of(reply);
@@ -118,8 +117,7 @@ asio::awaitable<std::string> Upstream::query_resolvers(ForwardedQuestion questio
 asio::awaitable<void> Upstream::attempt(std::shared_ptr<Race> race, Socket socket, std::size_t resolver) {
   // A socket that is abandoned before it is open would never be closed.
   if (std::find(race->open.begin(), race->open.end(), socket) == race->open.end()) co_return;
-  auto querying = query_over_udp(socket, resolvers_[resolver], race->question);
-  std::string reply = co_await std::move(querying);
+  std::string reply = co_await query_over_udp(socket, resolvers_[resolver], race->question);
   const bool was_abandoned = std::erase(race->open, socket) == 0;
   if (was_abandoned || !race->reply.empty()) co_return;
   if (!reply.empty()) first_ = resolver;
@@ -146,8 +144,7 @@ asio::awaitable<std::string> Upstream::query_over_udp(Socket socket, Endpoint re
       case UpstreamReply::answer: co_return std::string(reply);
       case UpstreamReply::truncated: {
         socket->close(error);
-        auto querying = query_over_tcp(resolver, std::move(question));
-        std::string whole = co_await std::move(querying);
+        std::string whole = co_await query_over_tcp(resolver, std::move(question));
         co_return whole;
       }
     }
@@ -164,8 +161,7 @@ asio::awaitable<std::string> Upstream::query_over_tcp(Endpoint resolver, Forward
   co_await socket->async_connect({resolver.address(), resolver.port()}, asio::redirect_error(asio::use_awaitable, error));
   if (!error) co_await asio::async_write(*socket, asio::buffer(query), asio::redirect_error(asio::use_awaitable, error));
   if (error) co_return std::string();
-  auto reading = read_framed(*socket);
-  std::string reply = co_await std::move(reading);
+  std::string reply = co_await read_framed(*socket);
   if (check_reply(reply, question, id) != UpstreamReply::answer) reply.clear();
   co_return reply;
 }

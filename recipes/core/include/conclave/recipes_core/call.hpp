@@ -44,8 +44,7 @@ Task<Result<Reply>> execute(Store& store, Request request, Call call);
 /// AppliedEarlier.
 template <class T>
 Task<Result<Response<T>>> execute(Store& store, Request request, Call call) {
-  Task<Result<Reply>> sending = execute(store, std::move(request), std::move(call));
-  Result<Reply> reply = co_await std::move(sending);
+  Result<Reply> reply = co_await execute(store, std::move(request), std::move(call));
   co_return response_as<T>(std::move(reply));
 }
 /// The same for a write that takes a place in a queue; the wait for its turn begins with it.
@@ -69,12 +68,10 @@ template <class T, class Attempt>
 Task<Result<T>> outlast_outages(Store& store, Call call, Attempt attempt) {
   call = with_time_to_ask(store, std::move(call));
   while (true) {
-    Task<Result<T>> trying = attempt(call);
-    Result<T> result = co_await std::move(trying);
+    Result<T> result = co_await attempt(call);
     if (result) co_return result;
     if (!should_begin_again(store, call, result.error())) co_return fail(end_of_wait(store, call, std::move(result.error())));
-    Task<Result<bool>> resting = pause(store, milliseconds(50), call);
-    const Result<bool> rested = co_await std::move(resting);
+    const Result<bool> rested = co_await pause(store, milliseconds(50), call);
     if (rested) continue;
     co_return fail(rested.error().code == deadline_passed ? end_of_wait(store, call, std::move(result.error())) : rested.error());
   }
