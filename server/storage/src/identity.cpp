@@ -71,7 +71,7 @@ Result<Identity> create_identity(const std::filesystem::path& root, const Owner&
   if (!*empty)
     return fail(Errc::corruption, root.string() + " is not a data directory: it is not empty and has no IDENTITY file; "
                                                   "check the path, or use an empty directory");
-  const Identity identity{directory_format_oldest, owner, incarnation.is_zero() ? draw_incarnation() : incarnation};
+  const Identity identity{directory_format, owner, incarnation.is_zero() ? draw_incarnation() : incarnation};
   if (auto done = write_file_atomically(root / "IDENTITY", encode(identity)); !done.has_value()) return fail(done.error());
   return identity;
 }
@@ -203,8 +203,8 @@ Result<bool> mend_identity(DataDirectory& directory) {
   return write_file_atomically(path, text).transform([] { return true; });
 }
 
-Result<void> raise_format(DataDirectory& directory, MachineVersion version) {
-  if (version < mvcc::large_changes || directory.identity.format == directory_format) return {};
+Result<void> raise_format(DataDirectory& directory) {
+  if (directory.identity.format == directory_format) return {};
   directory.identity.format = directory_format;
   return write_file_atomically(directory.root / "IDENTITY", encode(directory.identity));
 }

@@ -13,7 +13,7 @@ namespace conclave::storage {
 
 /// What a data directory says about itself: the file IDENTITY.
 struct Identity {
-  std::uint32_t format = directory_format_oldest;
+  std::uint32_t format = directory_format;
   Owner owner;
   Incarnation incarnation;  ///< random, drawn when the directory was created; never zero
 };
@@ -33,8 +33,8 @@ struct DataDirectory {
 /// Writes IDENTITY again if it is damaged or missing; true then. A LOCK that was deleted is taken again.
 [[nodiscard]] Result<bool> mend_identity(DataDirectory& directory);
 
-/// Raises the format to the newest, durably, if a state of this machine version needs it.
-[[nodiscard]] Result<void> raise_format(DataDirectory& directory, MachineVersion version);
+/// Raises the format to the newest, durably. Call it before the state is written.
+[[nodiscard]] Result<void> raise_format(DataDirectory& directory);
 
 /// Creates the directory if it is missing, and locks it for as long as the file is open. Another process in it: already_exists.
 [[nodiscard]] Result<File> lock_directory(const std::filesystem::path& root);

@@ -101,11 +101,10 @@ Result<Ground> open_ground(const Options& options, LogSink& log) {
   if (auto done = disk.drop_ballast_if_full(); !done.has_value()) return fail(done.error());
   auto mark = DurableMark::open(directory->root);
   if (!mark.has_value()) return fail(mark.error());
-  // Older programs stage snapshots there.
-  if (auto done = empty_directory(directory->root / "snapshots"); !done.has_value()) return fail(done.error());
+  std::error_code ignored;
+  std::filesystem::remove_all(directory->root / "snapshots", ignored);  // what 0.2.0 or earlier has staged
   if (auto done = make_missing(directory->root, *mark, options, log); !done.has_value()) return fail(done.error());
   // WiredTiger's files follow the umask, and hold the password hashes. Only the owner of a directory may change its mode.
-  std::error_code ignored;
   std::filesystem::permissions(directory->root / "db", std::filesystem::perms::others_all, std::filesystem::perm_options::remove, ignored);
   auto connection = open_database(directory->root / "db", options, log);
   if (!connection.has_value()) return fail(connection.error());
@@ -234,7 +233,7 @@ class RowsInto {
     if (auto done = writing_ ? writing_->get() : Result<void>(); !done.has_value()) return done;
     bytes_ = 0;
     writing_.emplace([&table = table_, rows = std::exchange(rows_, {})]() mutable {
-      return table.import(std::move(rows), true);
+      return table.import(std::move(rows));
     });
     return {};
   }
@@ -259,9 +258,6 @@ Result<void> begin_with(const Options& options, Ground& ground, const raft::Snap
   if (!given.has_value()) return given;
   if (auto done = into.finish(); !done.has_value()) return done;
   if (auto done = table->end_rows(); !done.has_value()) return done;
-  if (!table->values().empty()) {
-    if (auto done = raise_format(ground.directory, mvcc::large_changes); !done.has_value()) return done;
-  }
   if (auto done = table->flush(); !done.has_value()) return done;
   if (auto done = table->session().checkpoint(); !done.has_value()) return done;
 
@@ -326,6 +322,7 @@ struct Storage::Parts {
 
 Result<void> Storage::Parts::build(const Options& options, Found& found, LogSink& log_sink) {
   auto& connection = *ground.connection;
+  if (auto done = raise_format(ground.directory); !done.has_value()) return done;
   // What is reported as recovered counts as acknowledged.
   const auto applied = found.machine->applied();
   if (auto done = ground.mark.advance(found.log.head.sequence, applied); !done.has_value()) return done;
@@ -339,8 +336,7 @@ Result<void> Storage::Parts::build(const Options& options, Found& found, LogSink
   auto times = RevisionTimes::open(ground.directory.root);
   if (!times.has_value()) return fail(times.error());
   state.emplace(WtStateStore::Parts{std::move(*found.state), ground.directory.root, options.dirty_bytes_max, options.chunk_bytes,
-                                    std::move(*times),
-                                    [this](MachineVersion version) { return raise_format(ground.directory, version); }},
+                                    std::move(*times)},
                 progress, ground.disk, thread, completions);
   snapshots.emplace(WtSnapshotStore::Parts{ground.directory.root, options.machine, options.chunk_bytes,
                                            found.next_generation, std::move(memberships), [this] { return scrubber->lacks_history(); },

@@ -84,7 +84,7 @@ void say_format(const Options& options, int format) {
   std::ifstream in(path);
   std::string text((std::istreambuf_iterator<char>(in)), {});
   text = text.substr(0, text.rfind("crc32c "));
-  const std::string today = "format " + std::to_string(directory_format_oldest);
+  const std::string today = "format " + std::to_string(directory_format);
   text.replace(text.find(today), today.size(), "format " + std::to_string(format));
   text += "crc32c " + std::to_string(crc32c(text)) + "\n";
   std::ofstream(path, std::ios::trunc) << text;

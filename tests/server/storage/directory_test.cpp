@@ -97,6 +97,21 @@ TEST_CASE("a directory of another member or cluster is refused in a text that na
   CHECK(open_storage(options).has_value());
 }
 
+TEST_CASE("a new directory has the newest format, and one of the oldest gets it at its start") {
+  const conclave::test::ScratchDir scratch;
+  const auto options = small_options(scratch.path());
+  const auto has_newest_format = [&] {
+    std::ifstream identity(scratch.path() / "IDENTITY");
+    return contains(std::string(std::istreambuf_iterator<char>(identity), {}), "format " + std::to_string(directory_format));
+  };
+  REQUIRE(open_storage(options).has_value());
+  CHECK(has_newest_format());
+  say_format(options, static_cast<int>(directory_format_oldest));
+  REQUIRE_FALSE(has_newest_format());
+  REQUIRE(open_storage(options).has_value());
+  CHECK(has_newest_format());
+}
+
 TEST_CASE("a directory of another format is refused in a text that names both") {
   const conclave::test::ScratchDir scratch;
   const auto options = small_options(scratch.path());
@@ -179,9 +194,10 @@ TEST_CASE("images and receipts of an earlier process are removed") {
   const conclave::test::ScratchDir scratch;
   const auto options = small_options(scratch.path());
   REQUIRE(open_storage(options).has_value());
+  std::filesystem::create_directory(scratch.path() / "snapshots");
   overwrite(scratch.path() / "snapshots" / "in-1", "left over");
   REQUIRE(open_storage(options).has_value());
-  CHECK(std::filesystem::is_empty(scratch.path() / "snapshots"));
+  CHECK_FALSE(std::filesystem::exists(scratch.path() / "snapshots"));
 }
 
 TEST_CASE("a database that is gone is noticed") {

@@ -22,7 +22,7 @@ Result<void> SnapshotImage::add_row(Piece& piece, codec::RowBytes stored) const 
   auto decoded = codec::decode_stored_row(row.stored.table, row.stored.key, row.stored.value);
   if (!decoded) return fail(decoded.error());
   // The value of a put comes again: as the previous version of the next change, or as the current one.
-  row.keeps_references = content_ == engine::SnapshotContent::history_with_references && row.stored.table == codec::Table::history;
+  row.keeps_references = content_ == engine::SnapshotContent::history && row.stored.table == codec::Table::history;
   const std::size_t known = piece.references.size();
   find_references(row.decoded.emplace(std::move(*decoded)), piece.references, !row.keeps_references);
   for (const mvcc::KeyValuePtr* const kv : std::span(piece.references).subspan(known)) piece.bytes += resolved_size(*kv) - (*kv)->size();
@@ -88,7 +88,7 @@ Result<void> SnapshotImage::encode_piece(std::uint64_t offset, Position at) {
   if (auto resolved = resolve(piece); !resolved) return resolved;
   encoded_.clear();
   encoded_offset_ = offset;
-  if (offset == 0) at.writer.start(encoded_, content_ == engine::SnapshotContent::history_with_references);
+  if (offset == 0) at.writer.start(encoded_, content_ == engine::SnapshotContent::history);
   for (const Piece::Row& row : piece.rows) at.writer.add(row.stored.table, row.stored.key, row.stored.value, encoded_);
   if (is_end(at)) at.writer.finish(encoded_);
   const std::uint64_t end = offset + encoded_.size();

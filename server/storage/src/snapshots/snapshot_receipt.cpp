@@ -37,8 +37,7 @@ Result<void> SnapshotReceipt::write(std::size_t piece_bytes) {
     Rows piece;
     for (std::size_t bytes = 0; next != rows_.end() && bytes < piece_bytes; piece.push_back(std::move(*next++)))
       bytes += next->first.size() + next->second.size();
-    // A snapshot without references may be of a cluster that can still be rolled back to a program that knows none.
-    if (auto done = table_.import(std::move(piece), reader_.has_references()); !done.has_value()) return done;
+    if (auto done = table_.import(std::move(piece)); !done.has_value()) return done;
   }
   rows_.clear();
   if (!has_all()) return {};

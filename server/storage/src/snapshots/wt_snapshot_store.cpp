@@ -71,7 +71,7 @@ class WtSnapshotStore::ImageJob final : public Job {
  private:
   Result<bool> begin(const Request& request) {
     if (const auto known = store_.image_for(request)) return finish(known);
-    const bool with_history = request.content >= engine::SnapshotContent::history;
+    const bool with_history = request.content == engine::SnapshotContent::history;
     if (with_history && store_.parts_.lacks_history()) return finish(nullptr);
     if (!std::exchange(merged_, true)) store_.state_.merge();
     if (!store_.state_.has_room()) return finish(nullptr);
@@ -177,8 +177,7 @@ class WtSnapshotStore::LoadJob final : public Job {
   Result<bool> finish(SnapshotReceipt& receipt) {
     if (auto done = receipt.table().flush(); !done.has_value()) return fail(done.error());
     auto machine = receipt.take_machine();
-    const auto version = receipt.table().values().empty() ? machine->meta().machine_version : mvcc::large_changes;
-    if (auto done = store_.state_.write_checkpoint(version); !done.has_value()) return fail(done.error());
+    if (auto done = store_.state_.write_checkpoint(); !done.has_value()) return fail(done.error());
     if (store_.loaded_) store_.superseded_.push_back(store_.loaded_->table.generation());
     if (!receipt.has_keys()) machine.reset();
     const auto& meta = receipt.meta();

@@ -107,7 +107,6 @@ void PendingRows::add(const mvcc::Change& change, std::size_t hash) {
 void PendingRows::add_key(std::size_t hash, mvcc::KeyValuePtr version) {
   const auto [place, added] = keys_.insert(Key{hash, version});
   key_bytes_ += key_bytes_of(*version);
-  large_bytes_ += large_bytes_of(*version);
   if (added) return;
   discount(*place->version);
   place->version = std::move(version);
@@ -116,7 +115,6 @@ void PendingRows::add_key(std::size_t hash, mvcc::KeyValuePtr version) {
 void PendingRows::discount(const mvcc::KeyValue& version) {
   CONCLAVE_ASSERT(key_bytes_ >= key_bytes_of(version));
   key_bytes_ -= key_bytes_of(version);
-  large_bytes_ -= large_bytes_of(version);
 }
 
 void PendingRows::drop_superseded() {

@@ -44,8 +44,8 @@ class PendingRows {
   }
   /// Bytes of memory that are needed beside what the state machine holds anyway, about.
   [[nodiscard]] std::size_t cost() const;
-  /// The disk space that the rows of keys will take, about. Large values count only if the rows cannot refer to them.
-  [[nodiscard]] std::uint64_t disk_bytes(bool with_large_values) const { return key_bytes_ + (with_large_values ? large_bytes_ : 0); }
+  /// The disk space that the rows of keys will take, about. They only refer to large values.
+  [[nodiscard]] std::uint64_t disk_bytes() const { return key_bytes_; }
   /// Forgets the versions that take() has sorted and not taken, if their keys have changed again.
   void drop_superseded();
 
@@ -98,8 +98,7 @@ class PendingRows {
   void expect_next() const;
 
   absl::flat_hash_set<Key, Hash, Same> keys_;
-  std::uint64_t key_bytes_ = 0;    // of keys_ and older_, without large values
-  std::uint64_t large_bytes_ = 0;  // those values
+  std::uint64_t key_bytes_ = 0;  // of keys_ and older_, without large values
   std::vector<Sorted> older_;  // than those in keys_; the next one last
   absl::btree_map<LeaseId, std::optional<mvcc::LeaseRow>> leases_;
   absl::btree_map<std::string, std::optional<mvcc::AccessRow>> access_;

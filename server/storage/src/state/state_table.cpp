@@ -190,12 +190,12 @@ Result<void> StateTable::end_rows() {
   return write({});
 }
 
-Result<void> StateTable::import(std::vector<std::pair<std::string, std::string>> rows, bool store_values) {
+Result<void> StateTable::import(std::vector<std::pair<std::string, std::string>> rows) {
   std::vector<Put> puts;
   puts.reserve(rows.size());
   for (auto& [key, value] : rows) {
     puts.push_back({key, &value});
-    if (!store_values || (value.size() < large_value_bytes && !codec::has_references(value))) continue;
+    if (value.size() < large_value_bytes && !codec::has_references(value)) continue;
     if (is_key(key)) {
       const auto row = codec::view_key_row(value);
       if (!row.has_value()) return fail(row.error());

@@ -39,8 +39,8 @@ class StateTable {
   };
   [[nodiscard]] Result<void> write(std::vector<Put> puts);
   [[nodiscard]] Result<void> end_rows();
-  /// Writes the next rows of a snapshot, with keys as state_key() makes them. `store_values` needs directory format 5.
-  [[nodiscard]] Result<void> import(std::vector<std::pair<std::string, std::string>> rows, bool store_values);
+  /// Writes the next rows of a snapshot, with keys as state_key() makes them.
+  [[nodiscard]] Result<void> import(std::vector<std::pair<std::string, std::string>> rows);
   /// The table must hold exactly one state, which is compacted up to `compacted`.
   [[nodiscard]] Result<std::shared_ptr<const PinnedState>> pin(Revision compacted, bool with_history);
   /// One step of Runs::merge(), or else of ValueStore::collect(). False: there is nothing to do.

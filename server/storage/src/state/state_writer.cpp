@@ -58,18 +58,13 @@ void StateWriter::hand_over(mvcc::StateDelta delta) {
 void StateWriter::replace_keys(std::vector<mvcc::KeyValuePtr> keys) {
   Waiting& waiting = waiting_.emplace_back(Waiting{.delta = {handed_, {}}, .has_all_keys = true, .all_keys = std::move(keys)});
   for (const mvcc::KeyValuePtr& kv : waiting.all_keys)
-    waiting.rows += kv->size() - (kv->value().size() >= large_value_bytes && stores_values(handed_) ? kv->value().size() : 0);
+    waiting.rows += kv->size() - (kv->value().size() >= large_value_bytes ? kv->value().size() : 0);
   waiting_bytes_ += waiting.bytes();
-}
-
-/// Before that version the member may be rolled back to a program that knows no references, unless a restore has stored some.
-bool StateWriter::stores_values(const mvcc::MetaRow& state) {
-  return state.machine_version >= mvcc::large_changes || !table_.values().empty();
 }
 
 void StateWriter::add_cost(const mvcc::Event& event, Waiting& waiting) {
   constexpr std::size_t event_overhead = 160;  // with the index of versions
-  const auto is_large = [&](const mvcc::KeyValue& kv) { return kv.value().size() >= large_value_bytes && stores_values(handed_); };
+  const auto is_large = [](const mvcc::KeyValue& kv) { return kv.value().size() >= large_value_bytes; };
   const bool is_put = event.kind == mvcc::EventKind::put;
   const std::size_t copied = is_large(*event.kv) ? 0 : event.kv->value().size();
   waiting.rows += (is_put ? row_overhead : tombstone_overhead) + event.kv->key().size() + copied;
@@ -88,7 +83,7 @@ void StateWriter::keep_history(mvcc::HistoryRow row) {
   bool begin = true;
   for (auto& batch : row.batches) {
     const auto bytes = size_of(*batch);
-    if (bytes > part_bytes && handed_.machine_version >= mvcc::large_changes) {
+    if (bytes > part_bytes) {
       keep_parts(*batch);
       begin = true;
       continue;
@@ -170,7 +165,6 @@ void StateWriter::merge(const DiskRoom& room) {
     waiting_.pop_front();
     merge_history();
   }
-  refers_to_values_ = stores_values(merged_);
   if (merges && !fits(room)) rows_.drop_superseded();
   lacks_room_ = lacks_room_ || !fits(room);
 }
@@ -248,7 +242,7 @@ Result<void> StateWriter::write_history() {
     const std::size_t first = taken;
     mvcc::HistoryRow row = next_row_of_history(taken);
     for (std::size_t i = first; i < taken; ++i) bytes += recent_sizes_[i];
-    const auto refers = stores_values(merged_) ? table_.values().store(row) : Result<bool>(false);
+    const auto refers = table_.values().store(row);
     if (!refers.has_value()) return fail(refers.error());
     if (row.last < merged_.compacted) continue;  // it was needed only to store and release large values
     rows.push_back(codec::encode_history(row));

@@ -37,7 +37,7 @@ class StateWriter {
   /// The disk space that all deltas so far still need, about.
   [[nodiscard]] std::uint64_t owed_bytes() const { return waiting_bytes_ + merged_bytes(); }
   /// The part of it that must be written before the table is clean().
-  [[nodiscard]] std::uint64_t merged_bytes() const { return owed_history_ + rows_.disk_bytes(!refers_to_values_); }
+  [[nodiscard]] std::uint64_t merged_bytes() const { return owed_history_ + rows_.disk_bytes(); }
   /// False if the room that merge() counted on has gone. Nothing may be written then.
   [[nodiscard]] bool fits(const DiskRoom& room) const { return merged_bytes() <= room.for_accepted; }
   /// Writes about a chunk of what is merged.
@@ -79,7 +79,6 @@ class StateWriter {
     [[nodiscard]] std::uint64_t bytes(Revision compacted = {}) const { return rows + values + (delta.meta.revision < compacted ? 0 : history); }
   };
   void add_cost(const mvcc::Event& event, Waiting& waiting);
-  [[nodiscard]] bool stores_values(const mvcc::MetaRow& state);
   [[nodiscard]] std::size_t count_mergeable(const DiskRoom& room) const;
   void keep_history(mvcc::HistoryRow row);
   void keep_parts(const mvcc::EventBatch& batch);
@@ -99,7 +98,6 @@ class StateWriter {
   std::deque<Waiting> waiting_;           // handed over, not merged
   std::uint64_t waiting_bytes_ = 0;
   std::uint64_t owed_history_ = 0;        // to what is merged, with its values
-  bool refers_to_values_ = false;         // stores_values() of what is merged
   bool lacks_room_ = false;
   PendingRows rows_;                      // merged, not written
   bool rows_due_ = false;                 // too many of them waited, and not half of those are written yet

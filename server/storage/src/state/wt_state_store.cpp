@@ -275,9 +275,8 @@ Result<bool> WtStateStore::step_to_clean() {
   return !writer().clean();
 }
 
-Result<void> WtStateStore::write_checkpoint(MachineVersion received) {
+Result<void> WtStateStore::write_checkpoint() {
   CONCLAVE_ASSERT_MSG(writer().clean(), "a checkpoint would make half-written state durable");
-  if (auto done = parts_.before_checkpoint(std::max(received, writer().meta().machine_version)); !done.has_value()) return done;
   if (auto done = writer().table().flush(); !done.has_value()) return done;
   if (auto done = writer().table().session().checkpoint(); !done.has_value()) return done;
   progress_.checkpoint.raise(writer().meta().applied);
@@ -292,7 +291,6 @@ Result<void> WtStateStore::finish() {
     if (!has_room()) return fail(Errc::io_error, "no disk space for a last checkpoint; the next start reads the changes from the log");
     if (auto done = writer().write_chunk(); !done.has_value()) return done;
   }
-  if (auto done = parts_.before_checkpoint(writer().meta().machine_version); !done.has_value()) return done;
   if (auto done = writer().table().seal_index(); !done.has_value()) return done;
   return writer().table().flush();  // the end of the connection is a checkpoint
 }

@@ -27,8 +27,6 @@ class WtStateStore final : public engine::StateStore {
     std::size_t dirty_bytes_max = 0;
     std::size_t chunk_bytes = 0;  ///< what a step writes or merges
     RevisionTimes times;
-    /// Called before a checkpoint of a state with this machine version, which may need a newer directory format.
-    std::function<Result<void>(MachineVersion)> before_checkpoint;
   };
   /// All references outlive it; the thread is stopped before it goes.
   WtStateStore(Parts parts, Progress& progress, DiskWatch& disk, StateThread& thread, Completions& completions);
@@ -60,8 +58,8 @@ class WtStateStore final : public engine::StateStore {
   void write_if_due();
   /// For a long job, so that history does not pile up meanwhile.
   [[nodiscard]] Result<void> write_history_early();
-  /// Writes a database checkpoint; the table must be clean. `received` is the machine version of another table in it.
-  [[nodiscard]] Result<void> write_checkpoint(MachineVersion received = {});
+  /// Writes a database checkpoint; the table must be clean.
+  [[nodiscard]] Result<void> write_checkpoint();
   /// A checkpoint that the engine does not hear of.
   /// `written` is false if the disk had no room for it.
   void checkpoint_then(std::function<void(bool written)> done);

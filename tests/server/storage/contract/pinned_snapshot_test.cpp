@@ -10,8 +10,7 @@ namespace conclave::contract {
 TEST_CASE("a snapshot takes no disk space, survives the deletion of its data, and has each large value once") {
   using engine::SnapshotContent;
   constexpr std::uint64_t mib = 1 << 20, keys = 40;
-  const auto [content, copies] = GENERATE(std::pair(SnapshotContent::current, 1U), std::pair(SnapshotContent::history, 4U),
-                                          std::pair(SnapshotContent::history_with_references, 2U));
+  const auto [content, copies] = GENERATE(std::pair(SnapshotContent::current, 1U), std::pair(SnapshotContent::history, 2U));
   const auto load = GENERATE(engine::LoadKeys::from_stream, engine::LoadKeys::after_install);
   Member source(make_wired_tiger_medium), target(make_wired_tiger_medium);
   Driver sender(source), receiver(target);

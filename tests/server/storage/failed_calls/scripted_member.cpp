@@ -119,7 +119,7 @@ std::vector<raft::SnapshotChunk> ScriptedMember::send_snapshot() {
   std::vector<raft::SnapshotChunk> chunks;
   raft::SnapshotRead request{MemberId(2), std::nullopt, machine_->applied(), 0, 8000};
   while (chunks.empty() || !chunks.back().done) {
-    storage_->snapshots().read(request, engine::SnapshotContent::history_with_references);
+    storage_->snapshots().read(request, engine::SnapshotContent::history);
     const auto chunk = await<engine::SnapshotChunkRead>().chunk;
     if (!chunk) break;
     request.meta = chunk->meta;

@@ -18,8 +18,8 @@ class BatchCodec;
 
 namespace conclave::storage {
 
-/// The layouts of a data directory that this code reads (docs/internals/storage.md). A directory has the oldest until its state needs the
-/// newest, so that its member can be rolled back as long as the cluster can.
+/// The layouts of a data directory that this code reads (docs/internals/storage.md). It writes only the newest, and raises a
+/// directory to that when it starts on it.
 inline constexpr std::uint32_t directory_format = 5;
 inline constexpr std::uint32_t directory_format_oldest = 4;
 
