@@ -14,10 +14,8 @@ namespace {
 
 using protocol::padding_of;
 
-/// Until machine version 2 the header has no quota.
-constexpr std::uint8_t batch_format_without_quota = 1;
+/// Logs of machine version 1 have format 1, whose header lacks the quota.
 constexpr std::uint8_t batch_format = 2;
-constexpr MachineVersion batch_format_since{2};
 constexpr std::size_t batch_header_bytes = 32;
 constexpr std::size_t command_header_bytes = 40;
 
@@ -105,18 +103,17 @@ Result<Header> read_header(ByteReader& reader) {
 }  // namespace
 
 Bytes BatchCodec::encode(const engine::BatchHead& head, std::span<const engine::PendingCommand> commands) const {
-  const bool with_quota = head.version >= batch_format_since;
   std::size_t size = batch_header_bytes;
   for (const auto& command : commands)
     size += command_header_bytes + padded(command.identity.size()) + padded(command.command.size());
   std::string out;
   out.reserve(size);
-  append_u8(out, with_quota ? batch_format : batch_format_without_quota);
+  append_u8(out, batch_format);
   out.append(3, '\0');
   append_u32(out, static_cast<std::uint32_t>(commands.size()));
   append_u64(out, head.version.value());
   append_u64(out, static_cast<std::uint64_t>(to_millis(head.stamp)));
-  if (with_quota) append_u64(out, head.quota_bytes);
+  append_u64(out, head.quota_bytes);
   for (const auto& command : commands) {
     append_u64(out, command.origin.value());
     append_u64(out, command.incarnation.value());

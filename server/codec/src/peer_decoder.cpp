@@ -182,8 +182,7 @@ Result<PeerMessage> message(const wire::MemberNews& wire, const Bytes&) {
                                         !wire.serves_nobody(), wire.memory_low(),
                                         std::string(view_of(wire.name()).substr(0, protocol::name_bytes_max)),
                                         std::string(view_of(wire.zone()).substr(0, protocol::name_bytes_max)), wire.never_leads(),
-                                        wire.reads_references(), wire.answers_probes(), wire.commit_stalled(), wire.disk_full(),
-                                        wire.disk_exhausted()});
+                                        wire.commit_stalled(), wire.disk_full(), wire.disk_exhausted()});
 }
 Result<PeerMessage> message(const wire::MemberChangeForward& wire, const Bytes&) {
   if (wire.verb() > wire::MemberVerb::MAX) return fail(Errc::unsupported, "this version does not support the membership change");

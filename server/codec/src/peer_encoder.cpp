@@ -113,10 +113,13 @@ class MessageWriter {
     const auto http_address = text_of(builder_, message.http_address);
     const auto name = text_of(builder_, message.name);
     const auto zone = text_of(builder_, message.zone);
+    // Without these a member of 0.6.0 would stop its repairs and probes.
+    constexpr bool reads_references = true;
+    constexpr bool answers_probes = true;
     return wire::CreateMemberNews(builder_, message.machine_version_max.value(), message.disk_low, message.checkpoint_due, address,
                                   message.checkpoint_turn.value(), http_address, !message.serves_clients, message.memory_low, name,
-                                  zone, message.never_leads, message.reads_references, message.answers_probes, message.commit_stalled,
-                                  message.disk_full, message.disk_exhausted);
+                                  zone, message.never_leads, reads_references, answers_probes, message.commit_stalled, message.disk_full,
+                                  message.disk_exhausted);
   }
   Offset<wire::MemberChangeForward> table(const engine::MemberChangeForward& message) {
     const engine::MemberChange& change = message.change;

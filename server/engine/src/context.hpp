@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <optional>
@@ -21,7 +22,7 @@ namespace conclave::engine {
 
 /// The user that the requests of a connection run as.
 struct Identity {
-  enum class Proof : std::uint8_t { other, legacy_token, token };
+  enum class Proof : std::uint8_t { other, token };
 
   std::string user;
   std::uint64_t credential = mvcc::credential_of_certificate;  ///< as in mvcc::Caller
@@ -76,7 +77,7 @@ struct Context {
   std::uint64_t db_size = 0;
   std::optional<Error> finished;
 
-  /// Keeps an id that is known: a leader with an older program drops it from the memberships that it proposes.
+  /// Keeps an id that is known: a stored log may have later memberships without it, which a leader of 0.1.0 wrote.
   void take_timeline(const raft::Membership& applied) {
     if (timeline.id.is_zero() || !applied.timeline.id.is_zero()) timeline = applied.timeline;
   }
@@ -98,12 +99,12 @@ struct Context {
     const std::uint64_t wanted = core.membership().settings.history_bytes;
     return wanted == 0 ? config.history_bytes_max : wanted;
   }
-  /// Why a request that needs this machine version cannot be taken; nothing: it can. The first write of a new cluster is taken before
-  /// it is known, because it waits for the version that all members have.
+  /// The rules for an entry that is proposed now. Below the minimum, the leader's first entry raises the version.
+  [[nodiscard]] MachineVersion machine_version() const { return std::max(machine->meta().machine_version, config.machine_version_min); }
+  /// Why a request that needs this machine version cannot be taken; nothing: it can.
   [[nodiscard]] std::optional<std::string> too_new(MachineVersion needed) const {
-    const MachineVersion in_force = machine->meta().machine_version;
-    const bool is_first = machine->revision().is_zero() && needed <= mvcc::machine_version_max;
-    if (needed <= in_force || is_first) return std::nullopt;
+    const MachineVersion in_force = machine_version();
+    if (needed <= in_force) return std::nullopt;
     return "the request needs machine version " + to_string(needed) + ", but the cluster is at version " + to_string(in_force) +
            "; upgrade all members first";
   }

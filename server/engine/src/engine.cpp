@@ -151,7 +151,7 @@ void Engine::Parts::work() {
   for (int round = 0; round < readies_max && applied_bytes < context.config.raft.apply_bytes_max; ++round) {
     if (!is_apply_blocked()) {
       version.raise();
-      if (!version.first_write_waits()) proposals.cut_batch(leases.time());
+      if (!records.awaits_first_timeline()) proposals.cut_batch(leases.time());
     }
     reads.start_round();
     if (!carry_out_ready()) break;
@@ -193,7 +193,7 @@ void Engine::Parts::carry_out(raft::Ready& ready) {
   for (const raft::ReadGrant& grant : ready.reads) reads.on_granted(grant);
   for (const raft::ReadRoundId& round : ready.reads_lost) reads.on_round_lost(round);
   for (const raft::LogRead& read : ready.log_reads) context.ports.log.read(read.peer, read.from, read.bytes_max);
-  for (const raft::SnapshotRead& read : ready.snapshot_reads) context.ports.snapshots.read(read, snapshot_content_for(read.peer));
+  for (const raft::SnapshotRead& read : ready.snapshot_reads) context.ports.snapshots.read(read, SnapshotContent::history);
   for (const MemberId peer : ready.snapshot_released) {
     checkpoints.on_transfer_released(peer);
     context.ports.snapshots.release(peer);
@@ -204,12 +204,6 @@ void Engine::Parts::carry_out(raft::Ready& ready) {
   proposals.on_log_durable(log_durable);
   queue_to_apply(ready.apply);
   if (!applying_can_wait()) apply_queued();
-}
-
-/// References would keep the peer from being rolled back, which is allowed until that machine version.
-SnapshotContent Engine::Parts::snapshot_content_for(MemberId peer) const {
-  const bool may_refer = context.peers[peer].report.reads_references && context.machine->meta().machine_version >= mvcc::large_changes;
-  return may_refer ? SnapshotContent::history_with_references : SnapshotContent::history;
 }
 
 void Engine::Parts::link_to_members() {

@@ -58,7 +58,6 @@ struct Engine::Parts {
   void work();
   bool carry_out_ready();
   void carry_out(raft::Ready& ready);
-  [[nodiscard]] SnapshotContent snapshot_content_for(MemberId peer) const;
   void link_to_members();
   void allow_on_disk();
   void leader_changed();

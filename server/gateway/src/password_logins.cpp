@@ -74,7 +74,7 @@ void PasswordLogins::on_login(const std::string& name, const engine::ReplyBody& 
   const std::vector<Waiter> waiting = std::exchange(login.waiting, {});
   login.token = token;
   login.until = steady_clock::now() + cache_ttl;
-  if (token.empty() || in->provisional) logins_.erase(name);
+  if (token.empty()) logins_.erase(name);
   for (const Waiter& waiter : waiting) {
     waiter.exchange->request().head.fields.set("Authorization", token);
     waiter.then(refused);

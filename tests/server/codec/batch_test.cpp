@@ -160,12 +160,14 @@ TEST_CASE("a batch whose frame is broken is corruption, and one from the future 
   CHECK(batches.decode(Bytes(many), arena).error().code == Errc::corruption);
 }
 
-TEST_CASE("the leader's quota goes with a batch from machine version 2 on, and older members can read what is before") {
+TEST_CASE("the leader's quota goes with a batch, and a stored batch of format 1 has none") {
   Arena arena;
   for (const std::uint64_t version : {1U, 2U}) {
     CAPTURE(version);
-    const Bytes payload = batches.encode({MachineVersion(version), cluster_time_from_millis(7), 4'711}, pending());
-    CHECK(payload.view()[0] == static_cast<char>(version));
+    std::string stored(batches.encode({MachineVersion(version), cluster_time_from_millis(7), 4'711}, pending()).view());
+    CHECK(stored[0] == 2);
+    if (version == 1) stored.erase(24, 8).front() = 1;
+    const Bytes payload(std::move(stored));
     CHECK(payload.size() % 8 == 0);
     const auto batch = batches.decode(payload, arena);
     REQUIRE(batch.has_value());

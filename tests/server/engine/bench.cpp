@@ -4,11 +4,19 @@
 
 namespace conclave::engine::test {
 
-Bench::Bench(std::size_t members, const std::function<void(Config&)>& adjust, std::size_t absent, bool raises_version,
+std::unique_ptr<mvcc::Machine> empty_machine(const mvcc::MachineConfig& config) {
+  auto machine = std::make_unique<mvcc::Machine>(config);
+  mvcc::MetaRow meta;
+  meta.machine_version = mvcc::machine_version_max;
+  if (!machine->restore(meta) || !machine->finish_restore()) throw std::runtime_error("the empty state does not load");
+  return machine;
+}
+
+Bench::Bench(std::size_t members, const std::function<void(Config&)>& adjust, std::size_t absent, bool is_new,
              const raft::Timeline& timeline) {
-  codec_.raises_version = raises_version;
   raft::Membership membership;
   membership.timeline = timeline;
+  if (!is_new && timeline == raft::Timeline{}) membership.timeline.id = TimelineId(1);
   for (std::size_t i = 0; i < members + absent; ++i) {
     membership.voters.emplace_back(i + 1);
     membership.members.push_back({MemberId(i + 1), Incarnation(100 + i), "n" + std::to_string(i + 1), "", ""});
@@ -22,7 +30,7 @@ Bench::Bench(std::size_t members, const std::function<void(Config&)>& adjust, st
     if (adjust) adjust(config);
     Recovered recovered;
     recovered.raft.membership = membership;
-    recovered.machine = std::make_unique<mvcc::Machine>(config.machine);
+    recovered.machine = is_new ? std::make_unique<mvcc::Machine>(config.machine) : empty_machine(config.machine);
     restart(i, std::move(recovered));
     for (std::size_t peer = 0; peer < members; ++peer)
       if (peer != i) node.engine->deliver(PeerConnected{MemberId(peer + 1), Incarnation(100 + peer)});

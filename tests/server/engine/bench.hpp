@@ -16,13 +16,18 @@ struct WarningLog final : LogSink {
   std::multiset<std::string> events;
 };
 
+/// An empty state at revision 0 under the newest rules.
+[[nodiscard]] std::unique_ptr<mvcc::Machine> empty_machine(const mvcc::MachineConfig& config = {});
+
 /// Some engines over fakes, with a clock that the test moves. Disks finish and links deliver only when step() is called, and not at
 /// all for what is stopped.
 class Bench {
  public:
+  /// `is_new`: the cluster begins as a real one does, so its first write makes revision 2. Otherwise it has the newest machine
+  /// version and a timeline from the start, and its first write makes revision 1.
   explicit Bench(std::size_t members, const std::function<void(Config&)>& adjust = {}, std::size_t absent = 0,
-                 bool raises_version = false, const raft::Timeline& timeline = {});
-  /// With members that follow the newest machine version, and `absent` more in the membership that do not run.
+                 bool is_new = false, const raft::Timeline& timeline = {});
+  /// A new cluster, with `absent` more members in the membership that do not run.
   [[nodiscard]] static std::unique_ptr<Bench> of_newest_version(std::size_t members, std::size_t absent = 0) {
     return std::make_unique<Bench>(members, std::function<void(Config&)>(), absent, true);
   }

@@ -101,10 +101,8 @@ Result<mvcc::Batch> WordCodec::decode(const Bytes& payload, Arena& arena) const 
       commands[i].envelope.first_outstanding = RequestSeq(first);
     }
     commands[i].body = body_of(words, arena);
-    if (!raises_version && std::holds_alternative<mvcc::SetMachineVersion>(commands[i].body)) commands[i].body = mvcc::Undecodable{};
   }
-  const bool with_quota = kept.head.version >= mvcc::quota_in_apply;
-  return mvcc::Batch{kept.head.version, kept.head.stamp, commands, with_quota ? kept.head.quota_bytes : UINT64_MAX};
+  return mvcc::Batch{kept.head.version, kept.head.stamp, commands, kept.head.quota_bytes};
 }
 
 mvcc::CommandBody WordCodec::decode_body(const Bytes& command, Arena& arena) const {

@@ -8,8 +8,7 @@
 #include "conclave/engine/engine.hpp"
 
 /// Ports that only remember, and a codec of plain words: "put KEY VALUE", "grant TTL_MS", "open NONCE TTL_MS", "renew ID...",
-/// "revoke ID", "compact REVISION". Commands of a session start with "@SESSION/SEQUENCE/FIRST ". The machine version stays 1 unless
-/// `raises_version` is set.
+/// "revoke ID", "compact REVISION". Commands of a session start with "@SESSION/SEQUENCE/FIRST ".
 namespace conclave::engine::test {
 
 /// Keeps a long entry until the test ends it.
@@ -36,7 +35,6 @@ class WordCodec final : public BatchCodec {
     return Bytes("access " + std::to_string(static_cast<int>(change.verb)) + " " + std::to_string(change.rate) + word(change.user) +
                  word(change.role) + word(change.verifier));
   }
-  bool raises_version = false;
 
  private:
   struct Kept {

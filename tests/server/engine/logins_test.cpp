@@ -1,6 +1,7 @@
-/// Login tokens in a cluster: what they are bound to, how long they last, and the switch to machine version 5.
+/// Login tokens in a cluster: what they are bound to, and how long they last.
 #include "access/tokens.hpp"
 #include "bench.hpp"
+#include "conclave/base/hex.hpp"
 #include "conclave/test/catch.hpp"
 
 using namespace conclave;
@@ -14,19 +15,18 @@ using std::chrono::minutes;
 /// Members with access control on, and the user root, whose password and verifier are "pw".
 class Secured {
  public:
-  /// With `old_member` there are four, and a fifth that does not run knows only machine version 4 until upgrade().
-  explicit Secured(const std::string& secret = "secret", bool old_member = false)
-      : members(old_member ? 4 : 3),
-        bench(
+  /// With `follower_lags`, the follower is cut off from the start.
+  explicit Secured(const std::string& secret = "secret", bool follower_lags = false)
+      : bench(
             members,
             [&](Config& config) {
               config.login_secret = secret;
               config.long_apply_keys = 5;
             },
-            old_member ? 1 : 0, true) {
-    if (old_member) announce_fifth(MachineVersion(4));
+            0, true) {
+    bench[2].cut_off = follower_lags;
     leader = bench.elect();
-    follower = (leader + 1) % 3;
+    follower = follower_lags ? 2 : (leader + 1) % 3;
     bench.run(milliseconds(200));
     for (const auto verb : {mvcc::AccessVerb::user_add, mvcc::AccessVerb::user_grant, mvcc::AccessVerb::enable}) {
       AccessRequest change;
@@ -36,21 +36,9 @@ class Secured {
       bench.ask(leader, change);
       finish();
     }
-    REQUIRE(bench[follower].engine->machine().access().enabled);
+    REQUIRE(bench[follower].engine->machine().access().enabled != follower_lags);
   }
 
-  void announce_fifth(MachineVersion knows) {
-    MemberNews news;
-    news.machine_version_max = knows;
-    for (std::size_t i = 0; i < members; ++i) {
-      bench[i].engine->deliver(PeerConnected{MemberId(5), Incarnation(104)});
-      bench[i].engine->deliver(PeerSaid{MemberId(5), news});
-    }
-  }
-  void upgrade() {
-    announce_fifth(mvcc::machine_version_max);
-    bench.run(milliseconds(200));
-  }
   /// Lets what was asked finish, passwords included.
   void finish() {
     bench.run(milliseconds(20));
@@ -116,7 +104,7 @@ class Secured {
     return write_token({"root", root.credential, ClusterTime::max(), timeline}, root.verifier, bench[leader].passwords);
   }
 
-  std::size_t members;
+  static constexpr std::size_t members = 3;
   Bench bench;
   std::size_t leader = 0;
   std::size_t follower = 0;
@@ -212,59 +200,41 @@ TEST_CASE("a renewal that finds no leader is sent again without another use") {
   CHECK(machine.token_expiry("root", signed_until) > signed_until);
 }
 
-TEST_CASE("beside an older member tokens have the form that it verifies, and last for an hour") {
-  Secured cluster("secret", true);
-  const std::string token = cluster.log_in(cluster.leader);
-  CHECK(token.starts_with("conclave1."));
-  CHECK(is_signed(token, "pw", cluster.bench[0].passwords));
-  cluster.pass(minutes(59));
-  CHECK(cluster.accepts(cluster.follower, token));
-  cluster.pass(minutes(2));
-  CHECK_FALSE(cluster.may_read(cluster.follower));
-  CHECK_FALSE(cluster.accepts(cluster.follower, token));
+TEST_CASE("a token in the form of 0.1.0, which a reader of a backup could sign, is refused") {
+  Secured cluster;
+  const mvcc::UserRow& root = *cluster.bench[cluster.leader].engine->machine().user("root");
+  const std::string said = "conclave1." + std::to_string(root.credential) + ".9999999999999." + to_hex("root");
+  CHECK_FALSE(cluster.accepts(cluster.leader, said + "." + to_hex(cluster.bench[0].passwords.sign(root.verifier, said))));
 }
 
-TEST_CASE("legacy tokens end with the upgrade, but watches and logins by password stay") {
-  Secured cluster("secret", true);
-  const std::string legacy = cluster.log_in(cluster.leader);
-  REQUIRE(cluster.accepts(cluster.follower, cluster.forge(TimelineId())));
-  cluster.watch(cluster.follower);
-  cluster.upgrade();
-  CHECK(cluster.may_read(cluster.leader));
-  CHECK_FALSE(cluster.may_read(cluster.follower));
-  CHECK_FALSE(cluster.accepts(cluster.follower, legacy));
-  cluster.bench.write(cluster.leader, "put a 1");
-  cluster.finish();
-  CHECK(cluster.bench[cluster.follower].clients.ended.empty());
-  CHECK(cluster.bench[cluster.follower].clients.pushed.size() == 1);
-  CHECK(cluster.accepts(cluster.leader, cluster.log_in(cluster.follower)));
-}
-
-TEST_CASE("a login between machine version 5 and the timeline waits, and gets a token of the timeline") {
-  Secured cluster("secret", true);
-  Bench::Node& leader = cluster.bench[cluster.leader];
-  const RequestId login = cluster.bench.ask(cluster.leader, LoginRequest{"root", "pw", {}});
-  cluster.bench.settle();
-  cluster.announce_fifth(mvcc::machine_version_max);
-  cluster.bench.step();
-  cluster.bench.settle();  // no time passes, so the leader has not drawn the timeline
-  REQUIRE(leader.engine->machine().meta().machine_version == mvcc::machine_version_max);
+TEST_CASE("a login to a stored cluster without a timeline waits, and gets a token of the timeline") {
+  Bench bench(1, {}, 0, true);
+  Bench::Node& leader = bench[0];
+  // No time passes, so the leader draws no timeline.
+  const auto ask_with_password = [&](ClientBody body) {
+    const RequestId request = bench.ask(0, std::move(body));
+    bench.settle();
+    leader.engine->deliver(std::exchange(leader.passwords.done, {}).at(0));
+    bench.step();
+    bench.settle();
+    return request;
+  };
+  AccessRequest change;
+  change.verb = mvcc::AccessVerb::user_add;
+  change.user = "root";
+  change.password = "pw";
+  ask_with_password(change);
+  const RequestId login = ask_with_password(LoginRequest{"root", "pw", {}});
   REQUIRE(leader.engine->timeline().id.is_zero());
-  leader.engine->deliver(std::exchange(leader.passwords.done, {}).at(0));
-  const RequestId forged = cluster.bench.ask(cluster.follower, LoginRequest{{}, {}, cluster.forge(TimelineId())});
-  cluster.bench.settle();
-  CHECK(cluster.bench.reply(cluster.leader, login) == nullptr);
-  cluster.bench.run(milliseconds(200));
-  CHECK(cluster.bench.refusal(cluster.follower, forged) == Errc::unauthenticated);
-  REQUIRE(cluster.logged_in(cluster.leader, login) != nullptr);
-  CHECK(read_token(cluster.logged_in(cluster.leader, login)->token)->timeline == leader.engine->timeline().id);
+  CHECK(bench.reply(0, login) == nullptr);
+  bench.run(milliseconds(200));
+  REQUIRE(bench.reply(0, login) != nullptr);
+  CHECK(read_token(std::get<LoggedIn>(*bench.reply(0, login)).token)->timeline == leader.engine->timeline().id);
 }
 
 TEST_CASE("a follower that has not applied the timeline catches up before it judges a token") {
   Secured cluster("secret", true);
   Bench::Node& lagging = cluster.bench[cluster.follower];
-  lagging.cut_off = true;
-  cluster.upgrade();
   const std::string token = cluster.log_in(cluster.leader);
   REQUIRE(lagging.engine->timeline().id.is_zero());
   lagging.cut_off = false;

@@ -47,9 +47,9 @@ TEST_CASE("a new cluster compacts old history only for its size, for a given ret
   CHECK(bench[0].engine->machine().compacted() == (reason == Reason::none ? Revision() : Revision(3)));
 }
 
-TEST_CASE("a cluster that began beside an older member keeps its hour after the upgrade") {
+TEST_CASE("a cluster that began under machine version 6 keeps its hour after the upgrade") {
   const MachineVersion first = GENERATE(MachineVersion(6), mvcc::machine_version_max);
-  Bench bench(2, {}, 1, true);
+  Bench bench(2, [&](Config& config) { config.machine_version_min = first; }, 1, true);
   const auto third_knows = [&](MachineVersion version) {
     for (std::size_t node = 0; node < 2; ++node) {
       bench[node].engine->deliver(PeerConnected{MemberId(3), Incarnation(102)});

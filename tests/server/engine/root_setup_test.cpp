@@ -109,20 +109,12 @@ TEST_CASE("a late command to create root changes neither a cluster with a key no
   CHECK(bench.response(0, read) != nullptr);
 }
 
-TEST_CASE("a founder that was never heard from does not keep root from being created, but an older one does") {
-  const bool is_older = GENERATE(false, true);
+TEST_CASE("a founder that was never heard from does not keep root from being created") {
   Bench bench(2, give_root_password, 1, true);
-  MemberNews news;
-  news.machine_version_max = MachineVersion(5);
-  for (std::size_t member = 0; is_older && member < 2; ++member) {
-    bench[member].engine->deliver(PeerConnected{MemberId(3), Incarnation(102)});
-    bench[member].engine->deliver(PeerSaid{MemberId(3), news});
-  }
   const std::size_t leader = bench.elect();
   bench.run(seconds(3));
   finish_hashes(bench, leader);
   bench.run(seconds(1));
-  if (is_older) return check_serves_only_status(bench, leader);
   check_only_root(bench, leader, bench[leader].config.root_password);
 }
 

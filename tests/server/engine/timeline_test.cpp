@@ -7,19 +7,10 @@
 namespace conclave::engine::test {
 namespace {
 
-constexpr MemberId late_member{3};
-
 void give_login_secret(Config& config) { config.login_secret = "secret of " + config.name; }
 
 Bench new_cluster(std::size_t members, std::size_t absent = 0) {
   return Bench(members, give_login_secret, absent, true, {.founding = true});
-}
-
-void late_member_arrives(Bench& bench, MachineVersion knows) {
-  for (std::size_t i = 0; i < 2; ++i) {
-    bench[i].engine->deliver(PeerConnected{late_member, Incarnation(102)});
-    bench[i].engine->deliver(PeerSaid{late_member, MemberNews{knows, false, "", false, {}, "", true, false}});
-  }
 }
 
 /// The timeline of a new cluster that has just elected its first leader.
@@ -59,19 +50,11 @@ TEST_CASE("a restored cluster draws a timeline and keeps the revision that it ca
   CHECK_FALSE(timeline.adopted);
 }
 
-TEST_CASE("an existing cluster, or one founded with an older program, gets its timeline only under machine version 5") {
-  Bench bench(2, give_login_secret, 1, true, {.founding = GENERATE(false, true)});
-  late_member_arrives(bench, MachineVersion(4));
-  const std::size_t leader = bench.elect();
-  const RequestId put = bench.write(leader, "put a 1");
-  bench.run(seconds(3));
-  CHECK(bench.response(leader, put) != nullptr);
-  CHECK(bench[leader].engine->machine().meta().machine_version == MachineVersion(4));
-  CHECK(bench[leader].engine->core().membership().timeline == raft::Timeline{});
-  late_member_arrives(bench, MachineVersion(5));
+TEST_CASE("a stored cluster without a timeline adopts one, also while a member is missing") {
+  Bench bench(2, give_login_secret, 1, true);
   const raft::Timeline timeline = first_timeline(bench);
   CHECK(timeline.adopted);
-  CHECK(bench[1 - leader].engine->timeline() == timeline);
+  CHECK(bench[1 - bench.leader()].engine->timeline() == timeline);
 }
 
 TEST_CASE("the timeline outlasts new leaders, new settings, and members that come and go") {

@@ -9,8 +9,11 @@ namespace {
 
 constexpr MemberId absent{3};
 
-/// Two of three members, and one that has never been there.
-std::unique_ptr<Bench> two_of_three() { return Bench::of_newest_version(2, 1); }
+/// Stages the upgrade to a future version: the members accept peers that know only the version before theirs.
+constexpr MachineVersion previous{mvcc::machine_version_max.value() - 1};
+void accept_previous(Config& config) { config.machine_version_min = previous; }
+
+MachineVersion version_at(Bench& bench, std::size_t node) { return bench[node].engine->machine().meta().machine_version; }
 
 void arrives(Bench& bench, MachineVersion knows) {
   for (std::size_t i = 0; i < 2; ++i) {
@@ -49,57 +52,35 @@ TEST_CASE("the first write of a new cluster makes revision 2, whoever is asked a
 }
 
 TEST_CASE("the first linearizable read of a new cluster has revision 1, also while a founder is missing") {
-  raft::Timeline timeline;
-  timeline.founding = true;
-  Bench bench(2, {}, 1, true, timeline);
-  bench.elect();
-  Revision expected(1);
-  SECTION("it does not come") {}
-  SECTION("it is too old for that rule") {
-    bench.run(milliseconds(300));
-    arrives(bench, MachineVersion(1));
-    bench.run(seconds(3));
-    expected = Revision();
-  }
+  Bench bench(2, {}, 1, true, {.founding = true});
+  bench.run(milliseconds(900));  // nobody leads yet
   const RequestId first = bench.get(0, "a");
   const RequestId second = bench.get(1, "a");
-  bench.run(seconds(2));
-  CHECK(revision_of(bench, 0, first) == expected);
-  CHECK(revision_of(bench, 1, second) == expected);
+  bench.elect();
+  bench.settle();
+  CHECK(revision_of(bench, 0, first) == Revision(1));
+  CHECK(revision_of(bench, 1, second) == Revision(1));
 }
 
-TEST_CASE("the first write waits for a member that has not said what it knows") {
-  const auto bench = two_of_three();
-  const std::size_t leader = bench->elect();
-  const RequestId put = bench->write(leader, "put a 1");
-  bench->run(milliseconds(500));
-  CHECK(bench->reply(leader, put) == nullptr);
-  arrives(*bench, mvcc::machine_version_max);
-  bench->run(milliseconds(20));
-  CHECK(revision_of(*bench, leader, put) == Revision(2));
-}
-
-TEST_CASE("the first write does not wait long for a member that does not come, and not at all for one with an older program") {
-  const auto bench = two_of_three();
-  const std::size_t leader = bench->elect();
-  const RequestId put = bench->write(leader, "put a 1");
-  SECTION("it does not come") { bench->run(milliseconds(1'600)); }
-  SECTION("it is older") {
-    arrives(*bench, MachineVersion(1));
-    bench->run(milliseconds(20));
-  }
-  CHECK(revision_of(*bench, leader, put) == Revision(1));
-  CHECK((*bench)[leader].engine->machine().meta().machine_version == MachineVersion(1));
+TEST_CASE("a leader raises the version to the minimum with one entry, and waits for nobody") {
+  Bench bench(2, {}, 1, true, {.id = TimelineId(1), .former_voters = GENERATE(0U, 5U)});
+  const std::size_t leader = bench.elect();
+  CHECK(version_at(bench, leader) == mvcc::machine_version_min);
+  CHECK(bench[leader].engine->counters().proposals == 1);
+  const RequestId put = bench.write(leader, "put a 1");
+  bench.settle();
+  CHECK(revision_of(bench, leader, put) == Revision(2));
+  CHECK(version_at(bench, 1 - leader) == mvcc::machine_version_min);
 }
 
 TEST_CASE("the version does not rise at once when the last older member is removed, because it may join again") {
-  const auto bench = two_of_three();
-  arrives(*bench, MachineVersion(6));
+  const auto bench = std::make_unique<Bench>(2, accept_previous, 1, true);
+  arrives(*bench, previous);
   const std::size_t leader = bench->elect();
   bench->run(seconds(2));
   bench->remove(leader, "n3");
   bench->run(seconds(10));
-  CHECK((*bench)[leader].engine->machine().meta().machine_version == MachineVersion(6));
+  CHECK(version_at(*bench, leader) == previous);
   bench->run(seconds(30));
   CHECK((*bench)[leader].engine->machine().meta().machine_version == mvcc::machine_version_max);
 }
@@ -124,7 +105,7 @@ TEST_CASE("a learner whose program is too old gets no vote until it is upgraded"
       bench->run(milliseconds(50));
     }
   };
-  stores_all_with(MachineVersion(6));
+  stores_all_with(previous);
   CHECK(leader.core().membership().voters.size() == 1);
   const RequestId status = bench->ask(0, StatusRequest{});
   bench->settle();
@@ -139,47 +120,28 @@ TEST_CASE("a recovered cluster takes no version that could lock out its missing 
     CAPTURE(former_voters);
     raft::Timeline timeline;
     timeline.former_voters = former_voters;
-    Bench bench(2, {}, 0, true, timeline);
+    Bench bench(2, accept_previous, 0, true, timeline);
     const std::size_t leader = bench.elect();
     bench.run(seconds(40));
     CHECK(bench[leader].engine->machine().meta().machine_version ==
-          (former_voters == 2 ? mvcc::machine_version_max : MachineVersion(6)));
+          (former_voters == 2 ? mvcc::machine_version_max : previous));
     CHECK(bench.log.events.count("the machine version waits") == (former_voters == 2 ? 0U : 1U));
   }
 }
 
-TEST_CASE("the version rises when the last member has a newer program, and revisions go on") {
-  const auto bench = two_of_three();
-  const std::size_t leader = bench->elect();
-  arrives(*bench, MachineVersion(1));
-  bench->write(leader, "put a 1");
-  bench->settle();
-  arrives(*bench, mvcc::machine_version_max);
-  bench->run(milliseconds(20));
-  CHECK((*bench)[leader].engine->machine().meta().machine_version == mvcc::machine_version_max);
-  const RequestId put = bench->write(leader, "put a 2");
-  bench->settle();
-  CHECK(revision_of(*bench, leader, put) == Revision(2));
-}
-
-TEST_CASE("a learner that never starts holds the version back, and the refusal of settings names it") {
-  const auto bench = two_of_three();
-  const std::size_t leader = bench->elect();
-  arrives(*bench, MachineVersion(1));
-  const auto ask = [&](ClientBody body) {
-    const RequestId request = bench->ask(leader, std::move(body));
-    bench->run(seconds(2));
-    REQUIRE(bench->reply(leader, request) != nullptr);
-    const auto* refused = std::get_if<mvcc::Refused>(bench->reply(leader, request));
-    return refused == nullptr ? std::string("done") : refused->context;
-  };
-  CHECK(ask(ClusterApplyRequest{}).ends_with("upgrade all members first"));
-  CHECK(ask(MemberAddRequest{"late", "10.0.0.9:7401"}) == "done");
-  arrives(*bench, mvcc::machine_version_max);
-  CHECK(ask(ClusterApplyRequest{}).ends_with("have not reported their version: late"));
-  bench->reconnect(leader);
-  CHECK(ask(MemberRemoveRequest{"late"}) == "done");
-  CHECK(ask(ClusterApplyRequest{}) == "done");
+TEST_CASE("beyond the minimum the version rises only when every member has reported a newer program") {
+  Bench bench(2, accept_previous, 1, true);
+  const std::size_t leader = bench.elect();
+  bench.run(seconds(5));
+  CHECK(version_at(bench, leader) == previous);
+  arrives(bench, previous);
+  const RequestId put = bench.write(leader, "put a 1");
+  bench.run(seconds(5));
+  CHECK(revision_of(bench, leader, put) == Revision(2));
+  CHECK(version_at(bench, leader) == previous);
+  arrives(bench, mvcc::machine_version_max);
+  bench.run(milliseconds(20));
+  CHECK(version_at(bench, leader) == mvcc::machine_version_max);
 }
 
 TEST_CASE("a request that holds something newer than the version in force is refused and does not reach the log") {

@@ -6,7 +6,7 @@ import socket
 import subprocess
 import zipfile
 
-from harness import TIMEOUT, Certificates, http_get, main, require, retry, wait_for
+from harness import TIMEOUT, Certificates, http_get, main, require, wait_for
 from like_etcd import LikeEtcd, etcdctl, local_urls, until_done
 
 CONFIG = """# as a chart renders it
@@ -122,8 +122,7 @@ class Deployments(LikeEtcd):
         clients = local_urls(2)
         for name, client in zip(peers, clients):
             self.start(name[0], *self.flags_of(name, peers, client), "--data-dir", name[0])
-        # Users need a newer machine version, which the leader sets after it has waited for the third founder.
-        retry("user add", lambda: until_done(clients[0], "user", "add", "ann:secret"), "not supported")
+        until_done(clients[0], "user", "add", "ann:secret")
 
         def status(client):
             return json.loads(until_done(client, "-w", "json", "endpoint", "status"))[0]["Status"]

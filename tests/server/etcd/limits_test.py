@@ -18,7 +18,6 @@ class LimitsTest(TestCase):
         self.cluster = self.own(Cluster(self.programs))
         self.cluster.start()
         self.cluster.await_ready()
-        wait_for("the newest machine version", lambda: all(row.get("machine_version", 0) >= 6 for row in self.cluster.statuses()))
 
     def apply(self, text, code=0):
         (self.folder / "cluster.toml").write_text(text)

@@ -15,7 +15,6 @@ class MembersTest(TestCase):
         for member in self.founders:
             member.flags = ["--members", self.group.member_list(self.founders)]
         self.group.start()
-        wait_for("the newest machine version", lambda: all(row.get("machine_version", 0) >= 6 for row in self.group.statuses()))
 
     def call(self, member, verb, **request):
         return self.group.call(member, f"/v3/cluster/member/{verb}", request, TIMEOUT)

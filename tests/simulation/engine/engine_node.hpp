@@ -66,7 +66,12 @@ class EngineNode final : public engine::PeerLinks, public engine::Worker, public
   void move_to(std::string address) { address_ = std::move(address); }
   /// The cluster had let it in at this index of the log, as it learned when it asked.
   void let_in_at(Index index) { self_.let_in_at = index; }
-  void install(MachineVersion newest_rules) { config_.machine_version_max = newest_rules; }
+  /// Gives it a program that runs beside those with the previous rules, as in an upgrade to a future machine version.
+  void install(MachineVersion newest_rules) {
+    config_.machine_version_min = previous_rules;
+    config_.machine_version_max = newest_rules;
+  }
+  static constexpr MachineVersion previous_rules{mvcc::machine_version_max.value() - 1};
   void pause(Duration span, bool clock_stops);
   void resume();
   /// Reads of the past fail until it is mended, after `span`.

@@ -23,8 +23,7 @@ const raft::Member& record_in(const raft::Membership& membership, MemberId id) {
 
 void Staff::start(const raft::ClusterSettings& wanted, bool old) {
   wanted_ = wanted;
-  for (const auto& [id, member] : cluster_.shared().nodes)
-    if (old) member->install(MachineVersion(1));
+  for (const auto& [id, member] : cluster_.shared().nodes) member->install(old ? EngineNode::previous_rules : mvcc::machine_version_max);
   look_after();
 }
 
@@ -47,11 +46,9 @@ void Staff::look_after() {
 /// One request at a time: the next look shows what became of it.
 void Staff::finish_something(const EngineNode& leader) {
   const raft::Membership& now = leader.engine()->core().membership();
-  if (now.settings.version == 0) {  // which waits for newer programs
-    cluster_.ask(leader.id().value(), engine::ClusterApplyRequest{wanted_});
-    // It may be the leader, whose membership `now` is.
-    if (prng_.chance(1, 4)) return upgrade_one(now);
-  }
+  if (now.settings.version == 0) cluster_.ask(leader.id().value(), engine::ClusterApplyRequest{wanted_});
+  // It may upgrade the leader, whose membership `now` is.
+  if (leader.engine()->machine().meta().machine_version < mvcc::machine_version_max && prng_.chance(1, 4)) return upgrade_one(now);
   if (finish_joins(leader) || finish_moves(leader) || finish_removals(leader)) return;
   const auto lost = [&](MemberId id) { return oracle_.dead.contains(id); };
   const auto spare = [&](const raft::Member& member) { return member.standby && !lost(member.id); };
@@ -153,6 +150,7 @@ void Staff::join(const raft::Membership& now, bool standby) {
     known.members.push_back(std::move(record));
   }
   EngineNode& newcomer = cluster_.add(id, known);
+  newcomer.install(mvcc::machine_version_max);
   newcomer.move_to(record_of(id).peer_address + ":7401");
   oracle_.begins(id, known);
   joining_[id] = {name, standby};

@@ -33,18 +33,8 @@ void Planner::keep_applying() {
     const raft::ClusterSettings& now = leader->engine()->core().membership().settings;
     wanted_.version = now.version;
     if (!is_in_force(now)) cluster_.ask(leader->id().value(), engine::ClusterApplyRequest{wanted_});
-    if (leader->engine()->machine().meta().machine_version < mvcc::machine_version_max) remove_broken_hosts(*leader);
   }
   cluster_.shared().world.after(prng_.between(milliseconds(50), milliseconds(400)), "operator", [this] { keep_applying(); });
-}
-
-/// What the refusal of the settings advises: a member that never starts holds the machine version back.
-void Planner::remove_broken_hosts(const EngineNode& leader) {
-  for (Host& host : fleet_.hosts()) {
-    if (!host.broken || find_member(leader.engine()->core().membership(), host.node->id()) == nullptr) continue;
-    host.deployed = false;
-    return cluster_.ask(leader.id().value(), engine::MemberRemoveRequest{host.name});
-  }
 }
 
 void Planner::change() {

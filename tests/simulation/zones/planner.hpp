@@ -27,7 +27,6 @@ class Planner {
   using Names = std::vector<std::string>;
 
   void keep_applying();
-  void remove_broken_hosts(const EngineNode& leader);
   void change_declaration();
   void resize(Names& names, std::size_t size);
   void replace_all_voters();

@@ -9,7 +9,6 @@ namespace conclave::engine {
 namespace {
 
 constexpr Duration watch_scan_interval = std::chrono::minutes(1);
-constexpr MachineVersion access_since{3};
 
 bool needs_password(const AccessRequest& change) {
   return change.verb == mvcc::AccessVerb::user_password || (change.verb == mvcc::AccessVerb::user_add && !change.no_password);
@@ -30,8 +29,7 @@ void Accounts::on_closed(ConnectionId connection) {
 // --- Logins ---
 
 bool Accounts::accepts_locally(ConnectionId connection, const LoginRequest& login) const {
-  if (!login.token.empty())
-    return tokens_.verify(login.token).has_value() && !(tokens_.issues_legacy() && tokens_.legacy_may_be_over());
+  if (!login.token.empty()) return tokens_.verify(login.token).has_value();
   return login.password.empty() && context_.machine->user(login.user) != nullptr &&
          certificates_.logs_in_as(connection, login.user);
 }
@@ -77,8 +75,7 @@ void Accounts::reply_current_user(ConnectionId connection, RequestId request) {
 
 void Accounts::login_by_token(ConnectionId connection, RequestId request, std::string token) {
   auto identity = tokens_.verify(token);
-  const bool may_be_stale = tokens_.issues_legacy() && tokens_.legacy_may_be_over();
-  if (identity && !may_be_stale) return accept_login(connection, request, std::move(*identity), std::move(token));
+  if (identity) return accept_login(connection, request, std::move(*identity), std::move(token));
   reads_.ask_then(connection, request, {}, [this, connection, request, token = std::move(token)] {
     with_timeline(connection, request, [this, connection, request, token] { decide_token(connection, request, token); });
   });
@@ -150,8 +147,7 @@ void Accounts::accept_login(ConnectionId connection, RequestId request, Identity
   client->second = std::move(identity);
   static_cast<void>(tokens_.use(client->second));
   const mvcc::UserRow& user = *context_.machine->user(client->second.user);
-  context_.reply(connection, request,
-                 LoggedIn{user.name, std::move(token), user.home, context_.machine->access().enabled, tokens_.issues_legacy()});
+  context_.reply(connection, request, LoggedIn{user.name, std::move(token), user.home, context_.machine->access().enabled});
 }
 
 void Accounts::on_password_done(PasswordDone& done) {
@@ -193,7 +189,6 @@ Result<void> Accounts::admit(ConnectionId connection, bool is_renewal) {
 // --- Changes ---
 
 void Accounts::change(ConnectionId connection, RequestId request, AccessRequest change) {
-  if (const auto why = context_.too_new(access_since)) return context_.refuse(connection, request, Errc::unsupported, *why);
   if (!needs_password(change)) return submit(connection, request, change, {});
   if (change.password.empty()) return context_.refuse(connection, request, Errc::invalid_argument, "a password is required");
   // The state machine decides. This early check keeps unauthorized users from having passwords hashed.

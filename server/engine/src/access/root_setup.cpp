@@ -19,15 +19,13 @@ Result<void> RootSetup::check_done() const {
   if (!is_root_due(context_)) return {};
   // After a crash this may be an old cluster whose log has not been applied yet.
   if (!context_.core.leader()) return fail(Errc::no_leader, "no leader is known; check that a quorum is running");
-  const bool lacks_version = context_.machine->meta().machine_version < mvcc::create_root_since;
-  return fail(Errc::no_leader, std::string("this member serves no requests until access control is on (--root-password-file)") +
-                                   (lacks_version ? "; upgrade any member that runs an older version" : "") + "; retry later");
+  return fail(Errc::no_leader, "this member serves no requests until access control is on (--root-password-file); retry later");
 }
 
 void RootSetup::tick() {
   if (context_.config.root_password.empty() || !context_.core.leader()) return;
   if (!is_root_due(context_)) return warn_if_disabled();
-  if (in_flight_ || context_.now < next_try_ || context_.machine->meta().machine_version < mvcc::create_root_since) return;
+  if (in_flight_ || context_.now < next_try_) return;
   in_flight_ = true;
   if (!verifier_.empty()) return submit();
   context_.ports.passwords.make(ticket, context_.config.root_password);

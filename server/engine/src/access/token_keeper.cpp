@@ -16,21 +16,17 @@ Unexpected invalid_token() { return fail(Errc::unauthenticated, std::string(mvcc
 
 }  // namespace
 
-std::string TokenKeeper::key_of(const mvcc::UserRow& user) const {
-  return issues_legacy() ? user.verifier : context_.timeline.login_secret + user.verifier;
-}
+std::string TokenKeeper::key_of(const mvcc::UserRow& user) const { return context_.timeline.login_secret + user.verifier; }
 
 std::string TokenKeeper::issue(const mvcc::UserRow& user) const {
-  const Token token = issues_legacy()
-                          ? Token{user.name, user.credential, leases_.time() + token_idle_min, {}}
-                          : Token{user.name, user.credential, leases_.time() + mvcc::token_lifetime, context_.timeline.id};
+  const Token token{user.name, user.credential, leases_.time() + mvcc::token_lifetime, context_.timeline.id};
   return write_token(token, key_of(user), context_.ports.passwords);
 }
 
 Result<Identity> TokenKeeper::verify(ByteView text) const {
   const auto token = read_token(text);
-  if (!token || token->timeline.is_zero() != issues_legacy()) return invalid_token();
-  if (!issues_legacy() && token->timeline != context_.timeline.id) {
+  if (!token) return invalid_token();
+  if (token->timeline != context_.timeline.id) {
     return fail(Errc::unauthenticated, std::string(mvcc::access_text::invalid_token) + ": the token is from timeline " +
                                            to_string(token->timeline) + ", and this cluster has timeline " +
                                            to_string(context_.timeline.id) + "; log in again");
@@ -40,15 +36,12 @@ Result<Identity> TokenKeeper::verify(ByteView text) const {
   if (!is_signed(text, key_of(*user), context_.ports.passwords)) return invalid_token();
   const ClusterTime until = context_.machine->token_expiry(user->name, token->until);
   if (until <= leases_.time()) return invalid_token();
-  return Identity{user->name, user->credential, until, token->until,
-                  issues_legacy() ? Identity::Proof::legacy_token : Identity::Proof::token};
+  return Identity{user->name, user->credential, until, token->until, Identity::Proof::token};
 }
 
 bool TokenKeeper::use(Identity& client) {
   if (client.proof == Identity::Proof::other) return true;
   const ClusterTime now = leases_.time();
-  // A legacy token may have been forged from a backup, so it does not outlast the switch even on an open connection.
-  if (client.proof == Identity::Proof::legacy_token) return issues_legacy() && client.until > now;
   if (client.until - now >= token_idle_min) return true;
   client.until = context_.machine->token_expiry(client.user, client.signed_until);
   if (client.until <= now) return false;

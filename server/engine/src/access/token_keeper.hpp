@@ -13,19 +13,15 @@ namespace conclave::engine {
 
 /// Issues, verifies and renews login tokens (docs/decisions/0110-permissions-are-checked-in-the-state-machine.md).
 ///
-/// From machine version 5 on a token names the timeline and is signed with the timeline's secret and the user's verifier. Using it
-/// extends it through the log, so that every member knows the new expiry. Before that version older members must be able to verify
-/// it: a legacy token is signed with the verifier alone, which is in every backup, and lasts for an hour.
+/// A token names the timeline and is signed with the timeline's secret and the user's verifier. The verifier alone would not do,
+/// because it is in every backup. Using a token extends it through the log, so that every member knows the new expiry.
 class TokenKeeper {
  public:
   TokenKeeper(Context& context, Proposals& proposals, const LeaseKeeper& leases)
       : context_(context), proposals_(proposals), leases_(leases) {}
 
-  [[nodiscard]] bool issues_legacy() const { return context_.machine->meta().machine_version < mvcc::renewable_tokens_since; }
-  /// Machine version 5 is in force and the timeline is not applied yet. No token can be issued or verified meanwhile.
-  [[nodiscard]] bool awaits_timeline() const { return !issues_legacy() && context_.timeline.id.is_zero(); }
-  /// This member's log has a timeline, so the cluster may refuse legacy tokens although the applied state accepts them.
-  [[nodiscard]] bool legacy_may_be_over() const { return context_.core.membership().timeline != raft::Timeline{}; }
+  /// The timeline is not applied yet. No token can be issued or verified meanwhile.
+  [[nodiscard]] bool awaits_timeline() const { return context_.timeline.id.is_zero(); }
 
   /// Requires !awaits_timeline().
   [[nodiscard]] std::string issue(const mvcc::UserRow& user) const;

@@ -6,7 +6,6 @@
 namespace conclave::engine {
 namespace {
 
-constexpr std::string_view legacy_prefix = "conclave1";
 constexpr std::string_view timeline_prefix = "conclave2";
 
 /// Removes the text up to and including the next dot, and returns it without the dot.
@@ -28,8 +27,7 @@ bool equal(ByteView a, ByteView b) {
 }  // namespace
 
 std::string write_token(const Token& token, ByteView key, const Passwords& passwords) {
-  std::string said(token.timeline.is_zero() ? legacy_prefix : timeline_prefix);
-  if (!token.timeline.is_zero()) said += "." + std::to_string(token.timeline.value());
+  std::string said = std::string(timeline_prefix) + "." + std::to_string(token.timeline.value());
   said += "." + std::to_string(token.credential) + "." + std::to_string(to_millis(token.until)) + "." + to_hex(token.user);
   return said + "." + to_hex(passwords.sign(key, said));
 }
@@ -37,7 +35,7 @@ std::string write_token(const Token& token, ByteView key, const Passwords& passw
 std::optional<Token> read_token(ByteView text) {
   const ByteView prefix = take_part(text);
   const TimelineId timeline(prefix == timeline_prefix ? parse_whole_number<std::uint64_t>(take_part(text)).value_or(0) : 0);
-  if (prefix != legacy_prefix && timeline.is_zero()) return std::nullopt;
+  if (timeline.is_zero()) return std::nullopt;
   const auto credential = parse_whole_number<std::uint64_t>(take_part(text));
   const auto until = parse_whole_number<std::int64_t>(take_part(text));
   auto user = from_hex(take_part(text));

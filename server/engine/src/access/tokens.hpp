@@ -12,7 +12,7 @@ struct Token {
   std::string user;
   std::uint64_t credential = 0;  ///< identifies the password that the login used
   ClusterTime until{};           ///< the expiry unless it is renewed
-  TimelineId timeline{};         ///< zero: the legacy form of machine versions 3 and 4
+  TimelineId timeline{};
 };
 
 /// Printable ASCII without blanks.

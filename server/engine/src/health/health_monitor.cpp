@@ -68,7 +68,7 @@ void HealthMonitor::compare_clocks() {
   if (!context_.ports.wall_clock || !clocks_.is_due(context_.now)) return;
   const std::int64_t wall = context_.ports.wall_clock();
   clocks_.begin_round({context_.now, wall});
-  for (const MemberId peer : context_.peers.select(&PeerHealth::answers_probes))
+  for (const MemberId peer : context_.peers.select(&PeerHealth::connected))
     context_.ports.peers.send(peer, LatencyProbe{.sent_millis = wall});
 }
 

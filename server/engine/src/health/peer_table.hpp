@@ -43,7 +43,6 @@ struct PeerHealth {
 
   /// As Health::is_unfit_to_lead(). The field on the wire is named after the first of its causes, and does not say which applies.
   [[nodiscard]] bool is_unfit_to_lead() const { return report.disk_low; }
-  [[nodiscard]] bool answers_probes() const { return connected && report.answers_probes; }
   /// The last report of a peer that is gone does not stop writes, because the peer may be gone for good.
   [[nodiscard]] bool lacks_memory() const { return connected && report.memory_low; }
 };

@@ -24,8 +24,6 @@ void Reporter::send(MemberId to) const {
                                            .name = config.name,
                                            .zone = config.zone,
                                            .never_leads = config.never_lead,
-                                           .reads_references = true,
-                                           .answers_probes = true,
                                            .commit_stalled = health.commit_stalled,
                                            .disk_full = health.disk_space.full,
                                            .disk_exhausted = health.disk_space.exhausted});

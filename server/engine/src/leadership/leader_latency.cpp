@@ -88,7 +88,7 @@ void LeaderLatency::tick() {
   round_trips_.clear();
   round_began_ = context_.now;
   ++round_;
-  for (const MemberId peer : context_.peers.select(&PeerHealth::answers_probes)) {
+  for (const MemberId peer : context_.peers.select(&PeerHealth::connected)) {
     if (!raft::is_voter(membership, peer)) continue;
     round_trips_[peer] = std::nullopt;
     if (peer == judged_ && unanswered_.size() < slow_rounds_.size()) unanswered_[round_] = context_.now;

@@ -171,7 +171,7 @@ void Renewals::tick() {
 
 void Renewals::query(std::uint64_t number, Group& group) {
   const auto leader = context_.core.leader();
-  if (!leader || (*leader != context_.config.self && !context_.peers[*leader].answers_probes())) return;
+  if (!leader || (*leader != context_.config.self && !context_.peers[*leader].connected)) return;
   group.next_query = context_.now + context_.config.commit_patience();
   LeaseQuery question{number, group.identity.user, group.identity.credential, ids_in(group.renewals)};
   if (*leader == context_.config.self) return on_query(*leader, std::move(question));

@@ -13,7 +13,7 @@ void supply_memory(const Context& context) {
 }
 
 void ask_peer(const Context& context, CopiesWanted wanted) {
-  const auto peers = context.peers.select([](const PeerHealth& peer) { return peer.connected && peer.report.reads_references; });
+  const auto peers = context.peers.select(&PeerHealth::connected);
   if (wanted.skipped_peers >= peers.size()) return context.ports.scrub->take_copies(wanted.token, std::nullopt);
   context.ports.peers.send(peers[wanted.skipped_peers], RepairMessage{wanted.token, false, std::move(wanted.request)});
 }

@@ -38,10 +38,6 @@ void MemberChanges::start_due_attempts() {
     const auto leader = context_.other_leader();
     if (!leader) {
       on_forward(context_.config.self, forward);
-    } else if (context_.machine->meta().machine_version < stable_ids_since) {  // an older program would drop the message
-      const bool is_new = context_.machine->revision().is_zero();              // then its version is about to be raised
-      on_done({forward.request,
-               Error{is_new ? Errc::no_leader : Errc::not_leader, "during an upgrade only the leader can change the membership"}});
     } else {
       context_.ports.peers.send(*leader, std::move(forward));
     }

@@ -10,8 +10,6 @@
 namespace conclave::engine {
 namespace {
 
-constexpr MachineVersion timeline_since{5};
-
 /// A member may come back with other addresses or in another zone, but its data directory stays the same.
 template <class Source>
 void record_place(raft::Member& member, Incarnation incarnation, const Source& source, bool never_leads) {
@@ -45,8 +43,7 @@ void MemberRecords::update() {
   static_cast<void>(context_.core.propose_records(std::move(members), std::move(timeline)));
 }
 
-/// Older programs drop the timeline from a membership, so an existing cluster gets one only when none of them is left. A new
-/// cluster cannot wait for that: a founder that has not been heard from may be the survivor of an earlier life.
+/// A cluster that 0.1.0 founded has no timeline either, and adopts one.
 raft::Timeline MemberRecords::next_timeline() const {
   raft::Timeline timeline = context_.core.membership().timeline;
   if (loss_acknowledged_) timeline.loss.clear();
@@ -55,12 +52,7 @@ raft::Timeline MemberRecords::next_timeline() const {
     timeline.backup_place = backup_.next_place();
     return timeline;
   }
-  const auto is_older = [](const PeerHealth& peer) {
-    return !peer.report.machine_version_max.is_zero() && peer.report.machine_version_max < timeline_since;
-  };
-  const bool founding = std::exchange(timeline.founding, false) && context_.config.machine_version_max >= timeline_since &&
-                        !context_.peers.any(is_older);
-  if (!founding && context_.machine->meta().machine_version < timeline_since) return timeline;
+  const bool founding = std::exchange(timeline.founding, false);
   if (!context_.timeline.id.is_zero()) return context_.timeline;
   timeline.id = timeline.recovered ? recovered_timeline_id(timeline.parent, drawn_timeline_)
                                    : restored_timeline_id(timeline.parent, drawn_timeline_);

@@ -14,6 +14,8 @@ class MemberRecords {
 
   /// Proposes the records if they have changed. If that is not possible now, a later call does it.
   void update();
+  /// A new cluster takes no write before its timeline, by which clients and backups tell it from an earlier life.
+  [[nodiscard]] bool awaits_first_timeline() const { return context_.core.membership().timeline.founding; }
   /// The operator has accepted the data loss that the timeline names.
   void on_loss_acknowledged() { loss_acknowledged_ = context_.core.is_leader(); }
 

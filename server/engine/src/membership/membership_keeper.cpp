@@ -11,25 +11,13 @@
 #include "conclave/engine/declaration.hpp"
 #include "conclave/engine/member_id.hpp"
 #include "conclave/raft/membership_change.hpp"
-#include "machine_version.hpp"
 #include "mutants.hpp"
 
 namespace conclave::engine {
 namespace {
 
-/// Members of older programs neither keep settings nor know spares.
-constexpr MachineVersion settings_since{2};
-/// Those of version 2 forget what is set of the backup.
-constexpr MachineVersion backup_since{3};
-/// Older ones would forget the declaration and the leader's zone, and promote a read replica.
-constexpr MachineVersion declaration_since{6};
 /// Under load a learner always lacks the entries that are on their way.
 constexpr std::uint64_t promotion_lag_max = 1000;
-
-bool sets_backup(const raft::ClusterSettings& settings) {
-  return !settings.backup_to.empty() || !settings.backup_endpoint.empty() || !settings.backup_key_file.empty() ||
-         settings.backup_copy_every_millis != 0 || settings.backup_keep_millis != 0;
-}
 
 template <class Field, class Value>
 const raft::Member* record_with(const raft::Membership& membership, Field field, const Value& value) {
@@ -102,8 +90,7 @@ void MembershipKeeper::change(const MemberChange& wanted, Done done) {
   Change change{etcd_api, Verb::add, {wanted.id, {}, wanted.peer_address, wanted.peer_address, ""}};
   switch (wanted.verb) {
     case MemberChange::Verb::add: break;
-    // Older programs give the member a new id when it starts, so nobody could promote it.
-    case MemberChange::Verb::add_learner: change.member.standby = change.member.replica = check_version(stable_ids_since).has_value(); break;
+    case MemberChange::Verb::add_learner: change.member.standby = change.member.replica = true; break;
     case MemberChange::Verb::remove: change.verb = Verb::remove; break;
     case MemberChange::Verb::update: change.verb = Verb::update; break;
     case MemberChange::Verb::promote: change.verb = Verb::promote; break;
@@ -181,7 +168,7 @@ MemberId MembershipKeeper::id_for(const raft::Member& wanted) const {
   const raft::Membership& now = context_.core.membership();
   if (const raft::Member* known = record_with(now, &raft::Member::name, wanted.name)) return known->id;
   const raft::Member* occupant = record_with(now, &raft::Member::peer_address, wanted.peer_address);
-  const bool inherits = occupant != nullptr && is_nameless(*occupant) && occupant->incarnation.is_zero() && check_version(stable_ids_since);
+  const bool inherits = occupant != nullptr && is_nameless(*occupant) && occupant->incarnation.is_zero();
   return inherits ? occupant->id : member_id(context_.config.cluster_token, wanted.name);
 }
 
@@ -221,9 +208,6 @@ Result<void> MembershipKeeper::propose_addition(const Change& change) {
   }
   if (!is_member_name(wanted.name) && !is_nameless(wanted))
     return fail(Errc::invalid_argument, "invalid member name '" + wanted.name + "': use " + member_name_rule);
-  if (wanted.standby || wanted.replica) {
-    if (auto possible = check_version(wanted.replica ? declaration_since : settings_since); !possible) return possible;
-  }
   Roles roles = roles_of(now);
   std::erase_if(roles.learners,
                 [&](const raft::Member& member) { return is_nameless(member) && member.peer_address == wanted.peer_address; });
@@ -288,13 +272,6 @@ Result<void> MembershipKeeper::propose_promotion(const Change& change, const raf
 
 Result<void> MembershipKeeper::propose_settings(const raft::ClusterSettings& wanted) {
   if (!context_.core.is_leader()) return fail(Errc::not_leader, "only the leader can change the cluster settings");
-  if (auto known = check_version(sets_backup(wanted) ? backup_since : settings_since); !known) return known;
-  if (wanted.max_request_bytes != 0 || wanted.max_txn_ops != 0) {
-    if (auto known = check_version(mvcc::large_changes); !known) return known;
-  }
-  if (has_declaration(wanted) || !wanted.leader_zone.empty()) {
-    if (auto known = check_version(declaration_since); !known) return known;
-  }
   const raft::ClusterSettings& now = context_.core.membership().settings;
   if (wanted == now) return {};
   if (wanted.version != now.version) {
@@ -307,16 +284,6 @@ Result<void> MembershipKeeper::propose_settings(const raft::ClusterSettings& wan
   if (!id) return fail(id.error());
   promoting_in_ = {};  // who is to vote may be another question now
   return {};
-}
-
-Result<void> MembershipKeeper::check_version(MachineVersion needed) const {
-  const MachineVersion in_force = context_.machine->meta().machine_version;
-  if (in_force >= needed) return {};
-  const std::string silent = members_of_unknown_version(context_);
-  const std::string remedy =
-      "upgrade all members first" + (silent.empty() ? "" : ", and start or remove those that have not reported their version: " + silent);
-  return fail(Errc::unsupported, "this change of spares or cluster settings needs machine version " + to_string(needed) +
-                                     ", but the cluster is at version " + to_string(in_force) + "; " + remedy);
 }
 
 Result<void> MembershipKeeper::propose(Roles roles) {

@@ -95,7 +95,6 @@ class MembershipKeeper {
   [[nodiscard]] Result<void> propose_settings(const raft::ClusterSettings& wanted);
   [[nodiscard]] MemberId id_for(const raft::Member& wanted) const;
   [[nodiscard]] Result<void> check_address_is_free(const Change& change, MemberId owner) const;
-  [[nodiscard]] Result<void> check_version(MachineVersion needed) const;
   [[nodiscard]] bool settled() const;
   void answer();
   void promote_learners();

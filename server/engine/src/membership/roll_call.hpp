@@ -20,7 +20,7 @@ class RollCall {
         term_(context.core.term()),
         asked_at_(context.core.status().last),
         deadline_(context.now + context.config.election_timeout) {
-    // This command changes nothing in any version. If the log refuses it now, any other entry serves as well.
+    // This command changes nothing. If the log refuses it now, any other entry serves as well.
     static_cast<void>(proposals.propose_ahead({context.ports.batches.expire_leases({})}));
   }
 

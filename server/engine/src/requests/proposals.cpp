@@ -27,14 +27,10 @@ void Proposals::submit(Command command, Done done) {
   route(number, it->second);
 }
 
-/// Why the leader takes nothing that adds data; nothing: it does. From machine version 2 on the state machine keeps the quota: it
-/// knows what a command adds.
+/// Why the leader takes nothing that adds data; nothing: it does. The state machine keeps the quota: it knows what a command adds.
 std::optional<std::string> Proposals::no_room() const {
   const bool needs_full_disk = quorum_needs([this](MemberId voter) { return context_.peers[voter].disk_full; });
-  if (auto why = why_no_room(context_.health.current(), needs_full_disk, context_.peers.any(&PeerHealth::lacks_memory))) return why;
-  if (context_.machine->meta().machine_version >= mvcc::quota_in_apply) return std::nullopt;
-  if (context_.machine->data_bytes() <= context_.quota_bytes()) return std::nullopt;
-  return "the current data is over the quota of " + std::to_string(context_.quota_bytes()) + " bytes; delete keys or raise the quota";
+  return why_no_room(context_.health.current(), needs_full_disk, context_.peers.any(&PeerHealth::lacks_memory));
 }
 
 /// Whether a voter is unfit because of its full disk, and the other connected voters are no majority.
@@ -405,9 +401,23 @@ bool Proposals::cut_batch(ClusterTime stamp) {
 }
 
 std::optional<raft::EntryId> Proposals::propose(ClusterTime stamp, std::span<const PendingCommand> commands, bool needs_room) {
-  const std::uint64_t quota = needs_room && no_room() ? 0 : context_.quota_bytes();
-  const auto id =
-      context_.core.propose(context_.ports.batches.encode({context_.machine->meta().machine_version, stamp, quota}, commands));
+  if (!raise_to_minimum_version()) return std::nullopt;
+  return append({context_.machine_version(), stamp, needs_room && no_room() ? 0 : context_.quota_bytes()}, commands);
+}
+
+/// Later entries of this term follow that one in the log, so the minimum is in force wherever they are applied.
+bool Proposals::raise_to_minimum_version() {
+  const MachineVersion applied = context_.machine->meta().machine_version;
+  const MachineVersion minimum = context_.config.machine_version_min;
+  if (applied >= minimum || raised_in_ == context_.core.term()) return true;
+  const PendingCommand raise{{}, {}, 0, {}, mvcc::credential_of_member, context_.ports.batches.set_machine_version(minimum)};
+  if (!append({applied, context_.machine->stamp(), context_.quota_bytes()}, {&raise, 1})) return false;
+  raised_in_ = context_.core.term();
+  return true;
+}
+
+std::optional<raft::EntryId> Proposals::append(const BatchHead& head, std::span<const PendingCommand> commands) {
+  const auto id = context_.core.propose(context_.ports.batches.encode(head, commands));
   if (!id) return std::nullopt;
   ++context_.counters.proposals;
   return *id;

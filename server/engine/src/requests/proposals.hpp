@@ -86,6 +86,9 @@ class Proposals {
   /// Appends an entry with commands of the leader's own now, before all that waits, and whatever room is left. Nobody is told what
   /// came of them.
   bool propose_ahead(std::initializer_list<Bytes> commands);
+  /// On a leader whose state is new or of an old release, appends the entry that raises the machine version to the minimum, once in
+  /// a term and before any other command. It waits for nobody, because older peers are refused. False: the log takes no entry now.
+  bool raise_to_minimum_version();
 
   [[nodiscard]] bool idle() const { return waiting_.empty() && pending_.empty(); }
   /// Commands wait for their entry, and not merely for company.
@@ -120,6 +123,7 @@ class Proposals {
   };
 
   [[nodiscard]] std::optional<raft::EntryId> propose(ClusterTime stamp, std::span<const PendingCommand> commands, bool needs_room = true);
+  [[nodiscard]] std::optional<raft::EntryId> append(const BatchHead& head, std::span<const PendingCommand> commands);
   [[nodiscard]] bool can_forward_to(MemberId leader) const;
   void forward_held();
   void route(std::uint64_t number, Waiting& waiting);
@@ -149,6 +153,7 @@ class Proposals {
   DiskLag& disk_ = context_.health.disk_lag();
   BatchPacing pacing_;
   Duration last_flush_{};
+  std::optional<Term> raised_in_;
   bool shut_down_ = false;
 };
 

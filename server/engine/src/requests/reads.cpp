@@ -151,7 +151,6 @@ void Reads::on_index_answer(MemberId from, const ReadIndexAnswer& answer) {
 
 void Reads::on_leader_changed() {
   leader_heard_.reset();
-  leader_changed_ = context_.now;
   std::map<std::uint64_t, Asked> asked = std::exchange(asked_, {});
   for (auto& [number, group] : asked) gather(std::move(group.reads));  // a read has no effect: ask the next leader
 }
@@ -166,14 +165,9 @@ void Reads::await_index(Group&& reads, Index index) {
 // --- Answers
 // ------------------------------------------------------------------------------------------------------------------------
 
-/// A new cluster goes from revision 0 to 1 without a write, when its leader raises the machine version, and etcd's clients take 0
-/// for "none". The leader does that within 1.5 election timeouts, unless a member is too old for it; so the wait has a limit.
+/// A new cluster goes from revision 0 to 1 with its leader's first command, and etcd's clients take 0 for "none".
 bool Reads::awaits_first_revision() const {
-  if (!context_.machine->revision().is_zero()) return false;
-  const raft::Timeline& timeline = context_.core.membership().timeline;
-  return (timeline.founding || !timeline.id.is_zero()) &&
-         context_.machine->meta().machine_version < context_.config.machine_version_max &&
-         context_.now - leader_changed_ < 4 * context_.config.election_timeout;
+  return context_.machine->revision().is_zero() && context_.machine->meta().machine_version < context_.config.machine_version_min;
 }
 
 void Reads::answer() {

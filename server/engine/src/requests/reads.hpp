@@ -120,7 +120,6 @@ class Reads {
   bool has_own_granted_ = false;  ///< at_index_ may hold a call of confirm_then()
   LongReads long_;
   std::optional<Instant> leader_heard_;
-  Instant leader_changed_{};
 };
 
 }  // namespace conclave::engine

@@ -10,9 +10,6 @@ namespace {
 
 using SelectorKind = mvcc::KeySelector::Kind;
 
-/// Members of the version before look for the place of a lease only where etcd has it, and would make it wait behind itself.
-constexpr MachineVersion numbered_keys_since{2};
-
 mvcc::Compare created_at(const mvcc::KeySelector& keys, Revision revision) {
   return {keys, mvcc::CompareTarget::create, mvcc::CompareRelation::equal, revision.value(), {}};
 }
@@ -33,24 +30,14 @@ void QueuePlace::start() {
   caller_->on_gone([weak = weak_from_this()] {
     if (const auto self = weak.lock()) self->client_gone();
   });
-  if (!wish_.lease.is_zero()) return choose_name();
+  if (!wish_.lease.is_zero()) return enter();
   mvcc::LeaseGrant grant;
   grant.ttl = queue_lease_ttl;
   carry_out(context_, caller_->identity(), grant, [self = shared_from_this()](const Outcome& outcome) {
     if (!outcome.has_value()) return self->refuse(outcome.error());
     self->wish_.lease = std::get<mvcc::LeaseGranted>(outcome->body).id;
-    self->choose_name();
+    self->enter();
   });
-}
-
-void QueuePlace::choose_name() {
-  if (!wish_.is_lock) return enter();
-  context_.link.ask(caller_->identity(), engine::StatusRequest{},
-                    [self = shared_from_this()](const engine::ReplyHeader&, const engine::ReplyBody& body) {
-                      const auto* status = std::get_if<engine::StatusReply>(&body);
-                      self->is_numbered_ = status != nullptr && status->machine_version >= numbered_keys_since;
-                      self->enter();
-                    });
 }
 
 /// Makes a place unless the lease has one, under either kind of name: clients of etcd name keys themselves.
@@ -61,8 +48,8 @@ void QueuePlace::enter() {
   const mvcc::KeySelector as_lock{SelectorKind::prefix, own, {}};
   const std::array<mvcc::Compare, 2> compares{created_at(as_etcd, Revision()), created_at(as_lock, Revision())};
   mvcc::PutOp put;
-  put.key = is_numbered_ ? own : place_.key;
-  put.sequence = is_numbered_;
+  put.key = wish_.is_lock ? own : place_.key;  // a lock's key is never reused, so a repeated unlock releases no later lock
+  put.sequence = wish_.is_lock;
   put.value = wish_.value;
   put.lease = wish_.lease;
   const std::array<mvcc::Op, 1> success{mvcc::Op{put}};
@@ -78,7 +65,7 @@ void QueuePlace::entered(const Head& head, const mvcc::TxnResult& result) {
   if (!result.succeeded) return take_over(result);
   made_ = true;
   place_.revision = head.revision;
-  if (is_numbered_) place_.key = std::get<mvcc::PutResult>(result.results.front().body).key;
+  if (wish_.is_lock) place_.key = std::get<mvcc::PutResult>(result.results.front().body).key;
   wait();
 }
 

@@ -53,7 +53,6 @@ class QueuePlace final : public StreamSink, public std::enable_shared_from_this<
   void on_turn(engine::WatchId watch, const mvcc::TurnFired& turn) override;
 
  private:
-  void choose_name();
   void enter();
   void entered(const Head& head, const mvcc::TxnResult& result);
   void take_over(const mvcc::TxnResult& result);
@@ -69,7 +68,6 @@ class QueuePlace final : public StreamSink, public std::enable_shared_from_this<
   Place place_;
   std::shared_ptr<QueuePlace> self_;  // while it waits for its turn
   std::optional<engine::ConnectionId> stream_;
-  bool is_numbered_ = false;  // the key has a number of its own
   bool made_ = false;         // by this request
   bool done_ = false;
 };

@@ -32,7 +32,7 @@ std::string error_of_txn_body(const std::string& body) {
 
 }  // namespace
 
-TEST_CASE("a guard keeps the form of 0.3.0 wherever a header preserves it") {
+TEST_CASE("a guard is not encoded wherever a header preserves it") {
   CHECK(format_guard_text(guard_with_key("a, b:%41")) == "1:2:a, b:%41");
   CHECK(format_guard_text(guard_with_key("ü, %")) == "pct:1:2:%c3%bc%2c%20%25");
   CHECK(guard_keys({{"Conclave-Guard", "1:2:ü%41,pct:1:2:%C3%bc%41"}}) == "[ü%41][üA]");

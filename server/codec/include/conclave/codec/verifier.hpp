@@ -10,7 +10,7 @@
 ///     scrypt$LOG2(N)$R$P$SALT$HASH      conclave's own hash
 ///     $2a$COST$SALTHASH                 a bcrypt hash, imported from etcd
 ///
-/// The first may be followed directly by the second, which is then only for an export to etcd. Older members ignore it.
+/// The first may be followed directly by the second, which is then only for an export to etcd.
 namespace conclave::codec {
 
 inline constexpr ByteView scrypt_prefix = "scrypt$";

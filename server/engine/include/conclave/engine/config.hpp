@@ -27,7 +27,9 @@ struct Config {
   std::string zone;            ///< recorded likewise; empty: unknown
   bool never_lead = false;     ///< it leads only while no other voter can
   bool certificates_replace_passwords = false;  ///< a certificate also logs in as a user who has a password
-  MachineVersion machine_version_max = mvcc::machine_version_max;  ///< less only where an older program is simulated
+  // These two are lower only in tests, which stage the upgrade to a future version.
+  MachineVersion machine_version_min = mvcc::machine_version_min;
+  MachineVersion machine_version_max = mvcc::machine_version_max;
 
   Duration tick = milliseconds(10);
   Duration heartbeat_interval = milliseconds(100);

@@ -13,10 +13,6 @@ namespace conclave::engine {
   return MemberId(NameHash().add("member").add(token).add(name).value());
 }
 
-/// From this version on, a member that was added by its address alone keeps its id when it starts. Older programs take every
-/// member's id to be member_id().
-inline constexpr MachineVersion stable_ids_since{6};
-
 /// True for a member that was added by its address alone, as etcd's clients do, and has not started yet.
 [[nodiscard]] inline bool is_nameless(const raft::Member& member) { return member.name == member.peer_address; }
 

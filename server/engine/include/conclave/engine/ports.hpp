@@ -69,10 +69,9 @@ class StateStore {
 };
 
 enum class SnapshotContent : std::uint8_t {
-  without_keys,             ///< and without history
-  current,                  ///< no history, which a restore drops anyway
-  history,                  ///< for a member of any version
-  history_with_references,  ///< the same, with each large value once
+  without_keys,  ///< and without history
+  current,       ///< no history, which a restore drops anyway
+  history,       ///< for a member, with each large value once
 };
 
 /// When the keys of a received snapshot come into memory.
@@ -163,7 +162,7 @@ struct PendingCommand {
 struct BatchHead {
   MachineVersion version;
   ClusterTime stamp{};
-  std::uint64_t quota_bytes = UINT64_MAX;  ///< as in mvcc::Batch; part of the entry from machine version 2 on
+  std::uint64_t quota_bytes = UINT64_MAX;  ///< as in mvcc::Batch
 };
 
 /// Between the bytes of a log entry and the values the state machine applies. Implemented by server/codec; pure.

@@ -277,8 +277,6 @@ struct LoggedIn {
   std::string token;     ///< logs in further connections, at any member; empty while access control is off
   std::string home;      ///< a prefix that the client puts before its keys, and does not show
   bool enabled = false;  ///< access control is on
-  /// The token ends without notice when machine version 5 comes into force; not on the wire.
-  bool provisional = false;
 };
 
 /// Answers a renewal that has not committed yet. Each lease lives at least as if it had been renewed `age` before the request.
@@ -347,10 +345,8 @@ struct MemberNews {
   std::string name{};           ///< for a record that has none yet
   std::string zone{};
   bool never_leads = false;
-  bool reads_references = false;  ///< it can install SnapshotContent::history_with_references, and answers RepairMessage
-  bool answers_probes = false;    ///< it knows LeaseQuery and LatencyProbe
-  bool commit_stalled = false;    ///< from a leader: it has that alarm
-  bool disk_full = false;         ///< as in DiskSpace
+  bool commit_stalled = false;  ///< from a leader: it has that alarm
+  bool disk_full = false;       ///< as in DiskSpace
   bool disk_exhausted = false;
 };
 /// Asks the leader for the ages of leases. The answer is confirmed like a linearizable read; if that fails, there is none.

@@ -20,8 +20,8 @@ class BatchQueue;
 
 /// The newest rules this code knows. Batches above it must not be applied (the member stops).
 inline constexpr MachineVersion machine_version_max{7};
-/// From here on apply keeps the quota that comes with a batch.
-inline constexpr MachineVersion quota_in_apply{2};
+/// The oldest rules under which a cluster serves, which are those of 0.6.0. Older ones only replay stored commands.
+inline constexpr MachineVersion machine_version_min{7};
 /// From here on a command may change any number of keys, and the history of a revision may take several rows.
 inline constexpr MachineVersion large_changes{6};
 
