@@ -8,22 +8,10 @@ const STAGES_CHECKING = ["checking", "verifying"];
 const STAGES_BACK = [...STAGES_CHECKING, "restoring"];
 /** A daemon with the strategy `reboot` passes these without a slot. */
 export const STAGES_IN_PROGRESS = [...STAGES_GOING_DOWN, ...STAGES_BACK, "undoing"];
-/** Daemons of version 0.2.0 report no need; these stages imply one. */
-export const STAGES_WITH_NEED = ["waiting", "queueing", "admitting", ...STAGES_GOING_DOWN];
 /** These waits are planned, or their cause is the group's. */
 const ORDINARY_CAUSES = ["", "queue", "window", "paused", "frozen", "policy", "inhibitor", "unknown"];
 /** Services and members need some time after a boot. */
 const SETTLE_MS = 60000;
-
-/** Daemons up to 0.5.0 report these facts only in a sentence. No other code may draw conclusions from `detail`. */
-function reportedFacts(fields) {
-  const [cause, detail] = [textOf(fields.blocked_by), textOf(fields.detail)];
-  if (fields.awaits_reboot !== undefined) return { awaitsReboot: fields.awaits_reboot === true, checkFails: cause !== "" };
-  return {
-    awaitsReboot: (cause === "service" && detail.includes(" is rebooting")) || (cause === "cluster" && detail.endsWith("holds a reboot slot")),
-    checkFails: !["", "after the boot"].includes(detail),
-  };
-}
 
 function causeOf({ presence, stage, slot, waiter, healthy, overdue, needsReboot, needsOperator }, inQueue) {
   const reported = textOf(presence?.fields.blocked_by);
@@ -32,7 +20,7 @@ function causeOf({ presence, stage, slot, waiter, healthy, overdue, needsReboot,
   if (slot && stage === "checking" && !healthy) return "health";
   if (needsOperator && STAGES_CHECKING.includes(stage)) return "health";
   if (overdue) return stage === "away" ? "away" : "overdue";
-  if (!slot && (waiter || stage === "queueing")) return inQueue;
+  if (!slot && waiter) return inQueue;
   if (!slot && needsReboot && !presence) return "away";
   return needsOperator || stage === "waiting" ? "unknown" : "";
 }
@@ -41,10 +29,9 @@ function outlookOf({ presence, stage, regressed, needsOperator, overdue }, cause
   if (regressed || needsOperator || overdue) return "stuck";
   // A silent machine without a slot holds up no other. A daemon retries its drain, and asks for an operator itself.
   if (!presence || cause === "drain" || ORDINARY_CAUSES.includes(cause)) return "ordinary";
-  const { awaitsReboot, checkFails } = reportedFacts(presence.fields);
-  if (awaitsReboot) return "ordinary";
+  if (presence.fields.awaits_reboot === true) return "ordinary";
   if (!STAGES_CHECKING.includes(stage)) return "obstructed";
-  if (!checkFails) return "ordinary";
+  if (!textOf(presence.fields.blocked_by)) return "ordinary";
   if (Date.now() - numberOf(presence.fields.since_ms, 0) >= SETTLE_MS) return "obstructed";
   return cause === "health" ? "starting" : "ordinary";
 }

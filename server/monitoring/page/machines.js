@@ -24,11 +24,7 @@ function discoveryAgent({ instances, rivals }) {
   return instances.some(({ isMissing }) => isMissing) ? "not reporting" : "none; self-registered";
 }
 
-function schedulerAgent(machine, { state, jobs }) {
-  // A scheduler of version 0.3.0 does not know why its agent left.
-  if (state === "gone" && jobs.length === 0 && isRebooting(machine)) return active("rebooting");
-  return ({ ready: good, gone: alarm }[state] ?? active)(state);
-}
+const schedulerAgent = ({ state }) => ({ ready: good, gone: alarm }[state] ?? active)(state);
 
 function rebootCell({ reboots }, namesGroup) {
   return reboots.length > 0 && reboots.map((reboot) => [
@@ -50,7 +46,7 @@ function servicesCell(machine, matching, explained) {
 }
 
 const jobsCell = (machine) => machine.agents.length > 0 && firstOf(machine.agents, JOBS_SHOWN, (agent) => [
-  line(schedulerAgent(machine, agent), agent.jobs.length > 0 && `, ${plural(agent.jobs.length, "job")}`),
+  line(schedulerAgent(agent), agent.jobs.length > 0 && `, ${plural(agent.jobs.length, "job")}`),
   line(quiet(joined(firstOf(agent.jobs, JOBS_SHOWN, ({ name }) => name)))),
 ]);
 
@@ -114,7 +110,7 @@ function serviceDetails(machine, parameters) {
 }
 
 const jobDetails = (fleet, machine, parameters) => [
-  machine.agents.map((agent) => el("p", {}, `Agent ${agent.name} of scheduler ${agent.scheduler}: `, schedulerAgent(machine, agent))),
+  machine.agents.map((agent) => el("p", {}, `Agent ${agent.name} of scheduler ${agent.scheduler}: `, schedulerAgent(agent))),
   pagedTable({
     id: "jobs", items: jobsOf(machine), empty: "No job is assigned to this machine.", columns: [["job", "text"], ["agent", "text"], ["assigned", "text"]],
     row: ({ name, agent, assignedAt, stopping }) => [[name, stopping && quiet(" (being stopped)")], agent.name, moment(assignedAt)],

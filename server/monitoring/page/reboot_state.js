@@ -3,7 +3,7 @@
 
 import { readable } from "./bytes.js";
 import { isTime } from "./format.js";
-import { STAGES_GOING_DOWN, STAGES_IN_PROGRESS, STAGES_WITH_NEED, statusOf } from "./machine_status.js";
+import { STAGES_GOING_DOWN, STAGES_IN_PROGRESS, statusOf } from "./machine_status.js";
 import { Mirror } from "./mirror.js";
 import { compare, prefixRange } from "./ranges.js";
 import { numberOf, objectsOf, oldestFirst, textOf } from "./records.js";
@@ -63,15 +63,13 @@ function failureOf({ slot, presence, lastUnhealthy }) {
 function withState(machine) {
   const reported = machine.presence?.fields ?? {};
   const stage = machine.presence ? textOf(reported.state) : machine.hasDaemon ? "away" : "";
-  const needs = [machine.waiter?.fields.at_ms, machine.wish?.fields.at_ms];
-  const daemonNeeds = isTime(reported.needed_since_ms) || STAGES_WITH_NEED.includes(stage);
-  if (daemonNeeds) needs.push(reported.needed_since_ms || reported.since_ms);
+  const needs = [machine.waiter?.fields.at_ms, machine.wish?.fields.at_ms, reported.needed_since_ms];
   const deadline = machine.slot?.fields.deadline_ms;
   const overdue = isTime(deadline) && deadline < Date.now();
   const claim = (machine.slot ?? machine.waiter ?? machine.wish)?.fields ?? {};
   return Object.assign(machine, failureOf(machine), {
     stage, detail: textOf(reported.detail), suspect: textOf(reported.suspect), healthy: reported.healthy === true, needsOperator: reported.needs_person === true,
-    needsReboot: daemonNeeds || Boolean(machine.waiter || machine.wish), neededSince: Math.min(...needs.filter(isTime)),
+    needsReboot: isTime(reported.needed_since_ms) || Boolean(machine.waiter || machine.wish), neededSince: Math.min(...needs.filter(isTime)),
     overdue, reason: textOf(claim.reason ?? claim.note), turn: 0, inProgress: Boolean(machine.slot) || STAGES_IN_PROGRESS.includes(stage),
     isGoingDown: STAGES_GOING_DOWN.includes(stage), isDown: machine.known && reported.healthy !== true && (machine.slot ? overdue : machine.hasDaemon),
     isRebooting: !overdue && (machine.presence ? stage === "rebooting" : Boolean(machine.slot) && machine.known),

@@ -50,7 +50,7 @@ export function rebootState({ slot, stage, isRebooting, isGoingDown, inProgress,
   return needsReboot ? "needs a reboot" : quiet(presence ? "no reboot needed" : "no reboot requested");
 }
 
-/** The reason why the machine does not go on. A daemon of version 0.2.0 gives only a sentence, and so does a step of the drain. */
+/** The reason why the machine does not go on. Without a cause there may still be a sentence, such as that of a step of the drain. */
 export function obstacleOf({ cause, detail, stage, slot, passesByItself, needsOperator, isDown, reason, group }) {
   if (cause === "queue") {
     if (slot) return quiet(detail);

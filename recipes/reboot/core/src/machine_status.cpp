@@ -5,7 +5,6 @@
 #include <tuple>
 
 #include "conclave/base/assert.hpp"
-#include "daemon_report.hpp"
 
 namespace conclave::locksmith {
 namespace {
@@ -51,10 +50,7 @@ MachineStatus status_of_known(const GroupView& view, const MachineView& known) {
   machine.cause_name = presence.blocked_by;
   machine.suspect = presence.suspect;
   machine.detail = presence.detail;
-  if (presence.needed_since != 0)
-    mark_reboot_needed(machine, presence.needed_since);
-  else if (machine.is_in({Stage::waiting, Stage::queueing, Stage::admitting}) || machine.is_going_down())
-    mark_reboot_needed(machine, presence.since);
+  if (presence.needed_since != 0) mark_reboot_needed(machine, presence.needed_since);
   return machine;
 }
 
@@ -73,7 +69,7 @@ StatusCause cause_of(const MachineStatus& machine, GroupState state) {
   // A check that keeps failing may pass at this moment.
   if (machine.needs_operator && machine.is_in({Stage::checking, Stage::verifying})) return Cause::health;
   if (machine.is_overdue) return machine.is_away() ? InferredCause::away : InferredCause::overdue;
-  if (machine.is_waiting() && (machine.is_queued || machine.stage == Stage::queueing)) return cause_in_queue(state);
+  if (machine.is_waiting() && machine.is_queued) return cause_in_queue(state);
   if (machine.is_waiting() && !machine.is_reporting) return InferredCause::away;
   if (machine.needs_operator || machine.stage == Stage::waiting) return InferredCause::unknown;
   return Cause::none;
@@ -97,11 +93,10 @@ Outlook outlook_of(const MachineStatus& machine, const Presence* presence, WallM
   if (machine.is_blocked_by({Cause::none, Cause::queue, Cause::window, Cause::paused, Cause::frozen, Cause::policy,
                              Cause::inhibitor, InferredCause::unknown}))
     return Outlook::ordinary;
-  const ReportedFacts facts = reported_facts(*presence);
   // The other machine's own group shows it if that reboot does not end.
-  if (facts.awaits_reboot) return Outlook::ordinary;
+  if (presence->awaits_reboot) return Outlook::ordinary;
   if (!machine.is_in({Stage::checking, Stage::verifying})) return Outlook::obstructed;
-  if (!facts.check_fails) return Outlook::ordinary;
+  if (presence->blocked_by.empty()) return Outlook::ordinary;  // no check fails
   if (presence->since <= now - boot_settle_millis) return Outlook::obstructed;
   return machine.is_blocked_by({Cause::health}) ? Outlook::starting : Outlook::ordinary;
 }

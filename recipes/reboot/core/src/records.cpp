@@ -45,6 +45,7 @@ constexpr std::tuple presence_fields{
     unless_empty("regressed", &Presence::regressed),
     unless_empty("on_probation", &Presence::on_probation),
     unless_empty("accepts", &Presence::accepts),
+    always("awaits_reboot", &Presence::awaits_reboot),
     unless_empty("suspect", &Presence::suspect),
 };
 constexpr std::tuple wish_fields{
@@ -95,7 +96,6 @@ Claim claim_from_json(std::string_view text) {
 std::string to_json(const Presence& presence) {
   Json json = lenient::object_of(presence, presence_fields);
   if (!presence.cluster.is_zero()) json["cluster"] = std::to_string(presence.cluster.value());
-  if (presence.awaits_reboot) json["awaits_reboot"] = *presence.awaits_reboot;
   return text_of(json);
 }
 
@@ -105,7 +105,6 @@ Presence presence_from_json(std::string_view text) {
   presence.healthy = lenient::get<bool>(json, "healthy");  // a machine is healthy only if its record says so
   const auto cluster = lenient::get<std::string>(json, "cluster");
   presence.cluster = ClusterId(leading_number(cluster));
-  if (json.contains("awaits_reboot")) presence.awaits_reboot = lenient::get<bool>(json, "awaits_reboot");
   return presence;
 }
 

@@ -46,17 +46,16 @@ std::vector<std::string> cells_of(const std::string& row) {
 }
 
 GroupView view_of_row(const std::vector<std::string>& cells) {
-  const auto has = [&](const char* fact) { return cells[3].find(fact) != std::string::npos; };
+  const auto has = [&](const char* fact) { return cells[2].find(fact) != std::string::npos; };
   GroupView view;
   Presence& presence = add_reporting(view, "a", cells[0]);
   presence.blocked_by = cells[1];
-  presence.detail = cells[2];
   presence.healthy = !has("unhealthy");
   presence.regressed = has("regressed");
   presence.needs_person = has("operator");
   if (has("suspect")) presence.suspect = "web fails";
   if (has("recent")) presence.since = status_time;
-  if (!has("released")) presence.awaits_reboot = has("awaits");
+  presence.awaits_reboot = has("awaits");
   view.machines[0].last_unhealthy = presence;
   if (cells[0].empty()) view.machines[0].presence.reset();
   if (has("slot")) add_holder(view, "a").deadline = has("overdue") ? status_time - 1 : 0;
@@ -77,27 +76,26 @@ TEST_CASE("a machine's status is what the table says") {
     if (row.empty() || row.starts_with('#')) continue;
     INFO(row);
     const std::vector<std::string> cells = cells_of(row);
-    REQUIRE(cells.size() == 7);
+    REQUIRE(cells.size() == 6);
     const MachineStatus status = only_status(view_of_row(cells));
     std::string remedies;
     for (const Remedy remedy : status.remedies)
       remedies += (remedies.empty() ? "" : " ") + remedy_names.at(static_cast<std::size_t>(remedy));
     CHECK(status.stage_name == (cells[0].empty() ? "away" : cells[0]));
-    CHECK(status.cause_name == cells[4]);
-    CHECK(outlooks.at(static_cast<std::size_t>(status.outlook)) == cells[5]);
-    CHECK(remedies == cells[6]);
+    CHECK(status.cause_name == cells[3]);
+    CHECK(outlooks.at(static_cast<std::size_t>(status.outlook)) == cells[4]);
+    CHECK(remedies == cells[5]);
   }
 }
 
 TEST_CASE("accepting the group covers what fails since a reboot, but no machine that may be starting") {
   const auto status = [](const std::string& row) { return only_status(view_of_row(cells_of(row))); };
-  for (const char* const row : {"idle|-|-|regressed", "-|-|-|regressed", "idle|-|-|suspect", "verifying|health|-|slot"}) {
+  for (const char* const row : {"idle|-|regressed", "-|-|regressed", "idle|-|suspect", "verifying|health|slot"}) {
     INFO(row);
     CHECK(is_accepted_with_group(status(row)));
     CHECK(needs_acceptance(status(row)).value());
   }
-  for (const char* const row :
-       {"idle|-|-|unhealthy", "-|-|-|slot", "checking|-|-|slot unhealthy", "checking|health|-|slot recent"}) {
+  for (const char* const row : {"idle|-|unhealthy", "-|-|slot", "checking|-|slot unhealthy", "checking|health|slot recent"}) {
     INFO(row);
     CHECK_FALSE(is_accepted_with_group(status(row)));
   }
@@ -116,23 +114,11 @@ TEST_CASE("a machine's status has the need and the cause that its daemon reports
   CHECK(status.name() == "host-a");
 }
 
-TEST_CASE("the need and the cause of a 0.2.0 daemon are inferred from its stage") {
-  GroupView view;
-  Presence& presence = add_reporting(view, "a", "idle");
-  CHECK_FALSE(only_status(view).needs_reboot);
-  CHECK(only_status(view).cause_name.empty());
-  presence.state = "waiting";
-  CHECK(only_status(view).needed_since == 500);
-  CHECK(only_status(view).cause_name == "unknown");
-  presence.state = "queueing";
-  CHECK(only_status(view).cause_name == "queue");
-  view.policy.paused = true;
-  CHECK(only_status(view).cause_name == "paused");
-  presence.state = "checking";
-  presence.healthy = false;
-  add_holder(view, "a");
-  CHECK(only_status(view).cause_name == "health");
-  CHECK_FALSE(only_status(view).needs_reboot);
+TEST_CASE("a presence has awaits_reboot also if it is false, because programs of 0.6.0 test for the field") {
+  Presence presence;
+  CHECK(to_json(presence).contains(R"("awaits_reboot":false)"));
+  presence.awaits_reboot = true;
+  CHECK(presence_from_json(to_json(presence)) == presence);
 }
 
 TEST_CASE("a freeze is the cause of those queued machines that it holds back") {
@@ -140,6 +126,7 @@ TEST_CASE("a freeze is the cause of those queued machines that it holds back") {
   view.policy.unhealthy_max = Amount{};
   add_reporting(view, "a", "queueing").healthy = false;
   add_reporting(view, "b", "queueing");
+  for (MachineView& machine : view.machines) machine.presence->blocked_by = "queue";
   CHECK(machine_statuses(view, status_time)[0].is_blocked_by({Cause::queue}));
   CHECK(machine_statuses(view, status_time)[1].is_blocked_by({Cause::frozen}));
 }

@@ -8,7 +8,7 @@ from typing import Any
 
 from harness import Cluster
 from page import Page, Store
-from sample import ago
+from sample import STAGES_WITH_NEED, ago
 
 GROUPS = 120
 STATUS_TABLE = pathlib.Path(__file__).resolve().parents[3] / "examples/locksmith/core/machine_statuses.txt"
@@ -16,13 +16,14 @@ STATUS_TABLE = pathlib.Path(__file__).resolve().parents[3] / "examples/locksmith
 SITUATIONS = [
     ("", "", "", False), ("", "", "", True), ("idle", "", "", False), ("off", "", "", False),
     ("queueing", "queue", "", False), ("queueing", "frozen", "", False), ("queueing", "", "", False),
-    ("waiting", "", "of 0.2.0", False), ("waiting", "gate", "busy", False), ("waiting", "window", "closed", False), ("waiting", "restore", "", False),
+    ("waiting", "", "checking", False), ("waiting", "gate", "busy", False), ("waiting", "window", "closed", False), ("waiting", "restore", "", False),
     ("waiting", "need", "persists", False), ("waiting", "service", "x is rebooting", False), ("waiting", "service", "x is absent", False),
     ("waiting", "cluster", "x holds a reboot slot", False), ("admitting", "queue", "waiting for a fresh report from x", True),
     ("draining", "", "jobs", True), ("rebooting", "reboot", "no reply", True), ("checking", "", "", True), ("checking", "health", "fails", True),
     ("restoring", "undrain", "fails", True), ("verifying", "cluster", "n1 is down", True), ("verifying", "health", "fails", False),
     ("waiting", "drain", "timed out", False),
 ]
+AWAITED = ("x is rebooting", "x holds a reboot slot")
 POLICIES: list[object] = [{}] * 4 + [{"unhealthy_max": "0"}, {"unhealthy_max": "1"}, {"unhealthy_max": "50%"}, {"paused": True}, "no JSON"]
 FAILURES: list[dict[str, object]] = [{}] * 4 + [{"failing": "legacy"}, {"failing": "web", "regressed": True}]
 SILENCE = {"failing": "stopped reporting", "regressed": True, "on_probation": True}
@@ -41,12 +42,10 @@ return Promise.all([module("feed.js"), module("reboot_state.js")]).then(([{feed}
   groupsOf(feed.source.model).map(({name, all: [first]}) => [name, [first.stage, first.cause, first.outlook, first.remedies.join(" ")]])));"""
 
 
-def row_keys(state: str, cause: str, detail: str, facts: str) -> Iterator[tuple[str, object]]:
+def row_keys(state: str, cause: str, facts: str) -> Iterator[tuple[str, object]]:
     """The group that a row of STATUS_TABLE describes."""
-    report = {"state": state, "blocked_by": cause, "detail": detail, "healthy": "unhealthy" not in facts, "regressed": "regressed" in facts,
+    report = {"state": state, "blocked_by": cause, "awaits_reboot": "awaits" in facts, "healthy": "unhealthy" not in facts, "regressed": "regressed" in facts,
               "needs_person": "operator" in facts, "suspect": "web fails" if "suspect" in facts else "", "since_ms": ago(-60 if "recent" in facts else 60)}
-    if "released" not in facts:
-        report["awaits_reboot"] = "awaits" in facts
     yield "", {"unhealthy_max": "0"} if "strict" in facts else {"paused": "paused" in facts}
     yield "//known/a", {}
     yield "//alive/a" if state else "//unhealthy/a", report
@@ -64,11 +63,11 @@ def load_groups(page: Page) -> None:
 
 def check_status_table(page: Page, store: Store) -> None:
     rows = [[cell.strip(" -") for cell in line.split("|")] for line in STATUS_TABLE.read_text().splitlines() if line and not line.startswith("#")]
-    store.put_all([(f"/conclave/reboot/row-{number}{part}", value) for number, row in enumerate(rows) for part, value in row_keys(*row[:4])])
+    store.put_all([(f"/conclave/reboot/row-{number}{part}", value) for number, row in enumerate(rows) for part, value in row_keys(*row[:3])])
     load_groups(page)
     shown = page.run(STATUSES)
     for number, row in enumerate(rows):
-        assert shown[f"row-{number}"] == [row[0] or "away", *row[4:]], (row, shown[f"row-{number}"])
+        assert shown[f"row-{number}"] == [row[0] or "away", *row[3:]], (row, shown[f"row-{number}"])
 
 
 def shared_cause_keys(name: str) -> Iterator[tuple[str, object]]:
@@ -89,7 +88,8 @@ def machine_keys(draw: random.Random, number: int) -> Iterator[tuple[str, object
     yield f"unhealthy/{machine}", draw.choice([*FAILURES[3:], SILENCE])
     if stage:
         yield f"alive/{machine}", {"host": host, "state": stage, "blocked_by": cause, "detail": detail, "healthy": draw.random() < 0.7,
-                                   "needs_person": draw.random() < 0.15, "since_ms": ago(draw.choice([60, -60])), **draw.choice(FAILURES)}
+                                   "needs_person": draw.random() < 0.15, "since_ms": ago(draw.choice([60, -60])), **draw.choice(FAILURES),
+                                   "awaits_reboot": detail in AWAITED, "needed_since_ms": ago(5) if stage in STAGES_WITH_NEED else 0}
     if holds_slot:
         yield f"slot/{number:03}", {**claim, "deadline_ms": ago(draw.choice([60, -60, -60])), **draw.choice(FAILURES)}
     if stage == "queueing":

@@ -96,7 +96,7 @@ def check_ordinary_waits(page, store):
             ("a", "checking", "", "", "checking health"),
             ("a", "verifying", "health", "the scheduler's agent is still drained", "still drained")):
         page.go("#/machines")
-        report(store, host, state, blocked_by=cause, detail=detail, healthy=state != "checking", since_ms=soon)
+        report(store, host, state, blocked_by=cause, detail=detail, healthy=state != "checking", since_ms=soon, awaits_reboot=cause in ("service", "cluster"))
         page.shows("#machines", shown, "web draining")
         assert warnings(page) == [], (cause, warnings(page))
         page.go("#/")

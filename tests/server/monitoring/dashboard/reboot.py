@@ -10,12 +10,14 @@ import sys
 from agreement import check_agreement, check_status_table
 from harness import Cluster
 from page import NASTY, Page, Store
-from sample import ago
+from sample import STAGES_WITH_NEED, ago
 
 
 def add_daemon(store, group, host, state=None, **fields):
     """Without a state the daemon is not reporting."""
     store.put(f"/conclave/reboot/{group}//known/id-{host}", {"host": host})
+    if state in STAGES_WITH_NEED:
+        fields.setdefault("needed_since_ms", ago(5))
     if state:
         store.put(f"/conclave/reboot/{group}//alive/id-{host}", {"host": host, "state": state, "healthy": True, "since_ms": ago(5), **fields})
 
@@ -34,10 +36,10 @@ def fill(store):
     add_daemon(store, "web", "web2", "queueing", needed_since_ms=ago(180), blocked_by="queue")
     add_claim(store, "web", "queue/1-1", "web2")
     add_daemon(store, "batch", "batch1", "waiting", needed_since_ms=ago(600), blocked_by="window", needs_person=True, detail="the windows never meet")
-    store.put("/conclave/reboot/old", {"slots": 1, "paused": True, "paused_by": "ann: incident"})  # its daemons are of version 0.2.0
-    add_daemon(store, "old", "old1", "checking", healthy=False, detail="exit code 1: systemctl is-system-running")
-    add_claim(store, "old", "slot/000", "old1")
-    add_daemon(store, "old", "old2", "waiting", detail="the window opens in 2h")
+    store.put("/conclave/reboot/mail", {"slots": 1, "paused": True, "paused_by": "ann: incident"})
+    add_daemon(store, "mail", "mail1", "checking", healthy=False, blocked_by="health", detail="exit code 1: systemctl is-system-running")
+    add_claim(store, "mail", "slot/000", "mail1")
+    add_daemon(store, "mail", "mail2", "waiting", blocked_by="window", detail="the window opens in 2h")
     add_daemon(store, "calm", "calm1", "idle")
 
 
@@ -53,11 +55,11 @@ def main(conclaved, directory=None):
         store = Store(cluster)
         fill(store)
         page.open(cluster[0].url + "/ui#/reboot")
-        page.lists("groups", ["db", "old", "batch", "web"])
-        db, old, batch, web = page.rows("groups")
+        page.lists("groups", ["db", "mail", "batch", "web"])
+        db, mail, batch, web = page.rows("groups")
         assert "a conclave member is down or cannot be spared: member n1 is down" in db[2], db
         assert "(3 days ago)" in db[3] and "a gate command fails: 2 alerts are firing" in db[3], db
-        assert "paused by ann: incident" in old[1] and "a health check fails: exit code 1" in old[2] and "the window opens in 2h" in old[3], old
+        assert "paused by ann: incident" in mail[1] and "a health check fails: exit code 1" in mail[2] and "the window opens in 2h" in mail[3], mail
         assert "batch1" in batch[3] and "the windows never meet" in batch[4], batch
         assert "frozen1 machine is unhealthy, and the policy allows 10%" in web[1] and "web1 is not reporting" in web[1], web
         assert "the group is frozen" in web[3], web

@@ -2,6 +2,7 @@
 import itertools
 import time
 
+STAGES_WITH_NEED = ("waiting", "queueing", "admitting", "draining", "rebooting")  # in which a daemon reports `needed_since_ms`
 VIEWS = {  # address, and an element that the view has once it is drawn
     "overview": ("#/", "#members tr"),
     "services": ("#/services", "#services tr"),

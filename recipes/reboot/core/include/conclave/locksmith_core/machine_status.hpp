@@ -91,8 +91,7 @@ struct MachineStatus {
 /// Nothing for a stage of a later version. A daemon whose reboots are off is idle.
 [[nodiscard]] std::optional<Stage> reported_stage(const Presence& presence);
 
-/// Every machine that is known, holds a slot, is queued or has a reboot request, sorted by id. Daemons of version 0.2.0 report
-/// neither a need nor a cause, so both are inferred from their stage.
+/// Every machine that is known, holds a slot, is queued or has a reboot request, sorted by id.
 [[nodiscard]] std::vector<MachineStatus> machine_statuses(const GroupView& view, WallMillis now);
 
 /// Whether the machine is down or may still go down although the group is paused: no daemon will check the pause for it again.

@@ -59,9 +59,9 @@ struct Presence {
   bool regressed = false;       ///< something that worked before the machine's last drain is missing or fails
   bool on_probation = false;    ///< it has not regressed, but will have if it stops reporting
   ClusterId cluster{};          ///< in which it is on probation
-  bool accepts = false;         ///< its daemon knows `locksmithctl accept`
-  /// Whether the obstacle ends with another machine's reboot. Nothing: a daemon of 0.5.0 or earlier, which says so only in `detail`.
-  std::optional<bool> awaits_reboot{};
+  bool accepts = false;         ///< every daemon sets it: programs of 0.6.0 neither accept nor await a machine without it
+  /// The obstacle ends with another machine's reboot. It is also written if false, or programs of 0.6.0 would guess from `detail`.
+  bool awaits_reboot = false;
   std::string suspect{};  ///< a failure since the reboot that is no regression yet; the next reboot waits for the outcome
   bool operator==(const Presence&) const = default;
 };
