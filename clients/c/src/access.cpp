@@ -60,7 +60,7 @@ Request access_list(Arguments&) { return Read{Read::AccessRules{}}; }
 const AccessViews* views_of(const conclave_reply* reply) { return reply == nullptr ? nullptr : reply->access.get(); }
 
 template <class T>
-const T* row_at(const conclave_reply* reply, std::vector<T> AccessViews::*rows, std::size_t position) {
+const T* row_at(const conclave_reply* reply, std::vector<T> AccessViews::* rows, std::size_t position) {
   const AccessViews* const views = views_of(reply);
   return views != nullptr && position < (views->*rows).size() ? &(views->*rows)[position] : nullptr;
 }

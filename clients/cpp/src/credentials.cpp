@@ -56,7 +56,7 @@ Result<std::string> read_password_once(const std::string& path, ::ino_t inode) {
 }  // namespace
 
 Result<std::string> read_password(const std::string& path) {
-  struct ::stat status {};
+  struct ::stat status{};
   const bool is_stream = ::stat(path.c_str(), &status) == 0 && (S_ISFIFO(status.st_mode) || S_ISCHR(status.st_mode));
   return is_stream ? read_password_once(path, status.st_ino) : read_password_now(path);
 }

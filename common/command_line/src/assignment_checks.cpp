@@ -44,8 +44,7 @@ std::string unquoted_syntax(const Assignment& assignment) {
 /// Whether sh would set further variables. It would not in "env A=1 command", and "--label disk=ssd" is not meant so.
 Finding check_further_variables(const Assignment& assignment, ValueKind kind, const LineContext& context) {
   std::string text = unquoted_syntax(assignment);
-  std::ranges::replace_if(
-      text, [](char c) { return is_among(c, ";&"); }, ' ');
+  std::ranges::replace_if(text, [](char c) { return is_among(c, ";&"); }, ' ');
   std::istringstream words(text);
   std::string word;
   words >> word;

@@ -401,15 +401,13 @@ Result<milliseconds> parse_duration_in(const std::string& text, milliseconds uni
 
 CLI::Option* add_duration(CLI::App& app, const std::string& names, milliseconds& value, const std::string& help,
                           milliseconds unit) {
-  CLI::Option* const option = add_duration_option(
-      app, names, [&value](milliseconds span) { value = span; }, help, unit);
+  CLI::Option* const option = add_duration_option(app, names, [&value](milliseconds span) { value = span; }, help, unit);
   return value == milliseconds(0) ? option : option->default_str(duration_text(value));
 }
 
 CLI::Option* add_duration(CLI::App& app, const std::string& names, std::optional<milliseconds>& value, const std::string& help,
                           milliseconds unit) {
-  CLI::Option* const option = add_duration_option(
-      app, names, [&value](milliseconds span) { value = span; }, help, unit);
+  CLI::Option* const option = add_duration_option(app, names, [&value](milliseconds span) { value = span; }, help, unit);
   return value ? option->default_str(duration_text(*value)) : option;
 }
 

@@ -40,8 +40,8 @@ Result<std::unique_ptr<MetricsPort>> MetricsPort::open(const std::string& addres
         fill(page);
         exchange->reply(page.reply());
       });
-  auto server = Server::open(
-      parts->io, options, [&router = parts->router](const ExchangePtr& exchange) { router(exchange); }, parts->log);
+  auto server =
+      Server::open(parts->io, options, [&router = parts->router](const ExchangePtr& exchange) { router(exchange); }, parts->log);
   if (!server) return fail(server.error().code, "--metrics: " + server.error().context);
   parts->server = std::move(*server);
   parts->port = parts->server->port();

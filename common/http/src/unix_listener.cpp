@@ -21,7 +21,7 @@ Result<int> listen_on_unix_socket(const std::string& path) {
   const auto* const name = reinterpret_cast<const ::sockaddr*>(&address);
   const int descriptor = ::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   if (descriptor < 0) return failure(errno);
-  struct ::stat status {};
+  struct ::stat status{};
   const bool exists = ::lstat(path.c_str(), &status) == 0 && S_ISSOCK(status.st_mode);
   if (exists && ::connect(descriptor, name, sizeof(address)) != 0 && errno == ECONNREFUSED) ::unlink(path.c_str());
   if (::bind(descriptor, name, sizeof(address)) == 0 && ::listen(descriptor, SOMAXCONN) == 0) return descriptor;

@@ -69,7 +69,7 @@ Unexpected changed_meanwhile() { return fail(Errc::io_error, "the TLS files chan
 
 /// The system's own reason, which OpenSSL does not report. A pipe can be read only once, so only regular files are opened.
 Result<void> check_readable(const char* what, const std::string& file) {
-  struct stat info {};
+  struct stat info{};
   int code = ::stat(file.c_str(), &info) == 0 ? 0 : errno;
   if (code == 0 && S_ISDIR(info.st_mode)) code = EISDIR;
   if (code == 0 && S_ISREG(info.st_mode)) code = posix::read_file(file, 0).error;
@@ -79,7 +79,7 @@ Result<void> check_readable(const char* what, const std::string& file) {
 
 /// Changes whenever the file is written or replaced.
 std::string stamp_of(const char* file) {
-  struct stat info {};
+  struct stat info{};
   if (*file == '\0' || ::stat(file, &info) != 0 || S_ISFIFO(info.st_mode)) return ";";
   return std::to_string(info.st_ino) + ':' + std::to_string(info.st_size) + ':' + std::to_string(info.st_mtim.tv_sec) + '.' +
          std::to_string(info.st_mtim.tv_nsec) + ';';
@@ -87,7 +87,7 @@ std::string stamp_of(const char* file) {
 
 /// Of a regular file's contents. Anything else counts as empty, because a pipe can be read only once.
 std::string digest_of(const std::string& file) {
-  struct stat info {};
+  struct stat info{};
   const bool is_regular = ::stat(file.c_str(), &info) == 0 && S_ISREG(info.st_mode);
   const std::string bytes = is_regular ? posix::read_file(file).bytes : std::string();
   std::array<unsigned char, SHA256_DIGEST_LENGTH> digest{};

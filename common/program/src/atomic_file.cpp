@@ -20,8 +20,8 @@ namespace {
 Result<int> open_alone(const std::string& name, ::mode_t mode) {
   const int descriptor = ::open(name.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, mode);
   if (const int number = errno; descriptor < 0) return posix::file_error("create", name, number);
-  struct ::stat opened {};
-  struct ::stat named {};
+  struct ::stat opened{};
+  struct ::stat named{};
   // Other errors mean that the file system has no locks. The lock is also free if its holder has just renamed the file.
   const bool is_busy = (::flock(descriptor, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) || ::fstat(descriptor, &opened) != 0 ||
                        ::stat(name.c_str(), &named) != 0 || opened.st_ino != named.st_ino;

@@ -135,8 +135,7 @@ Result<Client> open_client(const ConnectionFlags& flags, std::string name) {
 
 void print_error(std::string_view program, std::string_view text) {
   std::string line = std::string(program) + ": " + std::string(text);
-  std::ranges::replace_if(
-      line, [](unsigned char c) { return c < 0x20 || c == 0x7f; }, '?');
+  std::ranges::replace_if(line, [](unsigned char c) { return c < 0x20 || c == 0x7f; }, '?');
   std::fprintf(stderr, "%s\n", line.c_str());
 }
 

@@ -82,7 +82,7 @@ int execute(const SpawnOptions& options, char* const* arguments, char* const* en
   close_others_on_exec();
   // The parent's handlers must be gone before signals are unblocked: after vfork() they would run on the parent's memory.
   for (int number = 1; number < NSIG; ++number) {
-    struct sigaction action {};
+    struct sigaction action{};
     if (::sigaction(number, nullptr, &action) != 0 || action.sa_handler == SIG_DFL) continue;
     if (action.sa_handler != SIG_IGN || options.reset_ignored_signals) ::signal(number, SIG_DFL);
   }

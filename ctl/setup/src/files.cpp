@@ -13,7 +13,7 @@
 namespace conclave::setup {
 
 bool is_present(const Path& path) {
-  struct ::stat status {};
+  struct ::stat status{};
   return ::lstat(path.c_str(), &status) == 0 || errno != ENOENT;
 }
 

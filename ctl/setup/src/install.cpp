@@ -228,7 +228,7 @@ class Installer {
   [[nodiscard]] Permissions permissions_of(const std::string& file) const {
     if (file == backup_key_file) return {0640, member_group_};
     if (!unit_of(file).empty()) return {};
-    struct ::stat old {};
+    struct ::stat old{};
     return ::stat((root_ / file).c_str(), &old) == 0 ? Permissions{old.st_mode & 0777U, old.st_gid} : Permissions{0644};
   }
 

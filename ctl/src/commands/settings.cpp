@@ -29,7 +29,7 @@ struct SettingKey {
   std::string_view name;
   std::string (*text)(const ClusterSettings&);
   Result<void> (*set)(ClusterSettings&, const std::string&);
-  std::vector<std::string> ClusterSettings::*names = nullptr;  ///< instead of `set`, for a list
+  std::vector<std::string> ClusterSettings::* names = nullptr;  ///< instead of `set`, for a list
   const char* if_unset = "each member uses its own option";
 };
 

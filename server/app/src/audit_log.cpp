@@ -39,7 +39,7 @@ class RotatingFile final : public AuditLog::Target {
   Result<void> reopen() override {
     end();
     descriptor_ = ::open(path_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, owner_and_group);
-    struct stat status {};
+    struct stat status{};
     if (descriptor_ < 0 || ::fstat(descriptor_, &status) != 0) return cannot("cannot write the audit log " + path_, errno);
     bytes_ = static_cast<std::uint64_t>(status.st_size);
     return {};

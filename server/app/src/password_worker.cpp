@@ -24,8 +24,8 @@ constexpr std::size_t salt_bytes = 16;
 constexpr std::size_t hash_bytes = 32;
 constexpr std::uint64_t scrypt_memory_max = std::uint64_t{64} << 20;
 
-/// Parameters of scrypt: they travel in the verifier, so a member can check one that has other parameters. These are the variant for 16 MiB in
-/// OWASP's Password Storage Cheat Sheet.
+/// Parameters of scrypt: they travel in the verifier, so a member can check one that has other parameters. These are the variant
+/// for 16 MiB in OWASP's Password Storage Cheat Sheet.
 struct Cost {
   unsigned log_n = 14;
   unsigned r = 8;

@@ -50,7 +50,7 @@ class Directory {
       // Filter by name first: on a network share each stat is a round trip.
       const std::string_view name = entry->d_name;
       if (!name.starts_with(prefix) || name <= after || name.ends_with(".part")) continue;
-      struct ::stat status {};
+      struct ::stat status{};
       if (::fstatat(::dirfd(directory.get()), entry->d_name, &status, 0) != 0) {
         const int code = errno;
         if (code == ENOENT) continue;  // retention removed it meanwhile
@@ -77,7 +77,7 @@ class Directory {
       return {};
     });
     if (read) return bytes;
-    struct ::stat status {};
+    struct ::stat status{};
     if (::stat(path.c_str(), &status) != 0 && errno == ENOENT) return fail(Errc::key_not_found, path.string() + " does not exist");
     return fail(read.error());
   }

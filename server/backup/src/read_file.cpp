@@ -44,7 +44,7 @@ Result<std::size_t> read_some(const OpenFile& file, const std::filesystem::path&
 constexpr int read_regular = O_RDONLY | O_NONBLOCK;
 
 Result<std::uint64_t> size_of_regular(const OpenFile& file, const std::filesystem::path& path) {
-  struct ::stat status {};
+  struct ::stat status{};
   if (::fstat(file.fd, &status) != 0) return posix::file_error("stat", path, errno);
   if (S_ISDIR(status.st_mode)) return fail(Errc::invalid_argument, path.string() + " is a directory, not a file");
   if (!S_ISREG(status.st_mode))

@@ -19,7 +19,7 @@ class SignalTrap {
  public:
   SignalTrap() {
     signal_arrived = false;
-    struct ::sigaction trap {};
+    struct ::sigaction trap{};
     trap.sa_handler = [](int) { signal_arrived = true; };
     trap.sa_flags = static_cast<int>(SA_RESETHAND | SA_RESTART);
     for (std::size_t i = 0; i < signals.size(); ++i) {

@@ -50,7 +50,9 @@ Result<std::string> diagnose_stopped_member(const Options& options, LogSink& log
   if (contents->set_aside) view.report.copies.push_back(*contents->set_aside);
   view.report.client_address = options.advertise_client;
   view.report.waits_for = "its process is not running" + damage;
-  return Surveyor(options, log).run(view).transform([&](const Findings& findings) { return diagnosis_json(options, view, findings); });
+  return Surveyor(options, log).run(view).transform([&](const Findings& findings) {
+    return diagnosis_json(options, view, findings);
+  });
 }
 
 }  // namespace conclave::lifecycle

@@ -56,9 +56,8 @@ OwnView WaitingPorts::view() const {
 
 void WaitingPorts::run_once(Instant) {
   const auto on_called = [this](const std::string& name, const std::string& peer_address, ClusterId cluster) {
-    lifecycle_.with([&](Lifecycle& lifecycle) {
-      lifecycle.note_caller({name, peer_address}, cluster, transport::Transport::clock());
-    });
+    lifecycle_.with(
+        [&](Lifecycle& lifecycle) { lifecycle.note_caller({name, peer_address}, cluster, transport::Transport::clock()); });
   };
   const std::scoped_lock lock(mutex_);
   transport_->set_waiting({view_.report, view_.report.waits_for, on_called});

@@ -59,7 +59,7 @@ std::vector<std::filesystem::path> deepest_first(const std::filesystem::path& di
 }
 
 Ownership::Account Ownership::account_of(const std::filesystem::path& path) {
-  struct ::stat status {};
+  struct ::stat status{};
   return ::stat(path.c_str(), &status) == 0 ? Account{status.st_uid, status.st_gid} : Account{};
 }
 

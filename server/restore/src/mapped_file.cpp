@@ -21,7 +21,7 @@ Result<std::unique_ptr<MappedFile>> MappedFile::open(const std::filesystem::path
   // A file system without locks has no running etcd either, so other errors do not matter.
   if (::flock(descriptor, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK)
     return fail(Errc::io_error, path.string() + " is in use; stop etcd, or import a file of `etcdctl snapshot save`");
-  struct ::stat status {};
+  struct ::stat status{};
   if (::fstat(descriptor, &status) != 0) return failed();
   if (!S_ISREG(status.st_mode)) return fail(Errc::io_error, path.string() + " is not a regular file");
   file->modified_ = status.st_mtim;
@@ -35,7 +35,7 @@ Result<std::unique_ptr<MappedFile>> MappedFile::open(const std::filesystem::path
 }
 
 Result<void> MappedFile::check_unchanged() const {
-  struct ::stat status {};
+  struct ::stat status{};
   if (::fstat(descriptor_, &status) != 0 || std::cmp_not_equal(status.st_size, bytes_.size()) ||
       status.st_mtim.tv_sec != modified_.tv_sec || status.st_mtim.tv_nsec != modified_.tv_nsec)
     return fail(Errc::io_error, path_.string() + " changed during the restore; restore from a copy of it");

@@ -14,7 +14,7 @@ namespace {
 struct GuardList {
   std::atomic_flag locked;
   MappingGuard* first = nullptr;
-  struct ::sigaction previous_action {};
+  struct ::sigaction previous_action{};
 
   void lock() {
     while (locked.test_and_set()) {
@@ -29,7 +29,7 @@ constinit GuardList guard_list;
 MappingGuard::MappingGuard(ByteView mapping) : mapping_(mapping) {
   const std::scoped_lock lock(guard_list);
   if (guard_list.first == nullptr) {
-    struct ::sigaction action {};
+    struct ::sigaction action{};
     action.sa_sigaction = on_bus_error;
     action.sa_flags = SA_SIGINFO;
     ::sigaction(SIGBUS, &action, &guard_list.previous_action);

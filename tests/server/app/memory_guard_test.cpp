@@ -65,8 +65,7 @@ TEST_CASE("control groups of version 1 bound it too, also in a container that se
 TEST_CASE("the guard tells once that memory is low, and once that it is not any more") {
   std::uint64_t used = 0;
   int given_back = 0;
-  MemoryGuard guard(
-      1'600, [&] { return used; }, [&] { ++given_back; });
+  MemoryGuard guard(1'600, [&] { return used; }, [&] { ++given_back; });
   Instant now{};
   const auto poll = [&]() -> std::string {
     now += milliseconds(100);
@@ -102,8 +101,7 @@ TEST_CASE("a process knows what memory it has taken") {
 }
 
 TEST_CASE("memory is low while the keys could not be deleted at once") {
-  MemoryGuard guard(
-      256 << 20, [] { return std::uint64_t{150} << 20; }, [] {});
+  MemoryGuard guard(256 << 20, [] { return std::uint64_t{150} << 20; }, [] {});
   guard.reserve_for_deleting(100'000, 2'000'000);
   CHECK_FALSE(guard.poll(Instant(seconds(1))).has_value());
   SECTION("many keys") { guard.reserve_for_deleting(800'000, 16'000'000); }

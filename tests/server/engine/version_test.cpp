@@ -123,8 +123,7 @@ TEST_CASE("a recovered cluster takes no version that could lock out its missing 
     Bench bench(2, accept_previous, 0, true, timeline);
     const std::size_t leader = bench.elect();
     bench.run(seconds(40));
-    CHECK(bench[leader].engine->machine().meta().machine_version ==
-          (former_voters == 2 ? mvcc::machine_version_max : previous));
+    CHECK(bench[leader].engine->machine().meta().machine_version == (former_voters == 2 ? mvcc::machine_version_max : previous));
     CHECK(bench.log.events.count("the machine version waits") == (former_voters == 2 ? 0U : 1U));
   }
 }
@@ -199,8 +198,7 @@ TEST_CASE("a member that is gone does not keep the others from growing") {
 }
 
 TEST_CASE("the write that would pass the quota is refused by the state machine, and the member says so") {
-  const auto bench = std::make_unique<Bench>(
-      3, [](Config& each) { each.quota_bytes = 300; }, 0, true);
+  const auto bench = std::make_unique<Bench>(3, [](Config& each) { each.quota_bytes = 300; }, 0, true);
   const std::size_t leader = bench->elect();
   const RequestId fits = bench->write(leader, "put a " + std::string(100, 'v'));
   const RequestId passes = bench->write(leader, "put b " + std::string(100, 'v'));

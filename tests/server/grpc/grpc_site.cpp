@@ -36,8 +36,7 @@ asio::awaitable<Status> flood_messages(CallPtr call, std::string) {
 GrpcSite::GrpcSite(http::Options options) : services_(io_, {.message_bytes_max = 100'000}, log_) {
   add_methods();
   options.http2 = true;
-  auto server = http::Server::open(
-      io_, std::move(options), [this](const http::ExchangePtr& exchange) { handle(exchange); }, log_);
+  auto server = http::Server::open(io_, std::move(options), [this](const http::ExchangePtr& exchange) { handle(exchange); }, log_);
   if (!server.has_value()) throw std::runtime_error(server.error().context);
   server_ = std::move(*server);
   port_ = server_->port();
@@ -58,9 +57,8 @@ GrpcSite::~GrpcSite() {
 
 void GrpcSite::add_methods() {
   services_.unary("/test.Echo/Say", [](const CallPtr& call, const std::string& request) { call->reply("said " + request); });
-  services_.unary("/test.Echo/Refuse", [](const CallPtr& call, const std::string&) {
-    call->finish({Code::not_found, "etcdserver: 100% \xc3\xa4"});
-  });
+  services_.unary("/test.Echo/Refuse",
+                  [](const CallPtr& call, const std::string&) { call->finish({Code::not_found, "etcdserver: 100% \xc3\xa4"}); });
   services_.unary("/test.Echo/Throw", [](const CallPtr&, const std::string&) { throw std::runtime_error("thrown"); });
   services_.unary("/test.Echo/Forget", [](const CallPtr&, const std::string&) {});
   services_.unary("/test.Echo/Wait", [this](const CallPtr& call, const std::string&) {

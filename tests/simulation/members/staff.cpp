@@ -23,7 +23,8 @@ const raft::Member& record_in(const raft::Membership& membership, MemberId id) {
 
 void Staff::start(const raft::ClusterSettings& wanted, bool old) {
   wanted_ = wanted;
-  for (const auto& [id, member] : cluster_.shared().nodes) member->install(old ? EngineNode::previous_rules : mvcc::machine_version_max);
+  for (const auto& [id, member] : cluster_.shared().nodes)
+    member->install(old ? EngineNode::previous_rules : mvcc::machine_version_max);
   look_after();
 }
 

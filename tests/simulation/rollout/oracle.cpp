@@ -125,7 +125,7 @@ void Oracle::watch_jobs(const MachineState& machine, Observed& observed) {
 void Oracle::check_placement(const MachineState& chosen, const std::string& job) {
   if (!scheduler::schedule_in_name(job).empty() || job.starts_with(pinned_job_prefix)) return;  // it has only one machine
   if (retried_jobs_.contains(job)) return;  // it avoids the machines on which it has failed
-  const auto any = [this](Streak Observed::*streak) {
+  const auto any = [this](Streak Observed::* streak) {
     return std::ranges::any_of(observed_, [&](const auto& entry) { return (entry.second.*streak).length > reaction_max; });
   };
   if (!any(&Observed::needs_none) || !any(&Observed::needs_reboot)) return;

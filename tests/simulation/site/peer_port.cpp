@@ -126,8 +126,7 @@ void PeerPort::dial(Peer& peer) {
   ListedMachine& target = *found;
   const auto link = std::make_shared<Link>(Link{2 * ++site_.connections, this, &target.peers(), hello, site_.world.now(), {}});
   peer.link = link;
-  site_.network.send_stream(
-      link->stream, machine_.endpoint(), target.endpoint(), [link] { link->acceptor->greet(link); }, [] {});
+  site_.network.send_stream(link->stream, machine_.endpoint(), target.endpoint(), [link] { link->acceptor->greet(link); }, [] {});
 }
 
 void PeerPort::greet(const LinkPtr& link) {

@@ -143,9 +143,8 @@ void SimDriver::execute(const action::Load&) {
 }
 
 void SimDriver::execute(const action::Discover&) {
-  finish<action::Discover>(seconds(1), [this] {
-    return lifecycle::Identity{config_.name, site_token, machine_.volume().options.list};
-  });
+  finish<action::Discover>(seconds(1),
+                           [this] { return lifecycle::Identity{config_.name, site_token, machine_.volume().options.list}; });
 }
 
 void SimDriver::execute(const action::ReadData&) {

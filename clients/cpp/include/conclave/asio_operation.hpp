@@ -100,7 +100,7 @@ class Delivery {
 
  private:
   bool take_back() {
-    if constexpr (requires(Result<T> & result) { give_back_unseen(*result); }) {
+    if constexpr (requires(Result<T>& result) { give_back_unseen(*result); }) {
       if (result_ && *result_) {
         give_back_unseen(**std::exchange(result_, nullptr));
         return true;

@@ -10,9 +10,8 @@ int run_forget(const GlobalFlags& flags, const std::string& machine) {
   if (!client) return report(client.error());
   const auto loop = client->loop();
   const auto forget = [&](Call call) { return forget_machine(*loop, machine, std::move(call)); };
-  const auto forgotten = recipes::blocking<std::size_t>(*loop, [&](auto done) {
-    recipes::run<std::size_t>(loop, {flags.connection.timeout, {}}, forget, std::move(done));
-  });
+  const auto forgotten = recipes::blocking<std::size_t>(
+      *loop, [&](auto done) { recipes::run<std::size_t>(loop, {flags.connection.timeout, {}}, forget, std::move(done)); });
   return forgotten ? exit_ok : report(forgotten.error());
 }
 

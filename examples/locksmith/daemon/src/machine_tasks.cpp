@@ -37,7 +37,7 @@ fleet::Done run_all(const std::vector<std::string>& commands, const std::map<std
 
 /// When the file was last modified; nothing if there is no such file.
 Result<std::optional<WallMillis>> modified_at(const std::string& path) {
-  struct stat status {};
+  struct stat status{};
   if (stat(path.c_str(), &status) == 0) return status.st_mtim.tv_sec * 1000 + status.st_mtim.tv_nsec / 1'000'000;
   if (errno == ENOENT || errno == ENOTDIR) return std::nullopt;
   return fail(Errc::io_error, "cannot check " + path + ": " + std::generic_category().message(errno));

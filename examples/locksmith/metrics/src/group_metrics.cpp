@@ -52,7 +52,7 @@ void add_totals(http::MetricsPage& page, const GroupView& view, const std::vecto
   const auto gauge = [&](std::string_view name, std::string_view help, auto value) {
     page.gauge(name, help, static_cast<double>(value), {{"group", view.name}});
   };
-  const auto count = [&](bool MachineStatus::*flag) { return std::ranges::count(machines, true, flag); };
+  const auto count = [&](bool MachineStatus::* flag) { return std::ranges::count(machines, true, flag); };
   gauge("locksmith_group_slots", "Slots that the policy allows", effective_slots(view));
   gauge("locksmith_group_holders", "Slots that are taken", view.slots.size());
   gauge("locksmith_group_overdue", "Slots held past the policy's deadline", count(&MachineStatus::is_overdue));

@@ -58,7 +58,8 @@ ApiError RecipeCall::to_api_error(const Error& error) const {
 std::string guard_text(const Guard& guard) { return format_guard_text({guard.lease, guard.key, guard.create_revision}); }
 
 Result<Guard> guard_of(std::string_view text) {
-  return parse_guard_text(text).transform([](const GuardFields& guard) { return Guard{guard.lease, guard.key, guard.create_revision}; });
+  return parse_guard_text(text).transform(
+      [](const GuardFields& guard) { return Guard{guard.lease, guard.key, guard.create_revision}; });
 }
 
 }  // namespace conclave::gateway

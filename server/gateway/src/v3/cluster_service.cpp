@@ -78,8 +78,7 @@ void change_members(const CallContext& context, const engine::MemberChange& chan
     }
     caller->respond(response);
   };
-  context.link.ask_patiently(
-      caller->identity(), [change] { return engine::ClientBody(change); }, respond);
+  context.link.ask_patiently(caller->identity(), [change] { return engine::ClientBody(change); }, respond);
 }
 
 }  // namespace
@@ -88,10 +87,7 @@ void change_members(const CallContext& context, const engine::MemberChange& chan
 void member_list(const CallContext& context, const RequestPtr<etcdserverpb::MemberListRequest>& request, const CallerPtr& caller) {
   if (!request->linearizable()) return respond_with_members(context, caller);
   context.link.ask_patiently(
-      caller->identity(),
-      [] {
-        return read_of(nullptr, engine::LeaseList{LeaseId(), 1});
-      },
+      caller->identity(), [] { return read_of(nullptr, engine::LeaseList{LeaseId(), 1}); },
       [&context, caller](const engine::ReplyHeader&, const engine::ReplyBody& body) {
         if (const auto* refused = refused_in(body)) return caller->refuse(api_error(*refused));
         respond_with_members(context, caller);

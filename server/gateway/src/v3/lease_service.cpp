@@ -19,10 +19,7 @@ class LeasesJob : public std::enable_shared_from_this<LeasesJob> {
 
   void read_page(LeaseId from) {
     context_.link.ask_patiently(
-        caller_->identity(),
-        [from] {
-          return read_of(nullptr, engine::LeaseList{from, 0});
-        },
+        caller_->identity(), [from] { return read_of(nullptr, engine::LeaseList{from, 0}); },
         [self = shared_from_this()](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
           self->on_page(header, body);
         });
@@ -76,10 +73,7 @@ void lease_revoke(const CallContext& context, const RequestPtr<etcdserverpb::Lea
 void lease_time_to_live(const CallContext& context, const RequestPtr<etcdserverpb::LeaseTimeToLiveRequest>& request,
                         const CallerPtr& caller) {
   context.link.ask_patiently(
-      caller->identity(),
-      [request] {
-        return read_of(nullptr, engine::LeaseTimeToLive{lease_id(request->id()), request->keys()});
-      },
+      caller->identity(), [request] { return read_of(nullptr, engine::LeaseTimeToLive{lease_id(request->id()), request->keys()}); },
       [&context, request, caller](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
         const auto* refused = refused_in(body);
         if (refused != nullptr && refused->code != Errc::lease_not_found) return caller->refuse(api_error(*refused));

@@ -51,8 +51,7 @@ void RangeStream::read_part() {
     if (response == nullptr) return self->out_->fail(unexpected_reply());
     self->send_part(self->context_.head(header, response->revision), std::get<mvcc::RangeResult>(response->body));
   };
-  context_.link.ask_patiently(
-      identity_, [keep, op] { return read_of(keep, op, keep->serializable()); }, on_reply);
+  context_.link.ask_patiently(identity_, [keep, op] { return read_of(keep, op, keep->serializable()); }, on_reply);
 }
 
 void RangeStream::send_part(const Head& head, const mvcc::RangeResult& rows) {

@@ -71,10 +71,7 @@ void SnapshotTask::begin() {
     return fail({Code::internal, "conclave: cannot draw a random number for the snapshot"});
   // After any linearizable read, this member has applied every write that was acknowledged before.
   context_.link.ask_patiently(
-      identity_,
-      [] {
-        return read_of(nullptr, engine::LeaseList{LeaseId(), 1});
-      },
+      identity_, [] { return read_of(nullptr, engine::LeaseList{LeaseId(), 1}); },
       [self = shared_from_this()](const engine::ReplyHeader&, const engine::ReplyBody& body) {
         if (const auto* refused = refused_in(body)) return self->fail(api_error(*refused));
         if (self->out_ != nullptr) self->read_from(0);

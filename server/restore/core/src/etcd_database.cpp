@@ -181,7 +181,8 @@ Result<Index> etcd_first_index(ByteView file) {
   EtcdDatabaseView database{std::move(*bolt)};
   if (auto read = read_meta_bucket(database); !read) return fail(read.error());
   const auto read = database.file.scan_last_page("key", [&](ByteView key, ByteView) {
-    return revision_in(key).transform([&](Revision revision) { database.meta.revision = std::max(database.meta.revision, revision); });
+    return revision_in(key).transform(
+        [&](Revision revision) { database.meta.revision = std::max(database.meta.revision, revision); });
   });
   if (!read) return fail(read.error());
   return first_index_of(database.meta);

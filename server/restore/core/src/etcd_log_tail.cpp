@@ -105,10 +105,12 @@ class TailReplay {
       if (!compare) return false;
       succeeds = succeeds && holds(*compare);
     }
-    return depth < txn_nesting_max && std::ranges::all_of(txn.repeated(succeeds ? 2 : 3), [&](ByteView encoded) {
-             const auto operation = ProtoView::parse(encoded);
-             return operation && operation_writes_nothing(*operation, depth);
-           });
+    return depth < txn_nesting_max && std::ranges::all_of(
+                                          txn.repeated(succeeds ? 2 : 3),
+                                          [&](ByteView encoded) {
+                                            const auto operation = ProtoView::parse(encoded);
+                                            return operation && operation_writes_nothing(*operation, depth);
+                                          });
   }
 
   [[nodiscard]] bool operation_writes_nothing(const ProtoView& operation, std::size_t depth) const {

@@ -268,7 +268,8 @@ void Scrubber::ask_peer() {
 
 Result<void> Scrubber::scrub_log() {
   Round& round = pass_->round;
-  if (!round.log->done()) return round.log->step(parts_.step_bytes).transform([&](std::uint64_t bytes) { status_.read_bytes += bytes; });
+  if (!round.log->done())
+    return round.log->step(parts_.step_bytes).transform([&](std::uint64_t bytes) { status_.read_bytes += bytes; });
   if (const auto& damage = round.log->damage()) {
     note_found(damage->problem);
     parts_.abandon_log(damage->segment);

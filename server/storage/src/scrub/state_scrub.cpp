@@ -91,9 +91,8 @@ Result<std::uint64_t> StateScrub::read_places(StateTable& table, Revision compac
   if (!listed) return fail(listed.error());
   if (next_.empty()) stage_ = of_values ? Stage::history : Stage::runs;
   HistoryFiles& files = of_values ? table.values().files() : table.history_files();
-  const auto verified = files.verify(places, [&](std::size_t index, const Error& why) {
-    found.push_back({names[index], why.context});
-  });
+  const auto verified =
+      files.verify(places, [&](std::size_t index, const Error& why) { found.push_back({names[index], why.context}); });
   return verified.transform([&] { return taken; });
 }
 

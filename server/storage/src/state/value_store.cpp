@@ -133,7 +133,9 @@ Result<mvcc::KeyValuePtr> ValueStore::refer_to(const mvcc::KeyValuePtr& kv) {
 }
 
 Result<bool> ValueStore::has(const mvcc::KeyValue& kv) {
-  return find(own_rows::value_place + id_of(kv)).transform([](const std::optional<HistoryPlace>& place) { return place.has_value(); });
+  return find(own_rows::value_place + id_of(kv)).transform([](const std::optional<HistoryPlace>& place) {
+    return place.has_value();
+  });
 }
 
 Result<std::string> ValueStore::read(Revision mod_revision, ByteView key) {
@@ -243,9 +245,8 @@ Result<void> ValueStore::read_rows(std::span<mvcc::KeyValuePtr* const> reference
                   "the value of revision " + to_string((*kv)->mod_revision()) + " is missing in " + directory_.string());
     places.push_back(**place);
   }
-  return files_.read_all(places, reading, [&](std::size_t index, ByteView value) {
-    take(index, {real_versions(**references[index]), value});
-  });
+  return files_.read_all(places, reading,
+                         [&](std::size_t index, ByteView value) { take(index, {real_versions(**references[index]), value}); });
 }
 
 Result<bool> ValueStore::release_some(WtSession& session, Revision compacted) {

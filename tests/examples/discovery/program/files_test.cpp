@@ -173,7 +173,7 @@ TEST_CASE("the output file changes atomically, keeps its mode, and only if the c
   file.path = link;
   CHECK(write_output_file(file, "good 2").value_or(Written::same) == Written::changed);
   CHECK(std::filesystem::is_symlink(link));
-  struct stat there {};
+  struct stat there{};
   REQUIRE(stat(path.c_str(), &there) == 0);
   CHECK((there.st_mode & 07777) == 0640);
   CHECK(reload(file));

@@ -17,8 +17,8 @@ template <class... Arguments>
   return format_arguments(pattern.get(), std::make_format_args(arguments...));
 }
 
-/// Prints a time in UTC by a constant pattern such as "{:%FT%TZ}". `Precision` gives the decimals of the seconds, and can be seconds,
-/// milliseconds or microseconds.
+/// Prints a time in UTC by a constant pattern such as "{:%FT%TZ}". `Precision` gives the decimals of the seconds, and can be
+/// seconds, milliseconds or microseconds.
 template <class Precision>
 [[nodiscard]] std::string format_utc(std::string_view pattern, std::chrono::sys_time<Precision> time);
 /// The same, rounded down to the second.

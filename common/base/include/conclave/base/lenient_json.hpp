@@ -55,7 +55,7 @@ inline void read(const Json& json, const char* name, std::vector<std::string>& i
 }
 /// An object of strings.
 template <class Map>
-requires std::is_same_v<typename Map::mapped_type, std::string>
+  requires std::is_same_v<typename Map::mapped_type, std::string>
 void read(const Json& json, const char* name, Map& into) {
   const auto found = json.find(name);
   if (found == json.end() || !found->is_object()) return;
@@ -74,19 +74,19 @@ Value get(const Json& json, const char* name) {
 template <class Record, class Value>
 struct Field {
   const char* name;
-  Value Record::*member;
+  Value Record::* member;
   bool omit_empty;
 };
 template <class Record, class... Values>
 using FieldList = std::tuple<Field<Record, Values>...>;
 
 template <class Record, class Value>
-constexpr Field<Record, Value> always(const char* name, Value Record::*member) {
+constexpr Field<Record, Value> always(const char* name, Value Record::* member) {
   return {name, member, false};
 }
 /// A field that is not written while it is empty, zero or false.
 template <class Record, class Value>
-constexpr Field<Record, Value> unless_empty(const char* name, Value Record::*member) {
+constexpr Field<Record, Value> unless_empty(const char* name, Value Record::* member) {
   return {name, member, true};
 }
 

@@ -181,7 +181,7 @@ std::string output_summary(const std::string& output) {
 
 /// The time of day only dates a touch when it is first seen. Otherwise a clock that is set back would keep a dead service healthy.
 std::string CheckRunner::check_heartbeat(const HeartbeatCheck& check) {
-  struct stat file {};
+  struct stat file{};
   if (stat(host_path(check.file).c_str(), &file) != 0) return std::strerror(errno);
   const auto modified = std::chrono::seconds(file.st_mtim.tv_sec) + std::chrono::nanoseconds(file.st_mtim.tv_nsec);
   const auto now = std::chrono::steady_clock::now();

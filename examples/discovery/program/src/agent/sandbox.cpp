@@ -21,7 +21,7 @@ Result<void> withhold_read_capability_from_commands() {
 std::string host_path(const std::string& path) {
   const std::string mounted = command_line::process_environment("CONCLAVE_DISCOVERY_HOST_ROOT").value_or("") + path;
   // Not access(), which ignores the capabilities of an ordinary user.
-  struct stat file {};
+  struct stat file{};
   return ::stat(mounted.c_str(), &file) == 0 ? mounted : path;
 }
 

@@ -26,7 +26,7 @@ Result<program::AtomicFile> draft_of(const std::string& target, const std::strin
 }
 
 Result<void> copy_owner_and_mode(const std::string& target, int descriptor) {
-  struct stat there {};
+  struct stat there{};
   const bool exists = stat(target.c_str(), &there) == 0;
   if (exists && fchown(descriptor, there.st_uid, there.st_gid) != 0) return system_error("cannot keep the owner of " + target);
   if (fchmod(descriptor, exists ? there.st_mode & 07777 : default_mode) != 0)

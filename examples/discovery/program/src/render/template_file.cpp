@@ -17,7 +17,7 @@ constexpr std::size_t template_bytes_max = std::size_t{16} << 20U;
 
 /// Changes when the file is written or replaced. Empty unless it is a regular file.
 std::string version_of(const std::string& path) {
-  struct stat file {};
+  struct stat file{};
   if (stat(path.c_str(), &file) != 0 || !S_ISREG(file.st_mode)) return {};
   return absl::StrCat(file.st_ino, " ", file.st_size, " ", file.st_ctim.tv_sec, " ", file.st_ctim.tv_nsec);
 }
