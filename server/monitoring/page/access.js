@@ -1,11 +1,15 @@
+// @ts-check
 // Which keys the user may read. The server refuses a whole range if one key of it is not granted, so the page asks for the granted parts.
 
 import { call, read } from "./api.js";
 import { isDenied, userName } from "./login.js";
 import { NO_END, fromRequest, intersect, merge, toRequest } from "./ranges.js";
 
+/** @import { Range } from "./ranges.js" */
+
 const HOME_DEPTH_MAX = 3;
 
+/** @param {Range} range @param {AbortSignal} signal */
 async function mayRead(range, signal) {
   try {
     await read({ ...toRequest(range), count_only: true }, signal);
@@ -16,7 +20,11 @@ async function mayRead(range, signal) {
   }
 }
 
-/** Grants name full keys, but a user with a home sees keys without that prefix, and the API does not tell the home: try without leading folders. */
+/**
+ * Grants name full keys, but a user with a home sees keys without that prefix, and the API does not tell the home: try without leading folders.
+ * @param {Range} grant
+ * @param {AbortSignal} signal
+ */
 async function asSeenByUser(grant, signal) {
   let range = grant;
   for (let depth = 0; depth <= HOME_DEPTH_MAX; ++depth) {
@@ -28,8 +36,10 @@ async function asSeenByUser(grant, signal) {
   return [];
 }
 
+/** @param {AbortSignal} signal */
 async function grantedRanges(signal) {
   if (userName() === null) return [];
+  /** @type {{roles?: string[]}} */
   const { roles = [] } = await call("auth/user/get", { name: userName() }, signal);
   const found = await Promise.all(roles.map((role) => call("auth/role/get", { role }, signal)));
   const grants = found.flatMap(({ perm = [] }) => perm).filter(({ permType }) => permType !== "WRITE");
@@ -38,8 +48,9 @@ async function grantedRanges(signal) {
 
 /**
  * The parts of `wanted` that the user may read. Throws "permission denied" if there are none.
- * @param {import("./ranges.js").Range[]} wanted
- * @returns {Promise<{ranges: import("./ranges.js").Range[], refused: import("./ranges.js").Range[]}>} `refused`: those of `wanted` that are not whole
+ * @param {Range[]} wanted
+ * @param {AbortSignal} signal
+ * @returns {Promise<{ranges: Range[], refused: Range[]}>} `refused`: those of `wanted` that are not whole
  */
 export async function readableParts(wanted, signal) {
   const allowed = await Promise.all(wanted.map((range) => mayRead(range, signal)));

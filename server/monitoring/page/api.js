@@ -73,7 +73,7 @@ async function* linesOf(stream) {
  * @param {object[]} requests etcd's WatchCreateRequests
  * @param {object} handlers
  * @param {AbortSignal} handlers.signal
- * @param {(events: object[], index: number, revision: number) => void} handlers.events gets the request's index and the revision up to which
+ * @param {(events: import("./records.js").KeyEvent[], index: number, revision: number) => void} handlers.events gets the request's index and the revision up to which
  *   that watch is complete; `events` is empty for a progress notification
  * @param {() => void} [handlers.created] all watches exist
  * @param {() => void} [handlers.caughtUp] all watches have delivered the history

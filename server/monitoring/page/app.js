@@ -25,11 +25,11 @@ import { joined, link, note } from "./widgets.js";
  * @typedef {Record<string, string>} Parameters Those of the address.
  * @typedef {object} View
  * @property {(parameters: Parameters) => string} title
- * @property {(parameters: Parameters) => Record<string, string>} [filters] the filter's controls that it uses, with their placeholders
- * @property {(parameters: Parameters) => [string, (shared: Function) => import("./feed.js").Source]} [source] a name for its data, and how to make it
+ * @property {(parameters: Parameters) => Record<string, string | undefined>} [filters] the filter's controls that it uses, with their placeholders
+ * @property {(parameters: Parameters) => [string, (shared: import("./fleet.js").Shared) => import("./feed.js").Source]} [source] a name for its data, and how to make it
  * @property {boolean} [sourceIsOptional] only a part of the view needs the source: `draw` gets null while there is no data, and places the notices
  * @property {(parameters: Parameters) => string} [needs] what a user must be able to read
- * @property {(source: any, parameters: Parameters, notices: Node[]) => (Node | false)[]} draw
+ * @property {(source: any, parameters: Parameters, notices: Node[]) => import("./widgets.js").Child[]} draw
  * @property {string} [tab] the view whose tab it belongs to, if it has none of its own
  */
 

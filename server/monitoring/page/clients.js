@@ -1,3 +1,4 @@
+// @ts-check
 // The clients of all members, heaviest first.
 
 import { stateOf } from "./api.js";
@@ -8,19 +9,32 @@ import { count, plural, size } from "./format.js";
 import { inOrder, own } from "./members.js";
 import { pagedTable, quiet, section } from "./widgets.js";
 
+/** @import { Report, Source } from "./feed.js" */
+/** @import { Column } from "./widgets.js" */
+
 const POLL_MS = 2000;
 const START_POLL_MS = 100;
+/** @type {Column[]} */
 const COLUMNS = [["address", "text"], ["member", "word"], ["protocol", "word"], ["user", "text"], ["requests", "n"], ["bytes in", "n"],
   ["bytes out", "n"], ["watches", "n"], ["leases", "n"]];
 
+/**
+ * @typedef {{address: string, member: string, protocol: string, user: string, requests: number, bytes_in: number, bytes_out: number,
+ *   watches: number, leases: number}} Client
+ */
+
+/** @param {Client} client */
 const weight = (client) => client.bytes_in + client.bytes_out;
 
-/** @implements {import("./feed.js").Source} */
+/** @implements {Source} */
 class Clients {
+  /** @type {Client[]} */
   clients = [];
   total = 0;
+  /** @type {string[]} */
   silent = [];
 
+  /** @param {AbortSignal} signal @param {Report} report */
   async follow(signal, report) {
     // Before the first round the other members are unknown, and the list would pass for complete without them.
     while (own === null) await pause(START_POLL_MS, signal);
@@ -31,7 +45,7 @@ class Clients {
         ({ name, list: http ? await stateOf(http, "clients").catch(() => null) : null })));
       signal.throwIfAborted();
       const lists = [{ name: dataMember().name, list: here }, ...others.filter(({ list }) => list)];
-      this.clients = lists.flatMap(({ name, list }) => list.clients.map((client) => ({ ...client, member: name })))
+      this.clients = lists.flatMap(({ name, list }) => list.clients.map((/** @type {Client} */ client) => ({ ...client, member: name })))
         .sort((a, b) => weight(b) - weight(a) || b.requests - a.requests);
       this.total = lists.reduce((sum, { list }) => sum + list.total, 0);
       this.silent = others.filter(({ list }) => !list).map(({ name }) => name);
@@ -45,6 +59,7 @@ class Clients {
   }
 }
 
+/** @param {Client} client */
 const row = (client) => [client.address, client.member, client.protocol, client.user || quiet("none"), count(client.requests),
   size(client.bytes_in), size(client.bytes_out), count(client.watches), count(client.leases)];
 

@@ -1,6 +1,6 @@
 // Elements. Whatever comes from the store or a member becomes text here, never markup.
 
-export const byId = (id) => document.getElementById(id);
+export const byId = (id) => /** @type {HTMLElement} */ (document.getElementById(id));
 
 /** An element with attributes and children. Arrays of children are flattened, null and false are left out, and a child that is no node becomes text. */
 export function el(tag, attributes = {}, ...children) {

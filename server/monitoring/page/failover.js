@@ -1,3 +1,4 @@
+// @ts-check
 // Keeps the views working while the member that served the page is down. A member lets pages of other members read its state, but not its keys.
 
 import { acceptsCalls, setCallOrigin } from "./api.js";
@@ -8,15 +9,28 @@ import { inOrder, isLongPast, members, own } from "./members.js";
 const FAILOVER_ROUNDS = 3;  // a single slow response must not move the page
 const PROBE_ROUNDS = 10;
 
+/**
+ * @typedef {object} Member An entry of `members`.
+ * @property {string} id
+ * @property {string} name
+ * @property {string} [http] its origin
+ * @property {boolean} [answers] missing until it has been asked
+ * @property {any} state its last response to GET /ui/state
+ */
+
+/** @type {Member | null} */
 let substitute = null;
 let failedRounds = 0;
 
 /** The member from which the views read. */
 export const dataMember = () => substitute ?? members.get(own);
 
+/** @param {Member} member */
 const isUsable = ({ id, answers, state }) => id !== own && members.has(id) && answers && state.leader !== "" && !isLongPast(state.revision);
+/** @param {Member} member */
 const sameViewOn = ({ http }) => `${http}/ui${location.hash}`;
 
+/** @param {Member[]} candidates */
 async function findSubstitute(candidates) {
   const accepted = await Promise.all(candidates.map(({ http }) => acceptsCalls(http)));
   return candidates[accepted.indexOf(true)] ?? null;

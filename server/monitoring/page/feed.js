@@ -1,10 +1,12 @@
+// @ts-check
 // Keeps the data of the current view up to date while the page is visible and its member responds, and knows how fresh that data is.
 
 import { isDenied } from "./login.js";
 
 /**
+ * @typedef {(pace: string) => void} Report
  * @typedef {object} Source The data of a view.
- * @property {(signal: AbortSignal, report: (pace: string) => void) => Promise<void>} follow Loads the data and keeps it current until `signal`
+ * @property {(signal: AbortSignal, report: Report) => Promise<void>} follow Loads the data and keeps it current until `signal`
  *   aborts. It calls `report` after each change with a few words on how it does that, such as "live". It is called again after it ends or throws.
  * @property {() => string[]} [notices] What the reader must know to trust the data, such as that it is incomplete.
  * @property {boolean} [reusable] The source resumes where it stopped, so it is worth keeping while another view is shown.
@@ -14,14 +16,24 @@ const RETRY_MS = 1000;
 const RETRY_MAX_MS = 15000;
 const RETRY_DENIED_MS = 60000;  // each refusal is a line in the audit log
 
-/** `state` is "loading", "current", "stale" or "denied". `loaded`: the source has data, which was last known to be current at `staleSince`. */
+/**
+ * `state` is "loading", "current", "stale" or "denied". `loaded`: the source has data, which was last known to be current at `staleSince`.
+ * @type {{source: Source | null, state: string, loaded: boolean, pace: string, error: string, staleSince: number}}
+ */
 export const feed = { source: null, state: "loading", loaded: false, pace: "", error: "", staleSince: 0 };
 
+/** @type {AbortController | null} */
 let stop = null;
 let connected = true;
+/** @type {(urgent: boolean) => void} */
 let changed = () => {};
 
-/** Waits; throws if `signal` aborts first. */
+/**
+ * Waits; throws if `signal` aborts first.
+ * @param {number} ms
+ * @param {AbortSignal} signal
+ * @returns {Promise<void>}
+ */
 export function pause(ms, signal) {
   return new Promise((resolve, reject) => {
     signal.throwIfAborted();
@@ -37,6 +49,7 @@ export function pause(ms, signal) {
   });
 }
 
+/** @param {Error} problem */
 function fail(problem) {
   if (feed.state === "current") feed.staleSince = Date.now();
   if (isDenied(problem)) Object.assign(feed, { state: "denied", loaded: false });
@@ -44,8 +57,10 @@ function fail(problem) {
   changed(true);
 }
 
+/** @param {Source} source @param {AbortSignal} signal */
 async function run(source, signal) {
   let retryMs = RETRY_MS;
+  /** @type {Report} */
   const report = (pace) => {
     if (signal.aborted) return;
     const urgent = feed.state !== "current" || feed.pace !== pace;
@@ -77,7 +92,10 @@ export function setSource(source) {
   restart();
 }
 
-/** A page that nobody sees disconnects too: its streams would use up the browser's connections. */
+/**
+ * A page that nobody sees disconnects too: its streams would use up the browser's connections.
+ * @param {boolean} now
+ */
 export function setConnected(now) {
   if (now === connected) return;
   connected = now;

@@ -1,38 +1,55 @@
+// @ts-check
 // The form above a view. Each control stands for the parameter of the address that has its name.
 
 import { addressWith } from "./address.js";
 import { decode, encode } from "./bytes.js";
 import { byId } from "./dom.js";
 
-const form = byId("filter");
+/** @import { Parameters } from "./app.js" */
 
+const form = /** @type {HTMLFormElement} */ (byId("filter"));
+
+/** @param {HTMLInputElement} control */
 const valueOf = (control) => (control.type === "checkbox" ? (control.checked ? "1" : "") : encode(control.value));
 
-/** Shows the controls that are named in `used`, with those placeholders and the values of `parameters`. */
+/**
+ * Shows the controls that are named in `used`, with those placeholders and the values of `parameters`.
+ * @param {Record<string, string | undefined>} used
+ * @param {Parameters} parameters
+ */
 export function fillFilter(used, parameters) {
   form.hidden = Object.keys(used).length === 0;
-  for (const control of form.elements) {
+  for (const control of /** @type {HTMLCollectionOf<HTMLInputElement>} */ (form.elements)) {
     const value = parameters[control.name] ?? "";
-    control.closest("label").hidden = !(control.name in used);
-    if (used[control.name]) control.placeholder = used[control.name];
+    /** @type {HTMLLabelElement} */ (control.closest("label")).hidden = !(control.name in used);
+    const placeholder = used[control.name];
+    if (placeholder) control.placeholder = placeholder;
     if (control.type === "checkbox") control.checked = value !== "";
     else if (valueOf(control) !== value) control.value = decode(value) ?? "";
   }
 }
 
-/** `navigate` is called after the form has changed the address. */
+/**
+ * `navigate` is called after the form has changed the address.
+ * @param {() => void} navigate
+ */
 export function startFilter(navigate) {
+  /** @param {"pushState" | "replaceState"} method @param {HTMLInputElement} control */
   const go = (method, control) => {
     history[method](null, "", addressWith({ [control.name]: valueOf(control), page: "", from: "" }));
     navigate();
   };
   // Typing adds no entries to the history. A prefix is read from the cluster, so it waits for Enter.
-  form.addEventListener("input", ({ target }) => target.name !== "prefix" && go("replaceState", target));
-  form.elements.prefix.addEventListener("keydown", ({ key, target }) => key === "Enter" && go("pushState", target));
+  form.addEventListener("input", (event) => {
+    const control = /** @type {HTMLInputElement} */ (event.target);
+    if (control.name !== "prefix") go("replaceState", control);
+  });
+  const prefix = /** @type {HTMLInputElement} */ (form.elements.namedItem("prefix"));
+  prefix.addEventListener("keydown", ({ key }) => key === "Enter" && go("pushState", prefix));
   form.addEventListener("submit", (event) => event.preventDefault());
   document.addEventListener("keydown", (event) => {
-    if (event.key !== "/" || event.ctrlKey || event.metaKey || event.altKey || event.target.closest("input") || form.hidden) return;
+    if (event.key !== "/" || event.ctrlKey || event.metaKey || event.altKey || /** @type {Element} */ (event.target).closest("input") || form.hidden) return;
     event.preventDefault();
-    form.querySelector("label:not([hidden]) input").focus();
+    /** @type {HTMLElement} */ (form.querySelector("label:not([hidden]) input")).focus();
   });
 }

@@ -1,23 +1,31 @@
+// @ts-check
 // Numbers and times as people read them.
 
 import { el } from "./dom.js";
 
 const DATE_MAX_MS = 8.64e15;
 
+/** @param {number | string} number */
 export const count = (number) => String(number).replace(/\B(?=(\d{3})+$)/g, ",");
 
+/** @param {number} number @param {string} one @param {string} [many] */
 export const plural = (number, one, many = one + "s") => `${count(number)} ${number === 1 ? one : many}`;
 
 const ORDINALS = new Intl.PluralRules("en", { type: "ordinal" });
+/** @type {Record<string, string>} */
+const SUFFIXES = { one: "st", two: "nd", few: "rd", other: "th" };
 
-export const ordinal = (number) => count(number) + { one: "st", two: "nd", few: "rd", other: "th" }[ORDINALS.select(number)];
+/** @param {number} number */
+export const ordinal = (number) => count(number) + SUFFIXES[ORDINALS.select(number)];
 
+/** @param {number} bytes */
 export function size(bytes) {
   const units = ["KiB", "MiB", "GiB", "TiB"];
   const power = Math.min(units.length, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
   return power === 0 ? plural(bytes, "byte") : `${(bytes / 1024 ** power).toFixed(1)} ${units[power - 1]}`;
 }
 
+/** @param {number} ms */
 export function duration(ms) {
   const seconds = Math.floor(ms / 1000);
   if (seconds < 120) return `${seconds} s`;
@@ -25,17 +33,25 @@ export function duration(ms) {
   return seconds < 172800 ? `${Math.floor(seconds / 3600)} h` : `${Math.floor(seconds / 86400)} days`;
 }
 
-export const isTime = (ms) => Number.isFinite(ms) && ms > 0 && ms < DATE_MAX_MS;
+/** @param {unknown} ms @returns {ms is number} */
+export const isTime = (ms) => typeof ms === "number" && ms > 0 && ms < DATE_MAX_MS;
 
-/** The browser's local time, with the date unless it is today. */
+/**
+ * The browser's local time, with the date unless it is today.
+ * @param {number} ms
+ */
 export function clock(ms) {
   const date = new Date(ms);
+  /** @param {number} number */
   const two = (number) => String(number).padStart(2, "0");
   const day = date.toDateString() === new Date().toDateString() ? "" : `${date.getFullYear()}-${two(date.getMonth() + 1)}-${two(date.getDate())} `;
   return `${day}${two(date.getHours())}:${two(date.getMinutes())}:${two(date.getSeconds())}`;
 }
 
-/** A time with its age, such as "14:02:07 (3 min ago)". The time comes from another machine's clock, so it may lie ahead. */
+/**
+ * A time with its age, such as "14:02:07 (3 min ago)". The time comes from another machine's clock, so it may lie ahead.
+ * @param {unknown} ms
+ */
 export function moment(ms) {
   if (!isTime(ms)) return "an unknown time";
   const age = Date.now() - ms;

@@ -1,3 +1,4 @@
+// @ts-check
 // One key: its value and its earlier versions, as far as the history has not been compacted.
 
 import { addressWith } from "./address.js";
@@ -8,12 +9,16 @@ import { count, size } from "./format.js";
 import { breadcrumbs } from "./keys.js";
 import { alarm, leaseLink, note, quiet } from "./widgets.js";
 
+/** @import { Parameters } from "./app.js" */
+/** @import { Report, Source } from "./feed.js" */
+/** @import { KeyValue } from "./records.js" */
+
 const VERSIONS_SHOWN = 10;
 const VALUE_SHOWN = 20000;
 
 /** @typedef {{revision: number, deleted: boolean, version: number, created: number, lease?: string, bytes: number, text: string}} Version */
 
-/** @returns {Version} */
+/** @param {KeyValue} kv @returns {Version} */
 function versionOf(kv, deleted = false) {
   const value = fromBase64(kv.value);
   let end = VALUE_SHOWN;
@@ -25,7 +30,7 @@ function versionOf(kv, deleted = false) {
 /**
  * Each version names the revision at which to read the one before it. That chain ends where the key was created; only a watch over the whole
  * history finds what came before a deletion, so that takes the parameter `search`.
- * @implements {import("./feed.js").Source}
+ * @implements {Source}
  */
 class KeyHistory {
   /** @type {Version | null} */
@@ -35,12 +40,14 @@ class KeyHistory {
   /** Why the list ends: "more", "compacted", "created", "searching" or "searched". */
   end = "created";
 
+  /** @param {Parameters} parameters */
   constructor({ key = "", before, search }) {
     this.request = { key: toBase64(key) };
     this.before = parseInt(before, 10) > 1 ? parseInt(before, 10) : Infinity;
     this.search = Boolean(search);
   }
 
+  /** @param {AbortSignal} signal @param {Report} report */
   async follow(signal, report) {
     const { header, kvs: [kv] = [] } = await read(this.request, signal);
     const revision = Number(header.revision);
@@ -52,10 +59,10 @@ class KeyHistory {
     await watch([{ ...this.request, start_revision: after + 1 }], {
       signal,
       created: () => report("live"),
-      caughtUp: this.search && (() => {
+      caughtUp: this.search ? () => {
         if (this.end === "searching") this.end = "searched";
         report("live");
-      }),
+      } : undefined,
       events: (events) => {
         for (const event of events) this.#add(versionOf(event.kv, event.type === "DELETE"), revision);
         report("live");
@@ -63,6 +70,7 @@ class KeyHistory {
     });
   }
 
+  /** @param {Version} version @param {number} readAt */
   #add(version, readAt) {
     if (version.revision > readAt) this.current = version.deleted ? null : version;
     if (version.revision >= this.before) return;
@@ -70,10 +78,12 @@ class KeyHistory {
     if (this.versions.splice(VERSIONS_SHOWN).length > 0) this.end = "more";
   }
 
+  /** @param {number} newest @param {AbortSignal} signal */
   async #walk(newest, signal) {
+    /** @type {Version[]} */
     const versions = [];
     try {
-      for (let revision = newest; versions.length < VERSIONS_SHOWN; revision = versions.at(-1).revision - 1) {
+      for (let revision = newest; versions.length < VERSIONS_SHOWN; revision = versions[versions.length - 1].revision - 1) {
         const { kvs: [kv] = [] } = await read({ ...this.request, revision }, signal);
         if (kv) versions.push(versionOf(kv));
         if (!kv || kv.version === "1") return { versions, end: "created" };
@@ -86,20 +96,24 @@ class KeyHistory {
   }
 }
 
+/** @param {Version} version */
 const valueOf = ({ bytes, text }) => [
   bytes === 0 ? note("The value is empty.") : el("pre", { tabindex: "0", "aria-label": "value" }, text),
   bytes > VALUE_SHOWN && note(`Only the first ${count(VALUE_SHOWN)} bytes are shown.`),
 ];
 
+/** @param {KeyHistory} history */
 function ending({ end, versions }) {
-  if (end === "more") return el("p", { class: "pager" }, el("a", { href: addressWith({ before: versions.at(-1).revision }), rel: "next" }, "Older versions"));
+  if (end === "more") return el("p", { class: "pager" }, el("a", { href: addressWith({ before: versions[versions.length - 1].revision }), rel: "next" }, "Older versions"));
   if (end === "created") return note(el("a", { href: addressWith({ search: 1 }) }, "Search the history for deleted versions of this key"));
   return note({ compacted: "Older versions were compacted away.", searching: "Searching the history…",
     searched: "The history has no other changes of this key since its last compaction." }[end]);
 }
 
+/** @param {KeyHistory} history @param {Parameters} parameters */
 function draw(history, { key, own, before }) {
   const { current, versions } = history;
+  /** @param {Version} version */
   const entry = (version) => el("div", { class: "version" },
     el("p", {}, `Revision ${count(version.revision)}: `, version.deleted ? alarm("deleted")
       : [version.version === 1 ? "created" : `version ${count(version.version)}`, quiet(`, ${size(version.bytes)}`)]),

@@ -1,3 +1,4 @@
+// @ts-check
 // Locks, elections, semaphores and read-write locks: who holds each, since when, and who waits (docs/internals/recipes.md).
 
 import { fromBase64, readable } from "./bytes.js";
@@ -8,13 +9,24 @@ import { compare, keyRange, prefixRange } from "./ranges.js";
 import { numberOf, objectsOf, oldestFirst, textOf } from "./records.js";
 import { caution, firstOf, good, leaseHex, leaseLink, line, link, note, pagedTable, quiet, searchFor, section } from "./widgets.js";
 
+/** @import { Parameters } from "./app.js" */
+/** @import { Fields, Part, RecipeObject, StoredRecord } from "./records.js" */
+
 const KINDS = new Map([["lock", "lock"], ["election", "election"], ["semaphore", "semaphore"], ["rwlock", "read-write lock"]]);
 const PLACES_SHOWN = 3;
 
+/** @typedef {RecipeObject & {whole: boolean, places: Part[], holders: Part[], waiters: Part[]}} Lock */
+
+/** @param {Part} place */
 const weightOf = (place) => numberOf(place.fields.weight, 1);
+/** @param {RecipeObject} object */
 const slotsOf = ({ record }) => numberOf(record?.fields.slots, 1);
 
-/** The holders are always the oldest places; this is their number. */
+/**
+ * The holders are always the oldest places; this is their number.
+ * @param {RecipeObject} object
+ * @param {Part[]} places
+ */
 function holderCount(object, places) {
   let firstWaiter = 1;
   if (object.kind === "semaphore") {
@@ -26,6 +38,7 @@ function holderCount(object, places) {
   return firstWaiter < 0 ? places.length : firstWaiter;
 }
 
+/** @param {Iterable<StoredRecord>} records @param {Mirror<unknown>} mirror @returns {Lock[]} */
 function locksOf(records, mirror) {
   return objectsOf(records).map((object) => {
     const key = `/conclave/${object.kind}/${object.name}`;
@@ -34,9 +47,10 @@ function locksOf(records, mirror) {
     const whole = mirror.covers(prefixRange(key + "//")) && (object.kind !== "semaphore" || mirror.covers(keyRange(key)));
     const held = holderCount(object, places);
     return { ...object, whole, places, holders: places.slice(0, held), waiters: places.slice(held) };
-  }).sort((a, b) => (b.places.length > 0) - (a.places.length > 0) || compare(a.name, b.name) || compare(a.kind, b.kind));
+  }).sort((a, b) => Number(b.places.length > 0) - Number(a.places.length > 0) || compare(a.name, b.name) || compare(a.kind, b.kind));
 }
 
+/** @param {Fields} fields */
 function proclaimed({ value, value_base64 }) {
   try {
     return value_base64 === undefined ? textOf(value) : textOf(readable(fromBase64(value_base64)));
@@ -45,6 +59,7 @@ function proclaimed({ value, value_base64 }) {
   }
 }
 
+/** @param {Lock} lock @param {Part} place */
 function who(lock, place) {
   const mode = lock.kind === "rwlock" ? (place.part.startsWith("w/") ? "writer" : "reader") : weightOf(place) > 1 && `${weightOf(place)} slots`;
   const value = proclaimed(place.fields);
@@ -52,24 +67,35 @@ function who(lock, place) {
   return [textOf(place.fields.owner) || "unknown owner", details && quiet(` (${details})`)];
 }
 
-/** A place that was never rewritten has waited for a moment at most. A holder of an earlier release does not record when its wait ended. */
+/**
+ * A place that was never rewritten has waited for a moment at most. A holder of an earlier release does not record when its wait ended.
+ * @param {Part} place
+ */
 function heldSince({ fields, version }) {
   if (isTime(fields.held_ms)) return ["since ", moment(fields.held_ms)];
   return version === 1 || !isTime(fields.at_ms) ? ["since ", moment(fields.at_ms)] : ["asked for it at ", moment(fields.at_ms)];
 }
 
+/** @param {Part} place */
 const waitingSince = ({ fields }) => ["since ", moment(fields.at_ms)];
 
-/** A waiter confirms that it has its turn, and is skipped if it does not. */
+/**
+ * A waiter confirms that it has its turn, and is skipped if it does not.
+ * @param {Part} place
+ */
 const isUnconfirmed = ({ fields }) => numberOf(fields.waiting_ttl_ms, 0) > 0;
 
+/** @param {Lock} lock */
 const slotsInUse = (lock) => `${count(lock.holders.reduce((sum, place) => sum + weightOf(place), 0))} of ${count(slotsOf(lock))} slots in use`;
 
 const INCOMPLETE = "unknown: only some of its keys could be read";
 
+/** @param {Lock} lock */
 function row(lock) {
+  /** @param {Part} place */
   const holder = (place) => line(who(lock, place),
     line(isUnconfirmed(place) ? caution("has its turn, but has not confirmed it") : quiet(heldSince(place)), place.lease && quiet(", on a ", link("leases", { id: leaseHex(place.lease) }, "lease"))));
+  /** @param {Part} place */
   const waiter = (place) => line(who(lock, place), line(quiet(waitingSince(place))));
   return {
     attributes: { "data-kind": lock.kind },
@@ -82,6 +108,7 @@ function row(lock) {
   };
 }
 
+/** @param {Lock[]} locks @param {Parameters} parameters */
 function list(locks, parameters) {
   const found = searchFor(parameters);
   const items = locks.filter(({ kind, name, places }) =>
@@ -94,15 +121,17 @@ function list(locks, parameters) {
     note("Times are by each owner's clock. Locks and elections of etcd's API have keys that their clients choose: see ", link("keys", {}, "Keys"), "."));
 }
 
+/** @param {Lock[]} locks @param {Parameters} parameters */
 function one(locks, parameters) {
   const lock = locks.find(({ kind, name }) => kind === (parameters.kind || "lock") && name === parameters.name);
   if (lock?.whole === false) return section("", el("p", {}, "The holder is ", INCOMPLETE, "."));
-  const held = lock?.holders.length;
-  const holds = (place) => (isUnconfirmed(place) ? caution("has its turn") : good(lock.kind === "election" ? "leads" : "holds"));
+  const held = lock?.holders.length ?? 0;
+  /** @param {Part} place */
+  const holds = (place) => (isUnconfirmed(place) ? caution("has its turn") : good(lock?.kind === "election" ? "leads" : "holds"));
   return section("", lock?.kind === "semaphore" && el("p", {}, slotsInUse(lock)), pagedTable({
     id: "places", items: lock?.places ?? [], empty: "No holder and no waiter is listed.",
     columns: [["owner", "text"], ["state", "word"], ["time", "text"], ["fencing token", "n"], ["lease", "text lease"]],
-    row: (place, i) => [who(lock, place), i < held ? holds(place) : `waits, ${ordinal(i - held + 1)} in line`,
+    row: (place, i) => [lock && who(lock, place), i < held ? holds(place) : `waits, ${ordinal(i - held + 1)} in line`,
       i < held ? heldSince(place) : waitingSince(place), place.created, leaseLink(place.lease)],
   }, parameters));
 }

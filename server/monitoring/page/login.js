@@ -1,3 +1,4 @@
+// @ts-check
 // The login. The token is kept in this tab and sent with every request, also to the other members. It is not a cookie, because the browser
 // would add a cookie to the requests of other sites too.
 
@@ -5,7 +6,11 @@ import { byId, say } from "./dom.js";
 
 const STORAGE_KEY = "conclave-login";
 const WANTS_LOGIN = ["etcdserver: user name is empty", "etcdserver: invalid auth token"];
-let login = JSON.parse(sessionStorage.getItem(STORAGE_KEY) ?? "null");  // {user, token}
+
+/** @typedef {{user: string, token: string}} Login */
+
+/** @type {Login | null} */
+let login = JSON.parse(sessionStorage.getItem(STORAGE_KEY) ?? "null");
 let wanted = false;
 let changed = () => {};
 
@@ -18,8 +23,13 @@ export const loginWanted = () => wanted;
 /** Null without a login, and for a user whom a client certificate names. */
 export const userName = () => login?.user ?? null;
 
+/** @param {any} problem */
 export const isDenied = (problem) => String(problem.message).includes("permission denied");
 
+/** @param {string} id */
+const field = (id) => /** @type {HTMLInputElement} */ (byId(id));
+
+/** @param {Login | null} now */
 function keepLogin(now) {
   login = now;
   if (now === null) sessionStorage.removeItem(STORAGE_KEY);
@@ -32,7 +42,10 @@ function show() {
   if (login !== null) say(byId("user-shown"), `logged in as ${login.user}`);
 }
 
-/** Called with every error message; shows the login form if the error means that the user is not authenticated. */
+/**
+ * Called with every error message; shows the login form if the error means that the user is not authenticated.
+ * @param {string} message
+ */
 export function noteRefusal(message) {
   if (wanted || !WANTS_LOGIN.includes(message)) return;
   say(byId("login-state"), login === null ? "" : "Your session has expired. Log in again.");
@@ -43,26 +56,30 @@ export function noteRefusal(message) {
   byId("user").focus();
 }
 
+/** @param {SubmitEvent} event */
 async function logIn(event) {
   event.preventDefault();
-  const name = byId("user").value;
+  const name = field("user").value;
   say(byId("login-state"), "logging in…");
   try {
-    const response = await fetch("v3/auth/authenticate", { method: "POST", body: JSON.stringify({ name, password: byId("password").value }) });
+    const response = await fetch("v3/auth/authenticate", { method: "POST", body: JSON.stringify({ name, password: field("password").value }) });
     const { token, message } = await response.json();
     if (!response.ok) throw new Error(message.replace("etcdserver: ", ""));
     keepLogin({ user: name, token });
     wanted = false;
-    byId("password").value = "";
+    field("password").value = "";
     say(byId("login-state"), "");
     show();
     changed();
   } catch (problem) {
-    say(byId("login-state"), problem.message);
+    say(byId("login-state"), /** @type {Error} */ (problem).message);
   }
 }
 
-/** `listener` is called when a login begins or ends. */
+/**
+ * `listener` is called when a login begins or ends.
+ * @param {() => void} listener
+ */
 export function startLogin(listener) {
   changed = listener;
   byId("login").addEventListener("submit", logIn);

@@ -1,7 +1,10 @@
+// @ts-check
 // The status of one machine of a reboot group. The page must work when no daemon is alive, so this is a twin of
 // recipes/reboot/core/src/machine_status.cpp. Both pass the table tests/examples/locksmith/core/machine_statuses.txt.
 
 import { numberOf, textOf } from "./records.js";
+
+/** @import { Machine } from "./reboot_state.js" */
 
 export const STAGES_GOING_DOWN = ["draining", "warning", "confirming", "rebooting"];
 const STAGES_CHECKING = ["checking", "verifying"];
@@ -13,6 +16,9 @@ const ORDINARY_CAUSES = ["", "queue", "window", "paused", "frozen", "policy", "i
 /** Services and members need some time after a boot. */
 const SETTLE_MS = 60000;
 
+/** @typedef {"ordinary" | "starting" | "obstructed" | "stuck"} Outlook */
+
+/** @param {Machine} machine @param {string} inQueue */
 function causeOf({ presence, stage, slot, waiter, healthy, overdue, needsReboot, needsOperator }, inQueue) {
   const reported = textOf(presence?.fields.blocked_by);
   if (stage === "queueing" && ["queue", "paused", "frozen"].includes(reported)) return inQueue;
@@ -25,6 +31,7 @@ function causeOf({ presence, stage, slot, waiter, healthy, overdue, needsReboot,
   return needsOperator || stage === "waiting" ? "unknown" : "";
 }
 
+/** @param {Machine} machine @param {string} cause @returns {Outlook} */
 function outlookOf({ presence, stage, regressed, needsOperator, overdue }, cause) {
   if (regressed || needsOperator || overdue) return "stuck";
   // A silent machine without a slot holds up no other. A daemon retries its drain, and asks for an operator itself.
@@ -36,6 +43,7 @@ function outlookOf({ presence, stage, regressed, needsOperator, overdue }, cause
   return cause === "health" ? "starting" : "ordinary";
 }
 
+/** @param {Machine} machine @param {string} cause @param {Outlook} outlook */
 function remediesOf({ presence, hasDaemon, slot, regressed, isGoingDown, overdue, needsOperator }, cause, outlook) {
   if (hasDaemon && !presence && !slot) return regressed ? ["forget", "accept"] : ["forget"];
   if (outlook === "ordinary") return [];
@@ -48,13 +56,20 @@ function remediesOf({ presence, hasDaemon, slot, regressed, isGoingDown, overdue
   return slot && (overdue || needsOperator) ? ["evict"] : [];
 }
 
-/** `inQueue` is the cause that the group would give this machine in its queue. */
+/**
+ * `inQueue` is the cause that the group would give this machine in its queue.
+ * @param {Machine} machine
+ * @param {string} inQueue
+ */
 export function statusOf(machine, inQueue) {
   const cause = causeOf(machine, inQueue);
   const outlook = outlookOf(machine, cause);
   return { cause, outlook, passesByItself: ["ordinary", "starting"].includes(outlook), remedies: remediesOf(machine, cause, outlook) };
 }
 
-/** Whether `locksmithctl accept --all` covers the machine. */
+/**
+ * Whether `locksmithctl accept --all` covers the machine.
+ * @param {Machine} machine
+ */
 export const isAcceptedWithGroup = ({ regressed, stage, cause, passesByItself, suspect }) =>
   regressed || (STAGES_BACK.includes(stage) ? cause === "health" && !passesByItself : suspect !== "");

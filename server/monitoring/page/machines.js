@@ -1,3 +1,4 @@
+// @ts-check
 // The fleet by machine: its reboot, services and jobs, and what it waits for.
 
 import { decode, encode, readable } from "./bytes.js";
@@ -10,22 +11,37 @@ import { deadlineOf, explainedByRollouts, explainedIn, failureText, groupLink, h
 import { schedulerLinks } from "./schedulers.js";
 import { active, alarm, caution, firstOf, good, joined, line, link, note, pagedTable, quiet, searchFor, section } from "./widgets.js";
 
+/** @import { Parameters } from "./app.js" */
+/** @import { Fleet, FleetMachine, FleetPart } from "./fleet.js" */
+/** @import { Machine } from "./reboot_state.js" */
+/** @import { Instance } from "./registry.js" */
+/** @import { Agent } from "./schedulers.js" */
+/** @import { Child } from "./widgets.js" */
+
 const SERVICES_SHOWN = 4;
 const JOBS_SHOWN = 3;
 
+/** @param {FleetMachine} machine */
 const isRebooting = ({ reboots }) => reboots.some((reboot) => reboot.isRebooting);
+/** @param {FleetMachine} machine */
 const jobsOf = ({ agents }) => agents.flatMap((agent) => agent.jobs.map((job) => ({ ...job, agent })));
+/** @param {Fleet} fleet @param {FleetPart} part */
 const nothing = (fleet, part, text = "–") => quiet(fleet.seesAll(part) ? text : "unknown");
 
-/** A discovery agent has no key of its own; its records last only as long as it renews their lease. */
+/**
+ * A discovery agent has no key of its own; its records last only as long as it renews their lease.
+ * @param {FleetMachine} machine
+ */
 function discoveryAgent({ instances, rivals }) {
   const leased = [...instances, ...rivals].filter(({ hasAgent, record }) => hasAgent && record.lease);
   if (leased.length > 0) return leased.some(({ record }) => record.fields.restarting !== true) ? "alive" : "restarting";
   return instances.some(({ isMissing }) => isMissing) ? "not reporting" : "none; self-registered";
 }
 
-const schedulerAgent = ({ state }) => ({ ready: good, gone: alarm }[state] ?? active)(state);
+/** @param {Agent} agent */
+const schedulerAgent = ({ state }) => (state === "ready" ? good : state === "gone" ? alarm : active)(state);
 
+/** @param {FleetMachine} machine @param {boolean} namesGroup */
 function rebootCell({ reboots }, namesGroup) {
   return reboots.length > 0 && reboots.map((reboot) => [
     line(rebootState(reboot), namesGroup && quiet(" (", groupLink(reboot.group), ")")),
@@ -34,9 +50,12 @@ function rebootCell({ reboots }, namesGroup) {
   ]);
 }
 
+/** @param {FleetMachine} machine @param {Instance[]} matching @param {Set<Machine>} explained */
 function servicesCell(machine, matching, explained) {
   const causes = machine.reboots.filter((reboot) => explained.has(reboot)).map(({ regressed, failure, detail }) => (regressed ? failure : detail));
+  /** @param {Instance} instance */
   const isExplained = (instance) => causes.some((cause) => cause.includes(readable(instance.service)));
+  /** @param {[string, Instance[]]} entry */
   const service = ([name, own]) => line(link("services", { name }, readable(name)), " ", own.length === 1 ? stateLabel(own[0]) : health(own));
   return matching.length + machine.rivals.length > 0 && [
     firstOf([...groupBy(matching, (instance) => instance.service)], SERVICES_SHOWN, service),
@@ -45,19 +64,24 @@ function servicesCell(machine, matching, explained) {
   ];
 }
 
+/** @param {FleetMachine} machine */
 const jobsCell = (machine) => machine.agents.length > 0 && firstOf(machine.agents, JOBS_SHOWN, (agent) => [
   line(schedulerAgent(agent), agent.jobs.length > 0 && `, ${plural(agent.jobs.length, "job")}`),
   line(quiet(joined(firstOf(agent.jobs, JOBS_SHOWN, ({ name }) => name)))),
 ]);
 
+/** @param {FleetMachine} machine @param {Set<Machine>} explained */
 const waitCell = ({ reboots }, explained) => reboots.map((reboot) => line(waitOf(reboot, explained)));
 
-/** Lower for what an operator should see first. */
+/**
+ * Lower for what an operator should see first.
+ * @param {FleetMachine} machine
+ */
 function rankOf({ reboots, instances, rivals, agents }) {
   return [
     reboots.some(({ inProgress, regressed }) => inProgress || regressed) || [...instances, ...agents].some(({ state }) => state === "rebooting"),
     reboots.some(({ isDown, isFailing, needsOperator }) => isDown || isFailing || needsOperator)
-      || [...instances, ...agents].some(({ state }) => ["unhealthy", "absent", "gone"].includes(state)),
+      || [...instances, ...agents].some(({ state }) => ["unhealthy", "absent", "gone"].includes(state ?? "")),
     rivals.length > 0 || instances.some((instance) => instance.rivals.length > 0) || reboots.some(({ passesByItself }) => !passesByItself),
     reboots.some(({ turn }) => turn > 0),
     reboots.some(({ needsReboot }) => needsReboot),
@@ -65,16 +89,18 @@ function rankOf({ reboots, instances, rivals, agents }) {
   ].indexOf(true);
 }
 
-const byUrgency = memoized((machines) => {
+const byUrgency = memoized((/** @type {FleetMachine[]} */ machines) => {
   const { compare } = new Intl.Collator("en", { numeric: true });
   return machines.map((machine) => ({ machine, rank: rankOf(machine), turn: machine.reboots[0]?.turn ?? 0 }))
     .sort((a, b) => a.rank - b.rank || a.turn - b.turn || compare(a.machine.name, b.machine.name)).map(({ machine }) => machine);
 });
 
+/** @param {Fleet} fleet @param {Parameters} parameters */
 function list(fleet, parameters) {
   const { tag = "", state = "" } = parameters;
   const [found, passes] = [searchFor(parameters), instanceFilter(parameters)];
   const { groups, machines } = fleet;
+  /** @param {FleetMachine} machine */
   const matches = ({ instances, rivals }) => instances.some(passes) || (tag === "" && (state === "" || (state === "clash" && rivals.length > 0)));
   const items = byUrgency(machines).filter((machine) => matches(machine) && (found(machine.name) || jobsOf(machine).some(({ name }) => found(name))));
   const explained = explainedByRollouts(groups);
@@ -92,7 +118,9 @@ function list(fleet, parameters) {
     schedulerLinks(fleet.schedulers))];
 }
 
+/** @param {Machine} reboot */
 function rebootDetails(reboot) {
+  /** @param {string} label @param {Child} value */
   const fact = (label, value) => Boolean(value) && el("p", {}, quiet(`${label}: `), value);
   const explained = explainedIn([reboot.group]);
   return [rolloutOf(reboot.group), fact("State", rebootState(reboot)), fact("Waits for", waitOf(reboot, explained)),
@@ -101,6 +129,7 @@ function rebootDetails(reboot) {
     fact("Last reboot", reboot.rebootedAt && moment(reboot.rebootedAt))];
 }
 
+/** @param {FleetMachine} machine @param {Parameters} parameters */
 function serviceDetails(machine, parameters) {
   const { instances } = machine;
   const found = searchFor(parameters);
@@ -109,6 +138,7 @@ function serviceDetails(machine, parameters) {
     instances.length > 0 && instanceTable(matching, "service", parameters)];
 }
 
+/** @param {Fleet} fleet @param {FleetMachine} machine @param {Parameters} parameters */
 const jobDetails = (fleet, machine, parameters) => [
   machine.agents.map((agent) => el("p", {}, `Agent ${agent.name} of scheduler ${agent.scheduler}: `, schedulerAgent(agent))),
   pagedTable({
@@ -118,6 +148,7 @@ const jobDetails = (fleet, machine, parameters) => [
   schedulerLinks(fleet.schedulers.filter(({ name }) => machine.agents.some(({ scheduler }) => scheduler === name))),
 ];
 
+/** @param {Fleet} fleet @param {Parameters} parameters */
 function one(fleet, parameters) {
   const machine = fleet.machines.find(({ name }) => name === decode(parameters.name));
   if (machine === undefined) return [section("", note("No machine of this name is listed. ", link("machines", {}, "Show all machines.")))];

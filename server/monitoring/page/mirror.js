@@ -1,3 +1,4 @@
+// @ts-check
 // A copy of the keys under some prefixes. It reads them once and then follows a watch, which it resumes after an interruption.
 
 import { PARTIAL_NOTICE, readableParts } from "./access.js";
@@ -9,21 +10,38 @@ import { isLongPast } from "./members.js";
 import { covers, merge, prefixRange, toRequest } from "./ranges.js";
 import { recordOf } from "./records.js";
 
+/** @import { Report, Source } from "./feed.js" */
+/** @import { Range } from "./ranges.js" */
+/** @import { KeyEvent, StoredRecord } from "./records.js" */
+
 const KEYS_MAX = 50000;  // for each range
 const READ_KEYS = 5000;
 const RESUME_WITHIN_MS = 120000;  // after that, reading again is likely to cost less than the history
 const LAG_SHOWN_MS = 2000;
 
-/** @implements {import("./feed.js").Source} */
+/** @typedef {Range & {revision: number}} CopiedRange A range with the revision up to which its copy is complete. */
+
+/**
+ * @template Model
+ * @typedef {[string, () => Mirror<Model>]} MirrorSource A name for the data, and how to make its mirror.
+ */
+
+/**
+ * @template Model
+ * @implements {Source}
+ */
 export class Mirror {
   reusable = true;
-  /** @type {Map<string, import("./records.js").StoredRecord>} */
+  /** @type {Map<string, StoredRecord>} */
   #records = new Map();
-  #ranges = [];  // those that are copied, each with the revision up to which it is complete
+  /** @type {CopiedRange[]} */
+  #ranges = [];
+  /** @type {Range[]} */
   #covered = [];
   #prefixes;
   #derive;
   #narrow;
+  /** @type {Model | null} */
   #derived = null;
   #partial = false;
   #cut = false;
@@ -33,8 +51,8 @@ export class Mirror {
 
   /**
    * @param {string[]} prefixes
-   * @param {(records: Iterable<import("./records.js").StoredRecord>, mirror: Mirror) => any} derive makes `model` of the records
-   * @param {(ranges: object[], signal: AbortSignal) => Promise<object[]>} [narrow] picks the parts of the readable ranges that are worth copying
+   * @param {(records: Iterable<StoredRecord>, mirror: Mirror<unknown>) => Model} derive makes `model` of the records
+   * @param {(ranges: Range[], signal: AbortSignal) => Promise<Range[]>} [narrow] picks the parts of the readable ranges that are worth copying
    */
   constructor(prefixes, derive, narrow = async (ranges) => ranges) {
     this.#prefixes = prefixes;
@@ -46,7 +64,10 @@ export class Mirror {
     return (this.#derived ??= this.#derive(this.#records.values(), this));
   }
 
-  /** False if keys of the range may be missing, because the user may not read them or there are too many. */
+  /**
+   * False if keys of the range may be missing, because the user may not read them or there are too many.
+   * @param {Range} range
+   */
   covers(range) {
     return covers(this.#covered, range);
   }
@@ -60,22 +81,31 @@ export class Mirror {
       this.#partial && partialNotice,
       this.#cut && `This view is cut short: it reads only the first ${count(KEYS_MAX)} keys of a kind, in the order of their names.`,
       Date.now() - this.#laggedAt < LAG_SHOWN_MS && "This view is several seconds behind the cluster, and catching up.",
-    ].filter(Boolean);
+    ].filter((notice) => notice !== false);
   }
 
+  /** @param {AbortSignal} signal @param {Report} report */
   async follow(signal, report) {
     if (await this.prepare(signal)) report("connecting…");
     await Mirror.watchAll([this], signal, report);
   }
 
-  /** Reads the keys unless a watch can resume; true if it has read them. */
+  /**
+   * Reads the keys unless a watch can resume; true if it has read them.
+   * @param {AbortSignal} signal
+   */
   async prepare(signal) {
     const canResume = this.#ranges.length > 0 && (this.#streams > 0 || Date.now() - this.#stoppedAt <= RESUME_WITHIN_MS);
     if (!canResume) await this.#load(signal);
     return !canResume;
   }
 
-  /** Follows prepared mirrors in one stream, because a browser opens only six HTTP/1 connections to a member. */
+  /**
+   * Follows prepared mirrors in one stream, because a browser opens only six HTTP/1 connections to a member.
+   * @param {Mirror<unknown>[]} mirrors
+   * @param {AbortSignal} signal
+   * @param {Report} report
+   */
   static async watchAll(mirrors, signal, report) {
     const watched = mirrors.flatMap((mirror) => mirror.#ranges.map((range) => ({ mirror, range })));
     for (const mirror of mirrors) mirror.#streams += 1;
@@ -100,6 +130,7 @@ export class Mirror {
     }
   }
 
+  /** @param {KeyEvent[]} events @param {CopiedRange} range @param {number} revision */
   #apply(events, range, revision) {
     range.revision = Math.max(range.revision, revision);
     if (events.length === 0) return;
@@ -115,6 +146,7 @@ export class Mirror {
     }
   }
 
+  /** @param {AbortSignal} signal */
   async #load(signal) {
     const { ranges: granted, refused } = await readableParts(this.#prefixes.map(prefixRange), signal);
     const ranges = await this.#narrow(granted, signal);
@@ -131,7 +163,12 @@ export class Mirror {
   }
 }
 
-/** Adds the range's keys at one revision to `records`, and returns that revision with the part of the range that it has read. */
+/**
+ * Adds the range's keys at one revision to `records`, and returns that revision with the part of the range that it has read.
+ * @param {Range} range
+ * @param {Map<string, StoredRecord>} records
+ * @param {AbortSignal} signal
+ */
 async function copy(range, records, signal) {
   let begin = range.begin;
   let revision = 0;

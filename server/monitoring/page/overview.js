@@ -1,3 +1,4 @@
+// @ts-check
 // The overview: alarms, the fleet, members, zones, backup and load.
 
 import { drawCharts } from "./charts.js";
@@ -12,6 +13,10 @@ import { health, outages } from "./registry.js";
 import { deadlineOf, hostLink, rollouts } from "./rollout.js";
 import { scheduleFailures, schedulerLinks } from "./schedulers.js";
 import { active, alarm, caution, good, joined, link, note, quiet, section, table } from "./widgets.js";
+
+/** @import { Member } from "./failover.js" */
+/** @import { Fleet } from "./fleet.js" */
+/** @import { Machine } from "./reboot_state.js" */
 
 const EVENTS_MAX = 30;
 
@@ -46,11 +51,16 @@ const ALARMS = new Map([
 ]);
 const UNKNOWN_ALARM = ["This member raises an alarm of a later release.", "Open that member's own dashboard."];
 
-const events = [];  // {text, at}, newest first
+/** @type {{text: string, at: number}[]} newest first */
+const events = [];
 const before = { leader: "", answers: new Map() };
 
+/** @typedef {Map<Member, Machine>} Rebooting The members that are down for a reboot, with their machines. */
+
+/** @param {string} text */
 const withCode = (text) => text.split("`").map((piece, i) => (i % 2 === 1 ? el("code", {}, piece) : piece));
 
+/** @param {string} text */
 function happened(text) {
   events.unshift({ text, at: Date.now() });
   events.splice(EVENTS_MAX);
@@ -75,11 +85,12 @@ function leaderState() {
   return leader?.answers ? leader.state : null;
 }
 
+/** @param {Member} member */
 const isUp = (member) => member.answers || heardBy(member) !== null;
 
-/** `rebooting` maps the members that are down for a reboot to their machines. */
+/** @param {Rebooting} rebooting @param {string | null} fleetTrouble */
 function alarms(rebooting, fleetTrouble) {
-  const raised = groupBy(answering().flatMap(({ name, state }) => state.alarms.map((kind) => ({ kind, name }))), ({ kind }) => kind);
+  const raised = groupBy(answering().flatMap(({ name, state }) => /** @type {string[]} */ (state.alarms).map((kind) => ({ kind, name }))), ({ kind }) => kind);
   // The alarm names no member, so a reboot explains it only if no other member is down.
   const isPlanned = rebooting.size > 0 && inOrder().every((member) => rebooting.has(member) || member.id === leaderNow()?.id || heardBy(member) !== null);
   if (isPlanned) raised.delete("member-down");
@@ -102,7 +113,10 @@ function alarms(rebooting, fleetTrouble) {
     step && el("p", {}, quiet("The leader reports: "), step));
 }
 
-/** Empty if no service is down, no schedule has failed and no rollout is stuck. */
+/**
+ * Empty if no service is down, no schedule has failed and no rollout is stuck.
+ * @param {Fleet} fleet
+ */
 function troubleOf({ registry: { down }, groups, failedSchedules }) {
   const stuck = groups.filter(({ whole, isStuck }) => whole && isStuck);
   return [down.length > 0 && `${plural(down.length, "service is", "services are")} down.`,
@@ -110,6 +124,7 @@ function troubleOf({ registry: { down }, groups, failedSchedules }) {
     stuck.length > 0 && `${plural(stuck.length, "rollout is", "rollouts are")} stuck.`].filter(Boolean).join(" ");
 }
 
+/** @param {Fleet} fleet */
 function fleetSummary({ registry, schedulers, groups, machines, failedSchedules }) {
   return machines.length + schedulers.length + failedSchedules.length > 0 && [
     el("p", {}, link("machines", {}, plural(machines.length, "machine")), registry.services.size > 0
@@ -118,12 +133,17 @@ function fleetSummary({ registry, schedulers, groups, machines, failedSchedules 
   ];
 }
 
-/** A cluster without a fleet has no such section. */
+/**
+ * A cluster without a fleet has no such section.
+ * @param {Fleet | null} fleet
+ * @param {Node[]} notices
+ */
 function fleetSection(fleet, notices) {
   const summary = fleet && fleetSummary(fleet);
   return (summary || notices.length > 0) && el("section", { id: "fleet", class: feed.state === "stale" ? "stale" : "" }, el("h3", {}, "Fleet"), notices, summary);
 }
 
+/** @param {Rebooting} rebooting */
 function membersSection(rebooting) {
   const leader = leaderNow();
   const state = leaderState() ?? answering()[0]?.state;
@@ -135,6 +155,7 @@ function membersSection(rebooting) {
     el("p", { id: "hint", class: "quiet" }, accessHint()));
 }
 
+/** @param {Rebooting} rebooting */
 function zones(rebooting) {
   const all = inOrder();
   if (!all.some(({ zone }) => zone)) return note("The members have no zones. ", withCode("`--zone NAME` sets a member's failure domain."));
@@ -168,9 +189,10 @@ function backup() {
   ];
 }
 
+/** @param {Fleet | null} fleet @param {Node[]} notices */
 function draw(fleet, notices) {
   const expected = rebootingMembers(fleet?.groups ?? [], members.size);
-  const rebooting = new Map(inOrder().filter((member) => !isUp(member) && expected.has(member.name)).map((member) => [member, expected.get(member.name)]));
+  const rebooting = new Map(inOrder().filter((member) => !isUp(member) && expected.has(member.name)).map((member) => [member, /** @type {Machine} */ (expected.get(member.name))]));
   return [
     alarms(rebooting, fleet && troubleOf(fleet)),
     fleetSection(fleet, notices),

@@ -1,3 +1,4 @@
+// @ts-check
 // Reboot groups: the machines that have a slot, need a reboot or need an operator, and what blocks them (examples/locksmith/internals.md).
 
 import { readable } from "./bytes.js";
@@ -9,10 +10,17 @@ import { numberOf, textOf } from "./records.js";
 import { deadlineOf, explainedIn, failureText, groupLink, historySection, hostLink, limitReason, obstacleOf, rebootState, rolloutOf, waitOf } from "./rollout.js";
 import { alarm, caution, firstOf, joined, leaseLink, line, link, note, pagedTable, quiet, searchFor, section } from "./widgets.js";
 
+/** @import { Parameters } from "./app.js" */
+/** @import { Group, Machine } from "./reboot_state.js" */
+/** @import { Child } from "./widgets.js" */
+
 const MACHINES_SHOWN = 5;
 const IDLE_SHOWN = 200;
 const NOTHING_TO_DO = "No machine reboots or needs a reboot.";
 
+/** @typedef {ReturnType<typeof ranked>} RankedGroup */
+
+/** @param {Group} group */
 function ranked(group) {
   const waiting = [...group.queued, ...group.notQueued];
   const reasons = [group.holders.length > 0, group.needOperator.length > 0 || group.broken || group.frozen, waiting.length > 0,
@@ -21,11 +29,15 @@ function ranked(group) {
   return { ...group, waiting, machines, rank: reasons.includes(true) ? reasons.indexOf(true) : Infinity };
 }
 
+/** @param {RankedGroup} a @param {RankedGroup} b */
 const byUrgency = (a, b) => compare(a.rank, b.rank) || compare(a.name, b.name);
 
+/** @param {Machine} machine */
 const who = (machine) => [hostLink(machine), machine.reason && quiet(` (${machine.reason})`)];
+/** @param {Machine} machine */
 const neededSince = ({ neededSince: since }) => isTime(since) && quiet("needed since ", moment(since));
 
+/** @param {Group} group */
 function policyOf(group) {
   const { policy, broken, frozen, holders, present } = group;
   if (broken) return alarm("unreadable: no slot is given");
@@ -35,23 +47,29 @@ function policyOf(group) {
     frozen && line(alarm("frozen"))];
 }
 
+/** @param {Machine} machine */
 const ailmentOf = ({ isFailing, failure, presence }) => (isFailing ? ` is failing: ${failure}` : presence ? " is unhealthy" : " is not reporting");
 
+/** @param {Group} group */
 const ailments = (group) => [group.exceedsLimit && line(limitReason(group)),
   firstOf(group.unhealthy.filter(({ regressed }) => !regressed), MACHINES_SHOWN, (machine) => line(quiet(nameOf(machine), ailmentOf(machine))))];
 
+/** @param {RankedGroup} group */
 function row(group) {
   const name = groupLink(group);
   if (!group.whole) return [name, caution("unknown: only some of its keys could be read"), "", "", ""];
   // The last column has the obstacle of a machine that needs an operator.
+  /** @param {Machine} machine @param {...Child} facts */
   const entry = (machine, ...facts) => line(who(machine), line(joined(facts)), !machine.needsOperator && machine.cause !== "queue" && line(obstacleOf(machine)));
-  const holder = (machine) => entry(machine, quiet("since ", moment(machine.slot.fields.at_ms)), rebootState(machine));
+  /** @param {Machine} machine */
+  const holder = (machine) => entry(machine, quiet("since ", moment(machine.slot?.fields.at_ms)), rebootState(machine));
   return [name, [policyOf(group), ailments(group)], firstOf(group.holders, MACHINES_SHOWN, holder),
     firstOf(group.waiting, MACHINES_SHOWN, (machine) => entry(machine, neededSince(machine))),
     [firstOf(group.needOperator, MACHINES_SHOWN, (machine) => line(alarm(nameOf(machine)), ": ", machine.regressed ? machine.failure : obstacleOf(machine))),
       group.isStuck && line(link("reboot", { name: group.name }, "Show what to do"))]];
 }
 
+/** @param {RankedGroup[]} groups @param {Parameters} parameters */
 function list(groups, parameters) {
   const found = searchFor(parameters);
   const matching = groups.filter(({ name, machines }) => found(readable(name)) || machines.map(nameOf).some(found));
@@ -68,6 +86,7 @@ function list(groups, parameters) {
   ];
 }
 
+/** @param {Machine} machine @param {Set<Machine>} explained */
 function machineRow(machine, explained) {
   const since = [machine.slot?.fields.at_ms, machine.neededSince, machine.presence?.fields.since_ms].find(isTime);
   return [who(machine), rebootState(machine), waitOf(machine, explained) || (!explained.has(machine) && failureText(machine)),
@@ -75,6 +94,7 @@ function machineRow(machine, explained) {
     leaseLink((machine.slot ?? machine.waiter ?? machine.presence)?.lease)];
 }
 
+/** @param {RankedGroup[]} groups @param {Parameters} parameters */
 function one(groups, parameters) {
   const group = groups.find(({ name }) => name === parameters.name);
   if (group === undefined) return [section("", note("No such group is listed. ", link("reboot", {}, "Show all groups.")))];

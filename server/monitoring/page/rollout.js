@@ -1,3 +1,4 @@
+// @ts-check
 // A rollout and its machines in words, as the overview, the machines and the reboot groups share them.
 
 import { encode, readable } from "./bytes.js";
@@ -8,6 +9,10 @@ import { compare } from "./ranges.js";
 import { nameOf } from "./reboot_state.js";
 import { groupBy, textOf } from "./records.js";
 import { active, alarm, caution, firstOf, joined, link, note, quiet, section, table } from "./widgets.js";
+
+/** @import { Group, Machine } from "./reboot_state.js" */
+/** @import { Fields } from "./records.js" */
+/** @import { Child } from "./widgets.js" */
 
 const MACHINES_SHOWN = 3;
 const ROLLOUTS_SHOWN = 5;
@@ -35,10 +40,15 @@ const EVENTS = new Map(Object.entries({
   wished: "reboot requested", forgot: "removed from the group", accepted: "accepted as it is",
 }));
 
+/** @param {Group} group */
 export const groupLink = ({ name }) => link("reboot", { name }, readable(name));
+/** @param {Machine} machine */
 export const hostLink = (machine) => link("machines", { name: encode(nameOf(machine)) }, nameOf(machine));
 
-/** The one state that matters most. */
+/**
+ * The one state that matters most.
+ * @param {Machine} machine
+ */
 export function rebootState({ slot, stage, isRebooting, isGoingDown, inProgress, turn, needsReboot, presence, regressed, needsOperator, overdue, isDown }) {
   if (regressed && !isRebooting && !isGoingDown) return alarm("regressed");
   if (needsOperator || overdue) return alarm(needsOperator ? "needs an operator" : "overdue");
@@ -50,7 +60,10 @@ export function rebootState({ slot, stage, isRebooting, isGoingDown, inProgress,
   return needsReboot ? "needs a reboot" : quiet(presence ? "no reboot needed" : "no reboot requested");
 }
 
-/** The reason why the machine does not go on. Without a cause there may still be a sentence, such as that of a step of the drain. */
+/**
+ * The reason why the machine does not go on. Without a cause there may still be a sentence, such as that of a step of the drain.
+ * @param {Machine} machine
+ */
 export function obstacleOf({ cause, detail, stage, slot, passesByItself, needsOperator, isDown, reason, group }) {
   if (cause === "queue") {
     if (slot) return quiet(detail);
@@ -63,48 +76,72 @@ export function obstacleOf({ cause, detail, stage, slot, passesByItself, needsOp
   return [(passesByItself ? quiet : caution)(CAUSES.get(cause) ?? cause), detail && `: ${detail}`];
 }
 
+/** @param {Machine} machine */
 export const failureText = ({ failure, suspect }) => (suspect ? `not yet a regression: ${suspect}` : failure);
 
+/** @param {Machine} machine */
 export const deadlineOf = ({ slot }) => isTime(slot?.fields.deadline_ms) && moment(slot.fields.deadline_ms);
 
+/** @param {Group} group */
 export const limitReason = ({ policy, unhealthy }) =>
   `${plural(unhealthy.length, "machine is", "machines are")} unhealthy, and the policy allows ${textOf(policy.unhealthy_max)}`;
 
+/** @param {string} text */
 const isPlainWord = (text) => /^[\w./][\w./-]*$/.test(text);
-/** The reader pastes commands into a shell, and anybody with the role may have named a group or a machine. */
+/**
+ * The reader pastes commands into a shell, and anybody with the role may have named a group or a machine.
+ * @param {string} text
+ */
 const shellWord = (text) => (isPlainWord(text) ? text : `'${text.replaceAll("'", "'\\''")}'`);
+/** @param {Group} group @param {string} words */
 const command = ({ name }, words) => el("code", { class: "command" }, `locksmithctl --group ${shellWord(readable(name))} ${words}`);
 
-/** Each machine by its host name, unless that could mean another machine. */
+/**
+ * Each machine by its host name, unless that could mean another machine.
+ * @param {Machine[]} machines
+ */
 function argumentsFor(machines) {
   const names = machines.map(({ id, host, group }) =>
     (isPlainWord(host) && group.all.filter((other) => other.host === host || other.id === host).length === 1 ? host : id));
   return (names.some((name) => name.startsWith("-")) ? "-- " : "") + names.map(shellWord).join(" ");
 }
 
-/** `--all` replaces a long list, but must not cover a machine with another cause. */
+/**
+ * `--all` replaces a long list, but must not cover a machine with another cause.
+ * @param {Machine[]} alike
+ */
 function acceptArguments(alike) {
   const isAll = alike.every(isAcceptedWithGroup) && alike[0].group.all.filter(isAcceptedWithGroup).length === alike.length;
   return isAll && alike.length > MACHINES_SHOWN ? "--all" : argumentsFor(alike);
 }
 
+/** @param {Machine} machine */
 const ownText = ({ regressed, failure, cause, detail }) => (regressed ? failure : cause === "restore" ? "" : detail);
 
-/** ownText() with HOST for the machine's names, which are part of the ids of its instances, for example. */
+/**
+ * ownText() with HOST for the machine's names, which are part of the ids of its instances, for example.
+ * @param {Machine} machine
+ */
 function namelessText(machine) {
+  /** @param {string} text @param {string} name */
   const without = (text, name) =>
     text.replaceAll(name, (_, at) => (/[a-z\d]/i.test(text.charAt(at - 1) + text.charAt(at + name.length)) ? name : "HOST"));
   return [machine.host, machine.host.split(".")[0], machine.id].filter(Boolean).reduce(without, ownText(machine));
 }
 
+/** @param {Machine} one @param {Machine} other */
 function haveSameCause(one, other) {
   if (one.regressed !== other.regressed || one.remedies.join() !== other.remedies.join()) return false;
   if (!one.regressed && one.cause !== other.cause) return false;
   return ownText(one) === ownText(other) || namelessText(one) === namelessText(other);
 }
 
-/** The blockers that rolloutOf() names, as lists of machines with the same cause and remedies. */
+/**
+ * The blockers that rolloutOf() names, as lists of machines with the same cause and remedies.
+ * @param {Group} group
+ */
 function findingsOf({ blockers }) {
+  /** @type {Machine[][]} */
   const findings = [];
   for (const machine of blockers) {
     const same = findings.find(([first]) => haveSameCause(first, machine));
@@ -114,32 +151,48 @@ function findingsOf({ blockers }) {
   return findings;
 }
 
-/** The machines whose cause rolloutOf() gives for these groups, so that a table below need not repeat it. */
+/**
+ * The machines whose cause rolloutOf() gives for these groups, so that a table below need not repeat it.
+ * @param {Group[]} groups
+ */
 export const explainedIn = (groups) => new Set(groups.flatMap(findingsOf).flat());
 
-/** The reboot for a fix can have an obstacle of its own. */
+/**
+ * The reboot for a fix can have an obstacle of its own.
+ * @param {Machine} machine
+ * @param {Set<Machine>} explained
+ */
 export const waitOf = (machine, explained) =>
   (!explained.has(machine) || (machine.regressed && machine.needsReboot) ? obstacleOf(machine) : quiet("see above"));
 
-/** Pairs of a command's words and its purpose. */
+/**
+ * Pairs of a command's words and its purpose.
+ * @param {string} remedy
+ * @param {Machine[]} alike
+ */
 function adviceFor(remedy, alike) {
-  const [verb, purpose] = REMEDIES.get(remedy);
+  const [verb, purpose] = /** @type {string[]} */ (REMEDIES.get(remedy));
   if (remedy === "resume") return [[verb, purpose]];
   if (remedy === "accept") return [[`${verb} ${acceptArguments(alike)}`, purpose]];
   return alike.slice(0, MACHINES_SHOWN).map((machine) => [`${verb} ${argumentsFor([machine])}`, purpose]);
 }
 
+/** @param {Machine[]} alike */
 const remediesFor = (alike) => alike[0].remedies.flatMap((remedy) => adviceFor(remedy, alike));
 
+/** @param {Group} group @param {string[][]} remedies */
 const remedyList = (group, remedies) =>
   el("div", { class: "remedies" }, remedies.map(([words, purpose]) => [quiet(`To ${purpose}: `), command(group, words)]));
 
+/** @param {Group} group @param {Child} cause @param {string[][]} remedies */
 const finding = (group, cause, remedies) => el("div", { class: "finding" }, el("p", {}, cause), remedyList(group, remedies));
 
-const whyWaiting = ({ starting }) => Boolean(starting) && [
+/** @param {Group} group */
+const whyWaiting = ({ starting }) => starting !== undefined && [
   note(hostLink(starting), " has not passed its health checks yet. If it is not just slow to start, repair it, or run one of these commands."),
   remedyList(starting.group, remediesFor([starting]))];
 
+/** @param {Machine[]} machines */
 function machineFinding(machines) {
   const [machine] = machines;
   const names = joined(firstOf(machines, MACHINES_SHOWN, hostLink));
@@ -149,6 +202,7 @@ function machineFinding(machines) {
   return finding(machine.group, cause, remediesFor(machines));
 }
 
+/** @param {Group} group */
 function whyStuck(group) {
   const findings = findingsOf(group);
   const omitted = group.blockers.length - findings.flat().length;
@@ -162,24 +216,33 @@ function whyStuck(group) {
   ];
 }
 
+/** @param {Group} group */
 function advice(group) {
   if (group.paused) return note("To resume: ", command(group, "resume"));
   const awaitsRepair = group.blockers.some(({ regressed, cause }) => regressed || cause === "health");
   return note(awaitsRepair ? "After a repair, the rollout goes on by itself. To prevent that: " : "To pause: ", command(group, "pause"));
 }
 
-/** The store has no record of a rollout as such, so progress is measured against the whole group. */
+/**
+ * The store has no record of a rollout as such, so progress is measured against the whole group.
+ * @param {Group} group
+ */
 function progress({ all, blockers }) {
   const stuck = new Set(blockers);
+  /** @type {Map<string, Machine[]>} */
   const byState = groupBy(all, (machine) => (stuck.has(machine) ? "stuck" : machine.inProgress ? "in progress" : machine.needsReboot ? "waiting"
     : machine.isDown ? "unhealthy" : "done"));
+  /** @param {string} state */
   const number = (state) => byState.get(state)?.length ?? 0;
   return [el("progress", { value: number("done"), max: all.length, "aria-label": "machines done" }),
     joined([`${count(number("done"))} of ${plural(all.length, "machine")} done`,
       ...["stuck", "in progress", "waiting", "unhealthy"].map((state) => number(state) > 0 && `${count(number(state))} ${state}`)])];
 }
 
-/** The state of a group's rollout, its progress, and the commands that lead on. */
+/**
+ * The state of a group's rollout, its progress, and the commands that lead on.
+ * @param {Group} group
+ */
 export function rolloutOf(group) {
   const pause = group.paused && caution("paused", group.policy.paused_by && ` by ${textOf(group.policy.paused_by)}`);
   const motion = group.isMoving ? active("in progress") : group.hasWork ? "waiting" : "no machine needs a reboot";
@@ -188,11 +251,16 @@ export function rolloutOf(group) {
     group.hasWork && el("p", {}, progress(group)), group.isStuck ? whyStuck(group) : whyWaiting(group), advice(group));
 }
 
-const underWay = (groups) => groups.filter(({ whole, hasWork, isStuck }) => whole && (hasWork || isStuck)).sort((a, b) => b.isStuck - a.isStuck);
+/** @param {Group[]} groups */
+const underWay = (groups) => groups.filter(({ whole, hasWork, isStuck }) => whole && (hasWork || isStuck)).sort((a, b) => Number(b.isStuck) - Number(a.isStuck));
 
+/** @param {Group[]} groups */
 export const explainedByRollouts = (groups) => explainedIn(underWay(groups).slice(0, ROLLOUTS_SHOWN));
 
-/** The rollouts that are under way, stuck ones first; false if there are none. */
+/**
+ * The rollouts that are under way, stuck ones first; false if there are none.
+ * @param {Group[]} groups
+ */
 export function rollouts(groups) {
   const unknown = groups.filter(({ whole }) => !whole);
   const shown = underWay(groups);
@@ -201,9 +269,14 @@ export function rollouts(groups) {
     unknown.length > 0 && note("These groups are left out, because only some of their keys could be read: ", joined(firstOf(unknown, ROLLOUTS_SHOWN, groupLink))));
 }
 
-/** The newest events of a group, or of the machine with the id `only`; false if there are none. */
+/**
+ * The newest events of a group, or of the machine with the id `only`; false if there are none.
+ * @param {Group} group
+ * @param {string} [only]
+ */
 export function historySection(group, only) {
   const events = group.history.map(({ fields }) => fields).filter(({ machine }) => only === undefined || textOf(machine) === only);
+  /** @param {Fields} event */
   const who = ({ machine, host }) => {
     const known = group.all.find(({ id }) => id === textOf(machine));
     return known ? hostLink(known) : textOf(host || machine);

@@ -1,3 +1,4 @@
+// @ts-check
 // The services, those in trouble first, and the instances of one.
 
 import { encode, readable } from "./bytes.js";
@@ -7,19 +8,28 @@ import { clashSection, endpoint, firstProblem, health, instanceFilter, instanceT
 import { groupBy, numberOf, textOf } from "./records.js";
 import { caution, firstOf, line, link, note, pagedTable, quiet, searchFor, section, table } from "./widgets.js";
 
+/** @import { Parameters } from "./app.js" */
+/** @import { Instance, Registry } from "./registry.js" */
+
 const MACHINES_SHOWN = 10;
 const FIELDS_SHOWN = 20;
 // Agents write these metadata fields, which are shown as health checks and maintenance.
 const AGENT_FIELDS = new Set(["checks", "failing", "failed", "never_passed", "maintenance_reason", "reboot_reason"]);
 
-/** The reason for which the instance's machine is in maintenance, as `conclave-discovery show` words it; empty if it is not. */
+/**
+ * The reason for which the instance's machine is in maintenance, as `conclave-discovery show` words it; empty if it is not.
+ * @param {Instance} instance
+ */
 function maintenanceOf({ state, meta: { maintenance_reason: byOperator, reboot_reason: forReboot } }) {
   if (state !== "draining") return "";
   return [byOperator !== undefined && (textOf(byOperator) || "no reason given"),
     forReboot !== undefined && (forReboot === "" ? "reboot" : `reboot: ${textOf(forReboot)}`)].filter(Boolean).join("; ");
 }
 
-/** The machines of these instances that are in maintenance; false if there are none. */
+/**
+ * The machines of these instances that are in maintenance; false if there are none.
+ * @param {Instance[]} instances
+ */
 function maintenanceSection(instances) {
   const machines = [...groupBy(instances.filter(maintenanceOf), ({ machine }) => machine)];
   return machines.length > 0 && section(caution(`${plural(machines.length, "machine")} in maintenance`),
@@ -28,10 +38,16 @@ function maintenanceSection(instances) {
     machines.length > MACHINES_SHOWN && note(`and ${count(machines.length - MACHINES_SHOWN)} more`));
 }
 
-/** The same page of instances as instanceTable() shows, with what each has registered about itself. */
+/**
+ * The same page of instances as instanceTable() shows, with what each has registered about itself.
+ * @param {Instance[]} instances
+ * @param {Parameters} parameters
+ */
 function detailsSection(instances, parameters) {
+  /** @param {Instance} instance */
   const metadata = ({ meta }) => firstOf(Object.entries(meta).filter(([name]) => !AGENT_FIELDS.has(name)), FIELDS_SHOWN,
     ([name, value]) => line(quiet(`${textOf(name)}: `), textOf(value)));
+  /** @param {number} value */
   const weight = (value) => (value === 0 ? caution("0: no traffic") : count(value));
   return instances.length > 0 && section("Versions, weights and metadata", pagedTable({
     id: "instance-details", items: instances, empty: "",
@@ -41,6 +57,7 @@ function detailsSection(instances, parameters) {
   }, parameters));
 }
 
+/** @param {Registry} registry @param {Parameters} parameters */
 function list(registry, parameters) {
   const { tag, state } = parameters;
   const [found, passes] = [searchFor(parameters), instanceFilter(parameters)];
@@ -59,6 +76,7 @@ function list(registry, parameters) {
     }, parameters))];
 }
 
+/** @param {Registry} registry @param {Parameters} parameters */
 function one(registry, parameters) {
   const all = registry.services.get(parameters.name);
   if (all === undefined) return [section("", note("No instance of this service is listed. ", link("services", {}, "Show all services.")))];

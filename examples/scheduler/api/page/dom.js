@@ -1,6 +1,6 @@
 // Elements. Whatever comes from the scheduler becomes text here, never markup.
 
-export const byId = (id) => document.getElementById(id);
+export const byId = (id) => /** @type {HTMLElement} */ (document.getElementById(id));
 
 /** An element with attributes and children; a child that is no node becomes text. */
 export function el(tag, attributes = {}, ...children) {
@@ -18,6 +18,7 @@ export function say(element, text) {
 /**
  * Makes the children of `list` those of `items`, in their order. What is there already stays, with its focus; `make(item)` gives a new one and
  * `update(child, item)` brings each up to date.
+ * @type {<Item>(list: any, items: Item[], keyOf: (item: Item) => string, make: (item: Item) => any, update: (child: any, item: Item) => void) => void}
  */
 export function showRows(list, items, keyOf, make, update) {
   const old = new Map([...list.children].map((child) => [child.dataset.key, child]));

@@ -1,3 +1,4 @@
+// @ts-check
 // Schedules: how their last runs ended, what keeps them from running, and the buttons to pause, resume and run them.
 // The event stream only says that something changed; the page then fetches the list.
 
@@ -7,22 +8,54 @@ import { state } from "./state.js";
 import { showRunsOf } from "./jobs.js";
 import { historyOf, showHistory, showMarks, timeIn } from "./schedule_history.js";
 
+/** @import { Entry, Note, Run } from "./schedule_history.js" */
+
 const ROWS_FOLDED = 5;
 const FETCH_MS_MIN = 1000;
 const FETCH_MS_MAX = 15000; // a due time can pass without any event
 
+/**
+ * @typedef {object} Schedule An element of GET /v1/schedules.
+ * @property {string} schedule its name
+ * @property {string} command
+ * @property {string} cron
+ * @property {string} time_zone
+ * @property {keyof typeof OVERLAP} overlap
+ * @property {keyof typeof CATCH_UP} catch_up
+ * @property {number[]} next
+ * @property {number[]} due
+ * @property {number} overdue
+ * @property {Run[]} runs
+ * @property {Note[]} [notes]
+ * @property {boolean} [paused]
+ * @property {number} [last_success_ms]
+ * @property {string} [blocker]
+ * @property {string} [why]
+ * @property {string} [why_missed]
+ * @property {string} [overrun]
+ */
+
+/** @typedef {Schedule & {history: Entry[], status: ReturnType<typeof statusOf>}} ShownSchedule */
+/** @typedef {"run" | "pause" | "resume"} Verb */
+
+/** @type {ShownSchedule[]} */
 let schedules = [];
 let fetched = { atMs: 0, changes: -1 };
 let fetching = false;
 let kind = "";
 let showsAll = false;
 
-/** The state in a word or two. A blocker concerns the next run, so it comes before the result of the last one. */
+/**
+ * The state in a word or two. A blocker concerns the next run, so it comes before the result of the last one.
+ * @param {Schedule} one
+ * @param {Entry[]} history
+ */
 function statusOf(one, history) {
   if (one.paused) return { kind: "paused", look: "paused", label: "paused" };
   if (one.blocker) return { kind: "trouble", look: "trouble", label: "cannot start" };
   if (one.overrun) return { kind: "trouble", look: "trouble", label: "runs too long" };
   // By when they ended: a long run says more than the times that were skipped while it ran.
+  /** @param {Entry} entry */
   const endOf = ({ run, atMs }) => run?.ended_ms ?? atMs;
   const [last] = history.filter(({ result }) => !["pending", "running", "paused"].includes(result)).sort((a, b) => endOf(b) - endOf(a));
   if (last?.result === "failed" || last?.result === "not_started") return { kind: "trouble", look: last.look, label: `last run ${last.label}`, last };
@@ -38,41 +71,49 @@ async function refresh() {
   fetching = true;
   fetched = { atMs: Date.now(), changes: state.scheduleChanges };
   try {
-    schedules = (await call("GET", "schedules")).schedules.map((one) => {
+    schedules = (await call("GET", "schedules")).schedules.map((/** @type {Schedule} */ one) => {
       const history = historyOf(one);
       return { ...one, history, status: statusOf(one, history) };
     });
     say(byId("schedules-stale"), "");
   } catch (problem) {
     fetched.changes = -1;
-    say(byId("schedules-stale"), `The schedules may be out of date: ${problem.message}`);
+    say(byId("schedules-stale"), `The schedules may be out of date: ${/** @type {Error} */ (problem).message}`);
   }
   fetching = false;
   draw();
 }
 
+/** @param {Verb} verb @param {string} name @param {{changed?: number, job?: string, waits_for?: string}} response */
 function outcomeOf(verb, name, { changed, job, waits_for }) {
   if (verb === "run") return waits_for ? `submitted ${job}; it starts when ${waits_for} has ended` : `submitted ${job}`;
   if (verb === "pause") return changed ? `paused ${name}` : `${name} was already paused`;
   return changed ? `resumed ${name}` : `${name} was not paused`;
 }
 
-/** A refusal stays in the row until the next press there. */
+/**
+ * A refusal stays in the row until the next press there.
+ * @param {HTMLElement} row
+ * @param {string} name
+ * @param {Verb} verb
+ */
 async function change(row, name, verb) {
   const refusal = row.querySelector(".refusal");
   say(refusal, "");
   try {
     tell(outcomeOf(verb, name, await call("POST", `schedules/${name}/${verb}`)));
   } catch (problem) {
-    say(refusal, visible(`${verb === "run" ? "Run now" : verb === "pause" ? "Pause" : "Resume"}: ${problem.message}`));
+    say(refusal, visible(`${verb === "run" ? "Run now" : verb === "pause" ? "Pause" : "Resume"}: ${/** @type {Error} */ (problem).message}`));
   }
   fetched.atMs = 0;
   refresh();
 }
 
+/** @param {Schedule} one */
 function makeRow({ schedule }) {
   const name = el("button", { class: "name", title: `Show the jobs of ${schedule}` }, schedule);
   name.addEventListener("click", () => showRunsOf(schedule));
+  /** @param {Verb} verb @param {string} label */
   const button = (verb, label, more = {}) => {
     const made = el("button", { class: `small ${verb}`, title: `${label}: ${schedule}`, ...more }, label);
     onPress(made, () => change(row, schedule, verb));
@@ -89,6 +130,7 @@ function makeRow({ schedule }) {
   return row;
 }
 
+/** @param {ShownSchedule} one */
 function outlookOf(one) {
   const next = one.next.length ? `next run in ${span(one.next[0] - Date.now())}` : one.paused ? "no runs until it is resumed" : "";
   const success = one.last_success_ms ? `last success ${ago(one.last_success_ms)}` : one.history.length ? "no success yet" : "";
@@ -99,8 +141,9 @@ function outlookOf(one) {
 const OVERLAP = { skip: "no run starts while another is unfinished", queue: "a run waits for the one before", kill: "a new run cancels the one before" };
 const CATCH_UP = { none: "missed runs are skipped", last: "one run replaces all missed runs", all: "missed runs are made up" };
 
+/** @param {HTMLElement} details @param {ShownSchedule} one */
 function showDetails(details, one) {
-  showHistory(details.querySelector(".history"), one.history, one.time_zone);
+  showHistory(/** @type {HTMLElement} */ (details.querySelector(".history")), one.history, one.time_zone);
   const times = one.due.map((ms) => timeIn(ms, one.time_zone));
   const lines = [`overlap: ${one.overlap} (${OVERLAP[one.overlap]})`, `catch-up: ${one.catch_up} (${CATCH_UP[one.catch_up]})`,
     ...(times.length ? [one.blocker ? "Due, if it can run by then:" : "Next runs:", ...times] : [])];
@@ -108,26 +151,33 @@ function showDetails(details, one) {
     (child, { line }) => say(child, visible(line)));
 }
 
+/** @param {HTMLElement} row @param {ShownSchedule} one */
 function updateRow(row, one) {
-  const at = (selector) => row.querySelector(selector);
+  /** @param {string} selector */
+  const at = (selector) => /** @type {HTMLElement} */ (row.querySelector(selector));
   const { status } = one;
   at(".status").className = `phase status ${status.look}`;
   say(at(".status"), status.label);
   at(".command").title = visible(one.command);
   say(at(".command"), visible(one.command));
   showMarks(at(".marks"), one.history, one.time_zone);
-  say(at(".problem"), visible(status.kind === "trouble" ? one.why ?? one.why_missed ?? one.overrun ?? status.last.reason : ""));
+  say(at(".problem"), visible(status.kind === "trouble" ? one.why ?? one.why_missed ?? one.overrun ?? status.last?.reason : ""));
   say(at(".outlook"), visible(outlookOf(one)));
   at(".run").hidden = one.paused === true;
   at(".pause").hidden = one.paused === true;
   at(".resume").hidden = !one.paused;
-  if (at("details").open) showDetails(at("details"), one);
+  if (/** @type {HTMLDetailsElement} */ (at("details")).open) showDetails(at("details"), one);
 }
 
-/** Those that need attention come first. Rows keep their places under the pointer, so that no press hits another schedule. */
+/**
+ * Those that need attention come first. Rows keep their places under the pointer, so that no press hits another schedule.
+ * @param {ShownSchedule[]} found
+ * @param {HTMLElement} list
+ */
 function sortRows(found, list) {
   const isInUse = list.matches(":hover") || list.querySelector(":focus-visible") !== null;
-  const places = new Map(isInUse ? [...list.children].map((row, place) => [row.dataset.key, place]) : []);
+  const places = new Map(isInUse ? [...list.children].map((row, place) => [/** @type {HTMLElement} */ (row).dataset.key, place]) : []);
+  /** @param {ShownSchedule} one */
   const rank = (one) => places.get(one.schedule) ?? places.size + ["trouble", "paused", "ok"].indexOf(one.status.kind);
   return found.sort((a, b) => rank(a) - rank(b));
 }
@@ -138,7 +188,7 @@ function showKinds() {
     const count = schedules.filter((one) => !key || one.status.kind === key).length;
     return { key, count, label: `${label} ${count}` };
   });
-  showChips(byId("schedule-kinds"), chips.filter(({ key, count }) => count || key === kind), kind, (key) => {
+  showChips(byId("schedule-kinds"), chips.filter(({ key, count }) => count || key === kind), kind, (/** @type {string} */ key) => {
     kind = key;
     draw();
   });
@@ -147,7 +197,8 @@ function showKinds() {
 function draw() {
   byId("schedules-part").hidden = schedules.length === 0;
   showKinds();
-  const words = byId("schedule-filter").value.toLowerCase().split(/\s+/).filter(Boolean);
+  const words = /** @type {HTMLInputElement} */ (byId("schedule-filter")).value.toLowerCase().split(/\s+/).filter(Boolean);
+  /** @param {ShownSchedule} one */
   const matches = (one) => words.every((word) => `${one.schedule} ${one.command}`.toLowerCase().includes(word));
   const found = sortRows(schedules.filter((one) => (!kind || one.status.kind === kind) && matches(one)), byId("schedules"));
   showRows(byId("schedules"), showsAll ? found : found.slice(0, ROWS_FOLDED), ({ schedule }) => schedule, makeRow, updateRow);

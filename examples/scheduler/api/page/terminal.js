@@ -1,3 +1,4 @@
+// @ts-check
 // Output as a terminal would show it: colour codes are applied, and all other escape sequences are dropped.
 
 import { el, visible } from "./dom.js";
@@ -7,12 +8,14 @@ const NAMES = ["black", "red", "green", "yellow", "blue", "magenta", "cyan", "wh
 
 /** Appends chunks of output to the element `into`. */
 export class Terminal {
+  /** @param {HTMLElement} into */
   constructor(into) {
     this.into = into;
     this.rest = "";
     this.style = { bold: false, color: "" };
   }
 
+  /** @param {string} text */
   write(text) {
     let left = this.rest + text;
     this.rest = "";
@@ -32,6 +35,7 @@ export class Terminal {
     this.add(left);
   }
 
+  /** @param {string} text */
   add(text) {
     if (!text) return;
     const { bold, color } = this.style;
@@ -39,6 +43,7 @@ export class Terminal {
     this.into.append(bold || color ? el("span", { class: `${bold ? "bold" : ""} ${color && `ansi-${color}`}`.trim() }, shown) : shown);
   }
 
+  /** @param {string} codes */
   set(codes) {
     const numbers = codes.split(/[;:]/).map(Number);
     for (let i = 0; i < numbers.length; ++i) {
