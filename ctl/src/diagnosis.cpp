@@ -82,7 +82,7 @@ advice::Descriptions describe_members(const Session& session, const std::vector<
 
 Result<protocol::OperatorReply> call_diagnosed(const Session& session, const DiagnosedMember& member,
                                                const protocol::OperatorRequest& request, const Deadline& limit) {
-  if (member.client_address.empty()) return fail(Errc::unsupported, member.name + " does not respond, or runs an older version");
+  if (member.client_address.empty()) return fail(Errc::unsupported, member.name + " does not respond");
   std::vector<std::string> endpoints = session.endpoints();
   std::erase(endpoints, member.client_address);
   Error failure{Errc::wrong_member,
@@ -134,8 +134,7 @@ Error with_impaired_members(const Session& session, Error error) {
   std::string causes;
   for (const auto& [address, peer] : described) {
     if (!peer || peer->state != MemberState::impaired) continue;
-    const std::string name = advice::name_in(*peer);
-    causes += "; " + (name.empty() ? address : name) + " says: " + peer->obstacle;
+    causes += "; " + peer->name + " says: " + peer->obstacle;
   }
   if (!causes.empty()) error.context += causes + "; see `conclavectl doctor`";
   return error;

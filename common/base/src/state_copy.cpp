@@ -4,7 +4,6 @@
 
 namespace conclave {
 
-/// Version 0.3 reads up to the first "end".
 std::string encode_copy(const StateCopy& copy) {
   const auto group = [](std::initializer_list<std::uint64_t> numbers) {
     std::string text;
@@ -20,6 +19,7 @@ std::string encode_copy(const StateCopy& copy) {
          "\n";
 }
 
+/// A line that 0.3.0 has stored has only the first group.
 std::optional<StateCopy> decode_copy(std::string_view line) {
   bool is_whole = true;
   const auto skip = [&](std::string_view word) {

@@ -77,14 +77,10 @@ std::vector<std::uint64_t> lineages_of(const std::vector<StateCopy>& copies) {
   return numbers;
 }
 
-/// Before version 0.4 a member's state showed only in its sentences.
+/// A state that this program does not know must not count as empty, or a member might bootstrap a cluster beside data.
 MemberState state_in(const wire::PeerReport& report) {
   if (report.state() != 0 && report.state() <= static_cast<std::uint8_t>(MemberState::damaged)) return static_cast<MemberState>(report.state());
-  const bool objects = !flatbuffers::GetString(report.obstacle()).empty();
-  if (!report.empty()) return objects ? MemberState::impaired : MemberState::running;
-  if (flatbuffers::GetString(report.waits_for()).starts_with(not_admitted_text)) return MemberState::not_admitted;
-  if (!objects) return MemberState::empty;
-  return report.plan() == 0 ? MemberState::closed : MemberState::blocked;
+  return report.empty() ? MemberState::closed : MemberState::impaired;
 }
 
 std::vector<StateCopy> read_copies(const wire::PeerReport& report) {
@@ -130,7 +126,7 @@ flatbuffers::Offset<wire::PeerReport> write_report(flatbuffers::FlatBufferBuilde
                                 report.asker_listed, report.asker_connected, report.asker_standby, builder.CreateVector(voters),
                                 report.asker_id.value(), report.asker_replica, declared, client_address, copies, waits_for, report.recovering,
                                 static_cast<std::uint8_t>(report.state),
-                                report.stored ? flatbuffers::Optional<std::uint64_t>(report.stored->value()) : flatbuffers::nullopt, lineages,
+                                flatbuffers::Optional<std::uint64_t>(report.stored.value()), lineages,
                                 name, report.starting, std::ranges::any_of(report.copies, &StateCopy::successor_is_unconfirmed),
                                 report.log_lost);
 }
@@ -199,7 +195,7 @@ Bytes encode(const PeerWelcome& welcome) {
                                          welcome.machine_version_max.value(), welcome.has_entries, welcome.removed,
                                          welcome.timeline.value(), welcome.restored_from.value(), welcome.membership_index.value(),
                                          report, welcome.term.value(), welcome.parent_cluster.value(),
-                                         welcome.parent_timeline.value(), welcome.last_term.value(), welcome.last_index.value()));
+                                         welcome.parent_timeline.value()));
   return finish(builder, FrameKind::peer_welcome);
 }
 
@@ -344,8 +340,6 @@ Result<PeerWelcome> decode_peer_welcome(const Bytes& payload) {
   welcome.term = Term(wire.term());
   welcome.parent_cluster = ClusterId(wire.parent_cluster());
   welcome.parent_timeline = TimelineId(wire.parent_timeline());
-  welcome.last_term = Term(wire.last_term());
-  welcome.last_index = Index(wire.last_index());
   return welcome;
 }
 

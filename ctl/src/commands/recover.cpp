@@ -190,7 +190,6 @@ int keep_history(const Session& session, const RecoverFlags& flags, const advice
     const milliseconds wait = steps == 0 ? session.timeout() : joins_wait_max;
     const auto diagnosis = get_diagnosis(session, {.wait = wait, .choice = choice, .first = founder});
     if (!diagnosis) return report(diagnosis.error());
-    if (!diagnosis->supports_choices) return report({Errc::unsupported, "--keep needs members of version 0.4 or later"});
     if (!is_for_recover(diagnosis->step) && steps == 0)
       return report_recovery(session, *diagnosis, "Nothing was changed, because that history serves: ");
     if (!is_for_recover(diagnosis->step)) break;

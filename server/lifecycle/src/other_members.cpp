@@ -3,6 +3,7 @@
 #include <set>
 #include <utility>
 #include "conclave/base/assert.hpp"
+#include "conclave/peering/oldest_peer.hpp"
 
 namespace conclave::lifecycle {
 namespace {
@@ -31,7 +32,7 @@ std::set<std::string> tokens_to_try(const Options& options, const Identity& self
 Result<Client> join_client(const Options& options, const std::vector<std::string>& endpoints) {
   ClientOptions client;
   client.endpoints = endpoints;
-  // Members before version 0.5 record port 0 if they have only etcd's flags.
+  // A stored membership may have port 0 for a member that has not run since 0.4.0.
   std::erase_if(client.endpoints, [](const std::string& endpoint) { return endpoint.ends_with(":0"); });
   client.name = options.name;
   client.request_timeout = std::chrono::seconds(30);
@@ -66,7 +67,7 @@ action::Probe::Outcome probe(const Options& options, const Identity& self, const
   return answers;
 }
 
-/// The member list stands in for the answer to a probe, which members of 0.1.0 do not give.
+/// --join names client addresses, so the member list stands in for the answer to a probe.
 action::ListMembers::Outcome list_members(const Options& options) {
   auto client = join_client(options, options.join_endpoints);
   if (!client) return fail(client.error());
@@ -74,8 +75,8 @@ action::ListMembers::Outcome list_members(const Options& options) {
   if (!cluster.has_value()) return fail(cluster.error());
   const auto status = client->status();
   if (!status.has_value()) return fail(status.error());
-  if (cluster->cluster_token.empty())
-    return fail(Errc::unsupported, "cannot join: the cluster runs an older version, or --join-user lacks the root role");
+  if (peering::is_release_too_old(status->version)) return fail(peering::too_old(status->name));
+  if (cluster->cluster_token.empty()) return fail(Errc::permission_denied, "cannot join: --join-user lacks the root role");
   PeerAnswer answer{.name = status->name, .cluster = status->cluster, .membership_index = status->committed};
   PeerReport& report = answer.report.emplace();
   for (const conclave::Member& member : cluster->members) {

@@ -18,10 +18,8 @@ constexpr std::chrono::milliseconds rehearsal_request_timeout = seconds(15);
 /// Does what the member would do with an empty directory, up to the request that changes something.
 Result<void> rehearse_rejoin(const Options& options, const OwnView& view) {
   std::vector<std::string> endpoints;
-  // Version 0.4 records port 0 for a member with only etcd's flags.
   for (const PeerReport::Voter& voter : view.report.voters)
-    if (voter.name != view.self.name && !voter.client_address.empty() && !voter.client_address.ends_with(":0"))
-      endpoints.push_back(voter.client_address);
+    if (voter.name != view.self.name && !voter.client_address.empty()) endpoints.push_back(voter.client_address);
   if (endpoints.empty()) return {};
   if (other_members(view.self, options.initial_cluster).empty())
     return fail(Errc::invalid_argument, "its --members names no other member");

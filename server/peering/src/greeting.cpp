@@ -3,6 +3,7 @@
 
 #include "conclave/engine/member_id.hpp"
 #include "conclave/peering/inquiry.hpp"
+#include "conclave/peering/oldest_peer.hpp"
 #include "conclave/peering/peers.hpp"
 
 namespace conclave::peering {
@@ -10,6 +11,12 @@ namespace {
 
 Error wrong_certificate(const std::string& name, const std::string& address) {
   return {Errc::wrong_member, "the certificate is not valid for " + address + ", the peer address of " + name};
+}
+
+/// The probes of 0.6.0 name no machine version, and look like those of earlier releases. So all of them get an answer, which also
+/// keeps an old machine from bootstrapping a cluster beside this one. Such a machine is refused when it asks for a link.
+bool is_too_old(const protocol::PeerHello& hello) {
+  return hello.machine_version_max < oldest_peer_machine_version && !(hello.probe && hello.machine_version_max.is_zero());
 }
 
 }  // namespace
@@ -20,6 +27,12 @@ Greeting Peers::greet(protocol::PeerHello hello, const Reception& reception, con
   Greeting greeting = hello.probe && hello.inquiry   ? answer_inquiry(hello, reception, now)
                       : reception.waiting != nullptr ? turn_away(hello)
                                                      : answer_member(hello, reception, now);
+  if (is_too_old(hello) && hello.token_hash == self_.token_hash) {
+    // What the call shows still counts: that a cluster exists, or that this member was founded in the place of one.
+    greeting.kind = Greeting::Kind::refuse;
+    greeting.welcome.reset();
+    greeting.refusal = too_old(hello.name.empty() ? "member " + to_string(hello.member) : hello.name);
+  }
   if (greeting.welcome && is_called_by_name) greeting.welcome->member = self_.id_of_name;
   greeting.shows_visitor = greeting.kind != Greeting::Kind::link && hello.token_hash == self_.token_hash && !hello.name.empty() &&
                            !hello.address.empty() && reception.is_certified_for(hello.address);
@@ -32,7 +45,7 @@ protocol::OwnIdentity Peers::identity(const MemberNow& now) const {
 
 /// The caller need not be a member. It proves as much as one does: the token, and a certificate for its address.
 Greeting Peers::answer_inquiry(protocol::PeerHello hello, const Reception& reception, const MemberNow& now) const {
-  hello.member = id_of_inquirer(hello, now);
+  hello.member = id_of_inquirer(hello);
   if (const auto version = protocol::judge(hello, identity(now), Incarnation()); !version) return {.refusal = version.error()};
   if (!reception.is_certified_for(hello.address)) return {.refusal = wrong_certificate(hello.name, hello.address)};
   protocol::PeerWelcome welcome = welcome_for(hello, now);
@@ -42,19 +55,17 @@ Greeting Peers::answer_inquiry(protocol::PeerHello hello, const Reception& recep
   welcome.term = now.term;
   welcome.parent_cluster = membership_.timeline.parent_cluster;
   welcome.parent_timeline = membership_.timeline.parent;
-  welcome.last_term = now.last.term;
-  welcome.last_index = now.last.index;
   return {Greeting::Kind::probe, std::move(welcome)};
 }
 
 /// The id of the record that the caller has or is expected for. The caller itself knows only its name and address.
-MemberId Peers::id_of_inquirer(const protocol::PeerHello& hello, const MemberNow& now) const {
+MemberId Peers::id_of_inquirer(const protocol::PeerHello& hello) const {
   const auto& members = membership_.members;
   const auto named = std::ranges::find(members, hello.name, &raft::Member::name);
   if (named != members.end()) return named->id;
   const auto addressed = std::ranges::find(members, hello.address, &raft::Member::peer_address);
   const bool is_expected = addressed != members.end() && engine::is_nameless(*addressed);
-  return is_expected && now.machine_version >= engine::stable_ids_since ? addressed->id : hello.member;
+  return is_expected ? addressed->id : hello.member;
 }
 
 Greeting Peers::turn_away(const protocol::PeerHello& hello) const {
@@ -97,6 +108,7 @@ Result<void> Peers::check_caller(const protocol::PeerHello& hello, const Recepti
 void Peers::note_announcement(const protocol::PeerHello& hello, const MemberNow& now) {
   const bool is_peer = hello.cluster == self_.cluster && hello.token_hash == self_.token_hash && hello.member != self_.id;
   if (hello.probe || !is_peer || hello.membership_index <= now.membership || is_other_timeline(hello.timeline, now)) return;
+  if (is_too_old(hello)) return;
   // The only voter cannot lag. Its disk was rolled back, and its log must not be mixed with the caller's. A member that
   // rejoins does lag, while it replays the time in which its former directory was the only voter.
   const raft::Member* own = in_membership(self_.id);

@@ -1,11 +1,21 @@
 #include "conclave/peering/inquiry.hpp"
 
 #include "conclave/engine/declaration.hpp"
+#include "conclave/peering/oldest_peer.hpp"
 #include "conclave/raft/membership_change.hpp"
 
 namespace conclave::peering {
 
+PeerAnswer answer_of_old_peer(const std::string& name) {
+  return {.name = name, .failure = too_old(name).context, .may_run = true, .is_too_old = true};
+}
+
 PeerAnswer answer_in(const std::string& name, const protocol::PeerWelcome& welcome) {
+  if (welcome.machine_version_max < oldest_peer_machine_version) {
+    PeerAnswer answer = answer_of_old_peer(name);
+    answer.known_incarnation = welcome.known_incarnation;  // it still shows that the prober has lost a data directory
+    return answer;
+  }
   return {name,
           {},
           welcome.cluster,
@@ -16,8 +26,7 @@ PeerAnswer answer_in(const std::string& name, const protocol::PeerWelcome& welco
           welcome.report,
           welcome.term,
           welcome.parent_cluster,
-          welcome.parent_timeline,
-          {welcome.last_term, welcome.last_index}};
+          welcome.parent_timeline};
 }
 
 PeerReport report_to(MemberId asker, const raft::Membership& membership, bool leads, bool connected) {

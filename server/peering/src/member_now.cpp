@@ -7,11 +7,6 @@ namespace conclave::peering {
 
 MemberNow member_now(const engine::Engine& engine) {
   const raft::Core& core = engine.core();
-  raft::EntryId last;
-  if (!core.leader()) {  // status() is too costly for every pass of a busy member
-    last.index = core.status().last;
-    last.term = core.term_at(last.index).value_or(Term());
-  }
   return {.leader = core.leader().value_or(MemberId()),
           .term = core.term(),
           .revision = engine.machine().revision(),
@@ -22,7 +17,6 @@ MemberNow member_now(const engine::Engine& engine) {
           .timeline = engine.timeline().id,
           .restored_from = engine.timeline().restored_from,
           .requests = engine::RequestLimits::set_in(core.membership().settings),
-          .last = last,
           .ancestry = engine::ancestry_of(engine.timeline())};
 }
 

@@ -10,6 +10,7 @@
 #include "conclave/codec/batch_codec.hpp"
 #include "conclave/net/lookups.hpp"
 #include "conclave/operator_call.hpp"
+#include "conclave/peering/oldest_peer.hpp"
 #include "conclave/restore/sources.hpp"
 #include "conclave/restore/stored_copies.hpp"
 #include "conclave/storage/check.hpp"
@@ -98,14 +99,6 @@ Result<StatusProbe> probe_status(const std::string& text, std::optional<TlsOptio
   return StatusProbe{std::move(state)};
 }
 
-/// A member of an older version reports no term for its last entry.
-PeerReport report_from_status(const Status& status) {
-  StateCopy copy{.cluster = status.cluster, .timeline = status.timeline, .index = status.index, .revision = status.revision};
-  copy.open = true;
-  copy.serves = !status.leader.is_zero();
-  return {.leads = status.leader == status.member, .copies = {copy}};
-}
-
 Result<peering::PeerAnswer> ask_member(const raft::Member& member, const std::optional<TlsOptions>& tls,
                                        std::chrono::milliseconds timeout) {
   peering::PeerAnswer answer{member.name};
@@ -114,12 +107,15 @@ Result<peering::PeerAnswer> ask_member(const raft::Member& member, const std::op
     const auto probe = probe_status(member.client_address, tls, timeout);
     if (!probe) return fail(probe.error());
     const auto& state = probe->state;
+    if (state && peering::is_release_too_old(state->version)) return peering::answer_of_old_peer(member.name);
     // Only a member that waits to start refuses a client that expects no timeline with no_leader.
     if (state || state.error().code == Errc::no_leader) {
       const auto described = call_member(member.client_address, tls, {}, timeout);
-      answer.report = described && described->report ? *described->report
-                      : state                        ? report_from_status(*state)
-                                                     : PeerReport{.state = MemberState::empty};
+      if (described) answer.report = described->report;
+      if (answer.report) return answer;
+      answer.failure = "runs at " + member.client_address + ", but did not describe itself" +
+                       (described ? "" : ": " + described.error().context);
+      answer.may_run = true;
       return answer;
     }
     answer.failure = "could not be queried at " + member.client_address + ": " + state.error().context;

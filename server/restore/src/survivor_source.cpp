@@ -90,6 +90,8 @@ Result<Source> read_survivor(const Flags& flags, const backup::Key* key, LogSink
   // The only member of its cluster is a quorum by itself, which is no reason not to read it.
   const bool only_reads_one = survey.answers.empty() && !flags.writes_directories();
   survey.answers.push_back({.name = survivor->name, .report = report_of(*survivor)});
+  if (const auto old = std::ranges::find_if(survey.answers, &peering::PeerAnswer::is_too_old); old != survey.answers.end())
+    return fail(Errc::version_mismatch, old->failure);
   const std::string objection = only_reads_one ? "" : objection_to(*survivor, lifecycle::diagnose(survey));
   if (!objection.empty()) return fail(Errc::permission_denied, objection);
   return Source{std::move(survivor->state), Source::Member{survivor->name, survivor->token}};

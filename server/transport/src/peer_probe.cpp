@@ -3,6 +3,7 @@
 #include <asio/connect.hpp>
 
 #include "conclave/base/address.hpp"
+#include "conclave/mvcc/machine.hpp"
 #include "conclave/protocol/handshake.hpp"
 
 namespace conclave::transport {
@@ -30,6 +31,7 @@ class ProbeLink final : public Link {
     hello.member = config.self;
     hello.incarnation = config.incarnation;
     hello.expected_member = probe->target().id;
+    hello.machine_version_max = mvcc::machine_version_max;
     hello.probe = true;
     hello.inquiry = config.cluster.is_zero();
     if (hello.inquiry) {
@@ -67,8 +69,9 @@ PeerProbe::PeerProbe(Hub& hub, net::TlsContext* tls, ProbeTarget target)
     : hub_(hub), tls_(tls), target_(std::move(target)), socket_(hub.io), answer_{target_.name, target_.peer_address + ": timed out"} {}
 
 void PeerProbe::answered(const protocol::PeerWelcome& welcome) {
-  if (std::exchange(ended_, true)) return;
-  answer_ = peering::answer_in(target_.name, welcome);
+  peering::PeerAnswer answer = peering::answer_in(target_.name, welcome);
+  if (hub_.config.cluster.is_zero() && answer.failure.empty() && !answer.report) return failed("the response has no report");
+  if (!std::exchange(ended_, true)) answer_ = std::move(answer);
 }
 
 void PeerProbe::failed(const std::string& why, bool refuses_key) {

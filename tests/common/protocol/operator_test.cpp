@@ -45,15 +45,9 @@ TEST_CASE("an operator's request and its reply survive their encoding") {
     CHECK(decode_operator_reply(payload_of_frame(encode(reply))) == reply);
 }
 
-TEST_CASE("the state of a member that sends none follows from its sentences") {
-  const auto state_of = [](PeerReport report) {
-    report.state = MemberState();
-    return decode_operator_reply(payload_of_frame(encode(OperatorReply{{}, report})))->report->state;
-  };
-  CHECK(state_of({.plan = 1}) == MemberState::empty);
-  CHECK(state_of({.plan = 1, .obstacle = "a backup exists"}) == MemberState::blocked);
-  CHECK(state_of({.obstacle = "it has data of cluster 5"}) == MemberState::closed);
-  CHECK(state_of({.plan = 1, .waits_for = "the cluster did not admit this member: no login"}) == MemberState::not_admitted);
+TEST_CASE("a member in a state that this program does not know counts as one with data") {
+  const PeerReport report{.state = static_cast<MemberState>(GENERATE(0, 200)), .plan = 1};
+  CHECK(decode_operator_reply(payload_of_frame(encode(OperatorReply{{}, report})))->report->state == MemberState::closed);
 }
 
 TEST_CASE("a copy survives its line in a file, whose shorter form of version 0.3 is still read") {

@@ -11,6 +11,8 @@ struct DamagedCluster {
   DamagedCluster() {
     PeerReport report;
     report.asker_listed = true;
+    report.copies = {{.index = Index(10)}};
+    report.stored = Index(11);
     report.voters = {{Incarnation(1), "n1", {}, {}}, {Incarnation(2), "n2", {}, {}}, {Incarnation(3), "n3", {}, {}}};
     for (const std::uint64_t number : {2U, 3U})
       answers.push_back(
@@ -39,7 +41,6 @@ TEST_CASE_METHOD(DamagedCluster, "damaged data is given up only beside a sound m
 }
 
 TEST_CASE_METHOD(DamagedCluster, "a voter is sound only once it has stored an entry that was appended after the question") {
-  answers[0].report->copies = {{.index = Index(10)}};
   answers[0].report->stored = answers[1].report->stored = Index(10);
   CHECK(ends_in<rejoin::Wait>());
   answers[0].report->stored = answers[0].report->copies[0].index = Index(11);

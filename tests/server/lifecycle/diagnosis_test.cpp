@@ -177,6 +177,17 @@ TEST_CASE("a survivor waits while a process that it cannot query may complete a 
   CHECK(outage.verdict().kind == VerdictKind::proceed);
 }
 
+TEST_CASE("no cluster is recovered beside a running member that is older than 0.6.0, although that member is no quorum") {
+  Outage outage;
+  outage.is_empty("n2");
+  REQUIRE(outage.verdict().kind == VerdictKind::proceed);
+  SECTION("a voter") { outage.is_empty("n3") = peering::answer_of_old_peer("n3"); }
+  SECTION("a spare") { outage.is_empty("s1") = peering::answer_of_old_peer("s1"); }
+  CHECK(outage.verdict().kind == VerdictKind::wait);
+  CHECK(outage.verdict().reason.contains("older than 0.6.0"));
+  CHECK(outage.verdict({.origin = RecoveryOrder::Origin::command, .accepted = {"n3", "s1"}}).kind == VerdictKind::refuse);
+}
+
 TEST_CASE("a survivor uses the backup if that is newer, and waits if it cannot tell") {
   Outage outage;
   outage.survey.stored = {log_ending_at(5, 49, StateCopy::Kind::backup)};
@@ -275,7 +286,6 @@ TEST_CASE("after a split the operator is told what each side loses, and the repl
   const Diagnosis chosen = diagnose(outage.survey);
   CHECK((chosen.step == DoctorStep::evict && chosen.targets == std::vector<std::string>{"n3"}));
   CHECK(kept_by(plan_of(outage.survey, chosen)) == Lineage{ClusterId(5), chosen.newest->timeline});
-  CHECK(kept_by("choose 5 ") == Lineage{ClusterId(5)});
   successor.kind = StateCopy::Kind::set_aside;
   successor.serves = false;
   outage.is_empty("n3").report->copies = {successor};

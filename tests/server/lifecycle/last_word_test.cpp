@@ -64,7 +64,6 @@ TEST_CASE_METHOD(Operator, "a recovery or a start is advised only if two looks f
 TEST_CASE_METHOD(Operator, "no recovery is advised without a member that the operator reaches") {
   endpoints.emplace_back("s1");
   SECTION("a voter that is no endpoint") { runs("n2"); }
-  SECTION("a voter of version 0.4") { runs("n2").name.clear(); }
   SECTION("a member that is starting") { runs("s1") = {.state = MemberState::closed, .name = "s1", .starting = true}; }
   SECTION("a spare that the member does not know") { runs("s1"); }
   SECTION("a spare that has missed the probe") {
@@ -78,7 +77,6 @@ TEST_CASE_METHOD(Operator, "no recovery is advised without a member that the ope
 
 TEST_CASE_METHOD(Operator, "a survivor is not taken for a dead member that had the same client address") {
   PeerReport& survivor = runs("n1");
-  survivor.name = GENERATE("n1", "");
   std::swap(survivor.voters.front(), survivor.voters.back());
   for (PeerReport::Voter& voter : survivor.voters) voter.client_address = "n1";
   CHECK(second_look().step == Step::recover);

@@ -152,13 +152,10 @@ TEST_CASE(
   CHECK(restored.bootstrap.timeline == raft::Timeline{});
 }
 
-TEST_CASE("an empty member waits beside a survivor without a leader, an older program, or two histories") {
+TEST_CASE("an empty member waits beside a survivor without a leader, or two histories") {
   const PeerAnswer survivor = peer_with_data(2, running_membership(), false);
   CHECK(mentions(lasting_wait(plan_of(1), {survivor, empty_peer(3)}), "which has no leader"));
-  PeerAnswer other = survivor;
-  other.report.reset();
-  CHECK(mentions(lasting_wait(plan_of(1), {other, empty_peer(3)}), "n2 runs an older version"));
-  other = peer_with_data(1, running_membership(), true);
+  PeerAnswer other = peer_with_data(1, running_membership(), true);
   SECTION("another cluster id") { other.cluster = ClusterId(501); }
   SECTION("another timeline") { other.timeline = TimelineId(601); }
   const std::string reason = lasting_wait(plan_of(3), {other, survivor});
@@ -240,9 +237,15 @@ TEST_CASE("an empty member joins a recovered cluster although a member of the ol
   PeerAnswer recovered = peer_with_data(1, running_membership(1), true);
   recovered.parent_cluster = std::exchange(recovered.cluster, ClusterId(501));
   recovered.parent_timeline = std::exchange(recovered.timeline, TimelineId(601));
+  recovered.report->copies = {{.cluster = recovered.cluster,
+                               .timeline = recovered.timeline,
+                               .parent = running_timeline,
+                               .index = Index(50),
+                               .serves = true}};
+  PeerAnswer old = peer_with_data(2, running_membership(), false);
+  old.report->copies = {{.cluster = running_cluster, .timeline = running_timeline, .index = Index(40)}};
   StartPlan plan = plan_of(3);
-  CHECK(step_of_kind<start::RequestAdmission>(plan, {recovered, peer_with_data(2, running_membership(), false)}).cluster ==
-        ClusterId(501));
+  CHECK(step_of_kind<start::RequestAdmission>(plan, {recovered, old}).cluster == ClusterId(501));
 }
 
 TEST_CASE("nothing is founded while a waiting member has data, or an unlisted survivor is silent") {
@@ -304,13 +307,27 @@ TEST_CASE("the older start modes join a cluster that expects the member, and ref
 }
 
 TEST_CASE("without a cluster that expects it a member assumes its list, unless the list is etcd's for an existing cluster") {
-  PeerAnswer older = peer_with_data(2, running_membership(), true);
-  older.report.reset();
-  const std::vector<PeerAnswer> answers = {silent_peer(1), older};
+  const std::vector<PeerAnswer> answers = {silent_peer(1), peer_with_data(2, running_membership(2), true)};
   for (const StartMode mode : {StartMode::initial_cluster, StartMode::join_added})
     CHECK(std::holds_alternative<start::AssumeList>(decided_by_n3(mode, answers).value()));
   CHECK(std::get<start::Wait>(decided_by_n3(StartMode::etcd_existing, answers).value()).reason ==
         "n1: timed out; n2: expects no such new member");
+}
+
+TEST_CASE("no cluster is bootstrapped beside a running member that is older than 0.6.0") {
+  const StartPlan plan({"t", "n1", Incarnation(11), listed(), false, {}, {{"n4", "n4:7401"}}});
+  CHECK(mentions(lasting_wait(plan, {empty_peer(2), peering::answer_of_old_peer("n3"), empty_peer(4)}), "older than 0.6.0"));
+  CHECK(mentions(lasting_wait(plan, {empty_peer(2), empty_peer(3), peering::answer_of_old_peer("n4")}), "older than 0.6.0"));
+  for (const StartMode mode : {StartMode::initial_cluster, StartMode::join_added, StartMode::etcd_existing}) {
+    const auto refused = decided_by_n3(mode, {silent_peer(1), peering::answer_of_old_peer("n2")});
+    REQUIRE_FALSE(refused.has_value());
+    CHECK(mentions(refused.error().context, "older than 0.6.0"));
+  }
+}
+
+TEST_CASE("a member that is older than 0.6.0 keeps nobody from joining a leader") {
+  StartPlan plan = plan_of(3);
+  step_of_kind<start::RequestAdmission>(plan, {peer_with_data(1, running_membership(), true), peering::answer_of_old_peer("n2")});
 }
 
 TEST_CASE("with etcd's flags a member bootstraps no cluster beside an import that lists it") {

@@ -1,13 +1,17 @@
 #include "conclave/peering/peers.hpp"
 
+#include "conclave/peering/inquiry.hpp"
+#include "conclave/peering/oldest_peer.hpp"
 #include "conclave/test/catch.hpp"
 
 namespace conclave::peering {
 namespace {
 
 constexpr MemberId other(2);
+constexpr MachineVersion known_to_0_5_0(6);
+constexpr MachineVersion known_to_0_6_0(7);
 
-/// n1, whose log has n2 as of index 10, and a hello of n2 from index 20.
+/// n1, whose log has n2 as of index 10, and a hello and a welcome of n2, which is at index 20.
 struct Laggard {
   Laggard() {
     now.membership = Index(10);
@@ -22,6 +26,10 @@ struct Laggard {
     hello.name = "n2";
     hello.address = "n2:1";
     hello.membership_index = Index(20);
+    hello.machine_version_max = welcome.machine_version_max = known_to_0_6_0;
+    welcome.cluster = self.cluster;
+    welcome.member = other;
+    welcome.incarnation = hello.incarnation;
   }
 
   bool links(const Reception& reception = {}) { return peers.greet(hello, reception, now).kind == Greeting::Kind::link; }
@@ -32,6 +40,7 @@ struct Laggard {
   raft::Membership membership;
   Peers peers{self};
   protocol::PeerHello hello;
+  protocol::PeerWelcome welcome;
 };
 
 Reception with_certificate_for(const std::string& valid) {
@@ -81,10 +90,6 @@ TEST_CASE_METHOD(Laggard, "a restored member stops only if its own timeline know
   now.timeline = GENERATE(false, true) ? own : TimelineId();  // after a restart it is only in the log
   membership.timeline = {.id = own, .restored_from = Revision(is_restored ? 9 : 0)};
   peers.set_members(membership);
-  protocol::PeerWelcome welcome;
-  welcome.cluster = self.cluster;
-  welcome.member = other;
-  welcome.incarnation = hello.incarnation;
   welcome.known_incarnation = Incarnation(10);
   welcome.timeline = of_peer;
   const Welcomed result = peers.welcomed("n2:1", peers.hello_to(other, now), welcome, now);
@@ -97,9 +102,6 @@ TEST_CASE_METHOD(Laggard, "a listed address is tried second, and first once the 
   self.listed = {{"n2", "listed:1"}};
   CHECK(links(with_certificate_for("listed:1")));
   CHECK(peers.address_to_dial(other, 1) == "listed:1");
-  protocol::PeerWelcome welcome;
-  welcome.cluster = self.cluster;
-  welcome.member = other;
   welcome.incarnation = Incarnation(23);
   CHECK_FALSE(peers.welcomed("listed:1", peers.hello_to(other, now), welcome, now).link.has_value());
   CHECK(peers.address_to_dial(other, 0) == "n2:1");
@@ -129,6 +131,61 @@ TEST_CASE_METHOD(Laggard, "a refusal names a member that was removed or is unkno
   hello.member = MemberId(9);
   hello.name = "n9";
   CHECK(peers.greet(hello, {}, now).refusal.context == "member 9 (n9) is not in the membership");
+}
+
+TEST_CASE_METHOD(Laggard, "a peer of 0.6.0 gets a link in both directions, and an older one in neither") {
+  CHECK(links());
+  CHECK(peers.welcomed("n2:1", peers.hello_to(other, now), welcome, now).link.has_value());
+
+  hello.machine_version_max = welcome.machine_version_max = known_to_0_5_0;
+  const Greeting greeting = peers.greet(hello, {}, now);
+  CHECK(greeting.kind == Greeting::Kind::refuse);
+  CHECK_FALSE(greeting.welcome.has_value());
+  CHECK(greeting.refusal.context.starts_with("n2 runs a release older than 0.6.0; upgrade every member to 0.6.0 first"));
+  const Welcomed dialled = peers.welcomed("n2:1", peers.hello_to(other, now), welcome, now);
+  REQUIRE_FALSE(dialled.link.has_value());
+  CHECK(dialled.link.error().context == greeting.refusal.context);
+  CHECK_FALSE(dialled.rejection.has_value());
+}
+
+TEST_CASE_METHOD(Laggard, "a machine that is older than 0.6.0 does not become a peer by announcing that it has joined") {
+  hello.member = MemberId(9);
+  hello.machine_version_max = known_to_0_5_0;
+  CHECK(peers.greet(hello, {}, now).refusal.code == Errc::version_mismatch);
+  CHECK_FALSE(peers.records().contains(hello.member));
+}
+
+TEST_CASE_METHOD(Laggard, "the call of a peer that is older than 0.6.0 still shows an empty member that a cluster exists") {
+  const PeerReport waiting{.state = MemberState::empty};
+  hello.expected_member = self.id;
+  hello.machine_version_max = known_to_0_5_0;
+  const Greeting greeting = peers.greet(hello, {.waiting = &waiting}, {});
+  CHECK(greeting.refusal.code == Errc::version_mismatch);
+  CHECK(greeting.shows_cluster);
+}
+
+TEST_CASE_METHOD(Laggard, "a probe of 0.6.0 gets a report, although it names no machine version") {
+  hello.probe = hello.inquiry = true;
+  hello.machine_version_max = {};
+  const Greeting greeting = peers.greet(hello, {}, now);
+  CHECK(greeting.kind == Greeting::Kind::probe);
+  CHECK(greeting.welcome.value().report.has_value());
+}
+
+TEST_CASE_METHOD(Laggard, "a probed peer that is older than 0.6.0 counts as running, and not as empty") {
+  welcome.report = PeerReport{.state = MemberState::empty};
+  CHECK(answer_in("n2", welcome).report == welcome.report);
+  welcome.machine_version_max = known_to_0_5_0;
+  const PeerAnswer answer = answer_in("n2", welcome);
+  CHECK(answer.failure.contains("older than 0.6.0"));
+  CHECK(answer.is_too_old);
+  CHECK(answer.may_run);
+  CHECK_FALSE(answer.report.has_value());
+}
+
+TEST_CASE("the releases before 0.6.0 are too old") {
+  for (const char* release : {"0.1.0", "0.5.0"}) CHECK(is_release_too_old(release));
+  for (const char* release : {"0.6.0", "0.10.0", "1.0.0"}) CHECK_FALSE(is_release_too_old(release));
 }
 
 }  // namespace conclave::peering

@@ -41,6 +41,7 @@ protocol::PeerHello hello_of(std::uint64_t member, std::uint64_t incarnation) {
   hello.member = MemberId(member);
   hello.incarnation = Incarnation(incarnation);
   hello.expected_member = MemberId(1);
+  hello.machine_version_max = MachineVersion(7);
   return hello;
 }
 
@@ -178,6 +179,14 @@ TEST_CASE("strangers, other clusters and other data directories are refused") {
     peer.send(protocol::encode(hello_of(9, 1009)));
     CHECK(protocol::decode_farewell(peer.receive()->payload)->code == Errc::wrong_member);
     CHECK(one.refuses(Refusal::wrong_member));
+  }
+  SECTION("a member that is older than 0.6.0 is told the way up") {
+    auto hello = hello_of(2, 1002);
+    hello.machine_version_max = MachineVersion(6);
+    peer.send(protocol::encode(hello));
+    CHECK(protocol::decode_farewell(peer.receive()->payload)->context.contains("older than 0.6.0"));
+    CHECK(one.refuses(Refusal::version_mismatch));
+    CHECK(one.log().has({"link refused", "older than 0.6.0"}));
   }
   SECTION("another cluster") {
     auto hello = hello_of(2, 1002);

@@ -17,11 +17,6 @@ void append(std::string& list, const char* separator, const std::string& item) {
   list.append(list.empty() ? "" : separator).append(item);
 }
 
-std::string label_of(const std::string& address, const PeerReport& peer) {
-  const std::string name = name_in(peer);
-  return name.empty() ? "the member at " + address : name;
-}
-
 bool responds_in(const Report& report, const std::string& name) {
   const Report::Member* const member = report.member(name);
   return member != nullptr && member->state != State::unreachable;
@@ -100,7 +95,7 @@ class Consultation {
     for (const std::string& endpoint : evidence_.endpoints) {
       const Result<PeerReport>& peer = evidence_.described.at(endpoint);
       if (!peer || peer->starting) {
-        note(peer ? Error{Errc::no_leader, label_of(endpoint, *peer) + " is starting; retry in a moment"} : peer.error());
+        note(peer ? Error{Errc::no_leader, peer->name + " is starting; retry in a moment"} : peer.error());
         continue;
       }
       const Result<Report>* const report = diagnosis_at(endpoint);
@@ -179,7 +174,7 @@ class Consultation {
       if (address.empty()) continue;
       const Result<Report>* const own = diagnosis_at(address);
       if (own == nullptr) return Diagnose{address};
-      if (*own && (*own)->step == Step::choose) {  // it would refuse the default, of which an older leader knows nothing
+      if (*own && (*own)->step == Step::choose) {  // it would refuse the default, and the leader may not know why
         report_ = **own;
         return {};
       }
@@ -206,7 +201,7 @@ class Consultation {
     bool has_quorum = !report_.leader.empty();
     for (const auto& [address, peer] : evidence_.described) {
       if (!peer) continue;
-      const std::string name = label_of(address, *peer);
+      const std::string& name = peer->name;
       if (peer->starting) return withhold(name + " is starting");
       const Report::Member* const member = report_.member(name);
       const bool serves = std::ranges::any_of(peer->copies, &StateCopy::serves);
@@ -234,7 +229,7 @@ class Consultation {
     // Or they compete for a third member, which then cannot choose between them.
     const auto serves_unseen = [&](const auto& entry) {
       return entry.second && std::ranges::any_of(entry.second->copies, &StateCopy::serves) &&
-             report_.member(name_in(*entry.second)) == nullptr;
+             report_.member(entry.second->name) == nullptr;
     };
     if (split.empty() || (report_.step != Step::none && (report_.leader.empty() || std::ranges::none_of(endpoints, serves_unseen))))
       return {};
@@ -287,15 +282,9 @@ Report withheld(Report report, std::string problem) {
   return report;
 }
 
-std::string name_in(const PeerReport& report) {
-  const auto address = &PeerReport::Voter::client_address;
-  if (!report.name.empty() || std::ranges::count(report.voters, report.client_address, address) != 1) return report.name;
-  return std::ranges::find(report.voters, report.client_address, address)->name;
-}
-
 bool describes(const PeerReport& report, const Report::Member& member) {
   // The address tells a member from its clone, and from the machine that had its name before.
-  return (report.name.empty() || report.name == member.name) && report.client_address == member.client_address;
+  return report.name == member.name && report.client_address == member.client_address;
 }
 
 std::vector<std::string> uncalled_voters(const Descriptions& described) {

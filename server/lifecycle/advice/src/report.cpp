@@ -51,7 +51,7 @@ Json array_of(const std::vector<Item>& items) {
   return array;
 }
 
-// A field that an older version lacks reads as empty.
+// A missing field reads as empty.
 Json field_in(const Json& object, const char* name) { return object.contains(name) ? object[name] : Json(); }
 std::string as_text(const Json& value) { return value.is_string() ? value.get<std::string>() : std::string(); }
 std::string text_in(const Json& object, const char* name) { return as_text(field_in(object, name)); }
@@ -89,8 +89,7 @@ Result<void> read_lists(const Json& json, Report& report) {
                               text_in(member, "peer_address"), flag_in(member, "has_data"), flag_in(member, "is_member")});
   }
   for (const Json& target : json["targets"]) report.targets.push_back(as_text(target));
-  for (const Json& choice : field_in(json, "choices"))
-    report.choices.push_back({text_in(choice, "keep"), text_in(choice, "loses")});
+  for (const Json& choice : json["choices"]) report.choices.push_back({text_in(choice, "keep"), text_in(choice, "loses")});
   const auto is_listed = [&](const std::string& name) { return report.member(name) != nullptr; };
   if (!is_listed(report.seen_by) || (!report.leader.empty() && !is_listed(report.leader)) ||
       !std::ranges::all_of(report.targets, is_listed) || (report.step >= Step::start && report.targets.empty()))
@@ -133,7 +132,7 @@ std::string encode_report(const Report& report) {
 Result<Report> decode_report(std::string_view text) {
   const Json json = parse_json<Json>(text, nullptr, false);
   for (const char* field :
-       {"seen_by", "leader", "copies", "members", "step", "targets", "problem", "loses", "lost", "plan", "refusal"})
+       {"seen_by", "leader", "copies", "members", "step", "targets", "problem", "loses", "lost", "plan", "choices", "refusal"})
     if (!json.contains(field)) return fail(Errc::malformed, std::string("the member's diagnosis lacks the field ") + field);
   const auto step = enumerator_in<Step>(json, "step", step_names);
   if (!step) return fail(step.error());
@@ -144,7 +143,6 @@ Result<Report> decode_report(std::string_view text) {
                 .loses = text_in(json, "loses"),
                 .lost = text_in(json, "lost"),
                 .plan = text_in(json, "plan"),
-                .supports_choices = json.contains("choices"),
                 .refusal = text_in(json, "refusal"),
                 .missing_voters = number_in(json, "missing_voters"),
                 .needs_replace = flag_in(json, "needs_replace"),

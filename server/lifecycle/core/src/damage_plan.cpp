@@ -9,13 +9,13 @@ namespace conclave::lifecycle {
 namespace {
 
 /// Whether the voters that `witness` names have a sound majority without the damaged member. With `asked_at`, a voter is sound
-/// only if it has stored a later entry. Members before version 0.4 do not say that, and count as sound without an alarm.
+/// only if it has stored a later entry.
 bool has_sound_majority(const PeerAnswer& witness, const std::string& damaged, std::span<const PeerAnswer> answers,
                         std::optional<Index> asked_at = {}) {
   const auto is_sound = [&](const PeerReport::Voter& voter) {
     return voter.name != damaged && std::ranges::any_of(answers, [&](const PeerAnswer& peer) {
              return peer.name == voter.name && peer.report && peer.report->state == MemberState::running &&
-                    (!peer.report->stored || peer.report->stored > asked_at) && peer.cluster == witness.cluster &&
+                    (!asked_at || peer.report->stored > *asked_at) && peer.cluster == witness.cluster &&
                     peer.timeline == witness.timeline && peer.term <= witness.term && peer.incarnation == voter.incarnation;
            });
   };
@@ -28,7 +28,7 @@ bool has_sound_majority(const PeerAnswer& witness, const std::string& damaged, s
 std::optional<Index> DamagePlan::question_to(const PeerAnswer& leader) {
   constexpr int rounds_max = 5;
   const StateCopy* const data = data_in(leader);
-  if (!leader.report->stored || data == nullptr) return std::nullopt;
+  if (data == nullptr) return std::nullopt;
   if (!question_ || question_->cluster != leader.cluster || question_->term != leader.term || ++question_->rounds > rounds_max)
     question_ = {leader.cluster, leader.term, data->index};
   return question_->last;

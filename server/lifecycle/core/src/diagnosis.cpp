@@ -136,7 +136,7 @@ VoterCensus Examination::count_voters() const {
           !voter.incarnation.is_zero() && !answer->incarnation.is_zero() && answer->incarnation != unknown_incarnation;
       if (!is_known || voter.incarnation == answer->incarnation)
         (data_of(voter.name)->open ? census.running : census.stopped).push_back(voter.name);
-      can_lead = can_lead || !answer->report || data_of(voter.name)->index >= backup_end;
+      can_lead = can_lead || data_of(voter.name)->index >= backup_end;
     } else if (result_.newest->open && data_of(voter.name) == nullptr && !voter.incarnation.is_zero() &&
                voter.incarnation == answer->incarnation) {
       census.running.push_back(voter.name);  // a first member that is about to get the state
@@ -228,11 +228,11 @@ void Examination::without_copy() {
 
 /// For a member that responds beside a leader, and has no other history. Empty: it serves.
 std::string Examination::why_not_serving(const PeerAnswer& answer) const {
-  const MemberState state = answer.report ? answer.report->state : MemberState::running;
+  const MemberState state = answer.report->state;
   const StateCopy* data = data_of(answer.name);
   if (state == MemberState::not_admitted && has_name(survey_.vacant, answer.name))
     return " was admitted, and joins within a minute";
-  if (answer.report && answer.report->starting) return " is starting";
+  if (answer.report->starting) return " is starting";
   if (const StateCopy* const told = data_in(answer);
       told != nullptr && !told->successor_revision.is_zero() && !told->successor_is_unconfirmed)
     return " has stopped for another cluster on retired machines; stop it, empty its data directory, and if it is a member, run "
@@ -271,9 +271,8 @@ bool Examination::is_expected(const std::string& name) const {
 
 void Examination::with_leader() {
   if (is_replaced())
-    return conclude(Step::wait, result_.leader +
-                                    " still leads a timeline that was replaced; it stops when it reaches the other members, "
-                                    "unless it runs version 0.3 or older");
+    return conclude(Step::wait,
+                    result_.leader + " still leads a timeline that was replaced; it stops when it reaches the other members");
   Names rivals, silent, refused, waiting;
   for (const PeerAnswer& answer : survey_.answers) {
     if (&answer != answer_of(answer.name)) continue;
@@ -283,7 +282,7 @@ void Examination::with_leader() {
       rivals.push_back(answer.name);
     } else if (const std::string why = why_not_serving(answer); !why.empty()) {
       waiting.push_back(answer.name + why);
-      if (answer.report && answer.report->state == MemberState::not_admitted && !has_name(survey_.vacant, answer.name))
+      if (answer.report->state == MemberState::not_admitted && !has_name(survey_.vacant, answer.name))
         refused.push_back(answer.name);
     }
   }
@@ -530,6 +529,12 @@ Diagnosis Examination::run() && {
   if (result_.leader.empty() && !starting.empty()) {
     conclude(Step::wait, listing(starting) + (starting.size() == 1 ? " is" : " are") +
                              " starting; if this lasts, check the log and the disk there");
+    return std::move(result_);
+  }
+  // So may one whose release is too old, and it does not say.
+  const auto old = std::ranges::find_if(survey_.answers, &PeerAnswer::is_too_old);
+  if (result_.leader.empty() && old != survey_.answers.end()) {
+    conclude(Step::query, old->failure);
     return std::move(result_);
   }
   if (newest == nullptr) {

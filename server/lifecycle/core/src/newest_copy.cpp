@@ -74,15 +74,6 @@ bool is_preferred(const History& one, const History& other) {
   return one.newest->revision > other.newest->revision;  // each restore raises the revision by a margin
 }
 
-StateCopy copy_of_older_program(const PeerAnswer& answer) {
-  StateCopy copy{.cluster = answer.cluster, .timeline = answer.timeline, .parent = answer.parent_timeline};
-  copy.term = answer.last.term;
-  copy.index = std::max(answer.last.index, Index(1));
-  copy.open = true;
-  copy.serves = answer.report && !answer.term.is_zero() && answer.last.index.is_zero();
-  return copy;
-}
-
 }  // namespace
 
 Relation relate(const StateCopy& one, const StateCopy& other) { return relate(point_of_copy(one), point_of_copy(other)); }
@@ -97,7 +88,7 @@ bool shows_replaced(const StateCopy& copy, const StateCopy& other) {
   if (is_same_history(copy, other)) return copy.timeline == other.timeline && !copy.successor_revision.is_zero();
   if (claim_of(copy, other) != Claim::recovery) return false;
   if (!is_child_of(copy, other)) return copy.kind == StateCopy::Kind::member;
-  // Version 0.3, which records no branch point, could set a successor aside and go on with its parent.
+  // Set-aside data without a branch point was stored by 0.3.0, which could give up a successor and go on with its parent.
   return copy.kind != StateCopy::Kind::set_aside || !copy.branch.index.is_zero();
 }
 
@@ -162,10 +153,8 @@ const StateCopy* data_in(const PeerAnswer& answer) {
 std::vector<StateCopy> copies_in(std::span<const PeerAnswer> answers) {
   std::vector<StateCopy> copies;
   for (const PeerAnswer& answer : answers) {
-    if (!answer.failure.empty()) continue;
-    std::vector<StateCopy> held = answer.report ? answer.report->copies : std::vector<StateCopy>();
-    if (held.empty() && !answer.cluster.is_zero()) held.push_back(copy_of_older_program(answer));
-    for (StateCopy& copy : held) {
+    if (!answer.report) continue;
+    for (StateCopy copy : answer.report->copies) {
       copy.holder = answer.name;
       if (copy.cluster == answer.cluster && copy.parent_cluster.is_zero()) copy.parent_cluster = answer.parent_cluster;
       if (!copy.index.is_zero()) copies.push_back(std::move(copy));  // else it has joined, but received nothing yet

@@ -18,10 +18,10 @@ advice::Report::Member reported_member(const Survey& survey, const PeerAnswer& a
   using Seen = advice::Report::Member::State;
   const auto& report = answer.report;
   return {.name = answer.name,
-          .state = !answer.failure.empty()                 ? Seen::unreachable
-                   : report && report->recovering          ? Seen::recovering
-                   : report && !runs_engine(report->state) ? Seen::waiting
-                                                           : Seen::running,
+          .state = !report                      ? Seen::unreachable
+                   : report->recovering         ? Seen::recovering
+                   : runs_engine(report->state) ? Seen::running
+                                                : Seen::waiting,
           .detail = report ? report->waits_for : answer.failure,
           .client_address = report ? report->client_address : "",
           .peer_address = peer_address,

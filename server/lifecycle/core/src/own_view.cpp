@@ -32,7 +32,7 @@ void describe_engine(const engine::Engine& engine, PeerReport& report) {
   copy.serves = core.leader().has_value();
   report.log_lost = raft::log_loss(core).has_value();
   const Alarm* const alarm = mutants::trust_dead_disk ? nullptr : alarm_that(Alarm::stores_nothing, status.alarms);
-  if (!mutants::trust_dead_disk) report.stored = std::min(status.durable, status.committed);
+  report.stored = mutants::trust_dead_disk ? Index(UINT64_MAX) : std::min(status.durable, status.committed);
   if (alarm == nullptr && engine.scrub().damaged == 0) return;
   report.state = MemberState::impaired;
   report.obstacle = engine.scrub().damaged != 0 ? "its data is damaged; run `conclavectl scrub`" : alarm->remedy;

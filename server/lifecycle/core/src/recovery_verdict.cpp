@@ -25,7 +25,7 @@ std::string plan_of(const Survey& survey, const Diagnosis& diagnosis) {
   return plan;
 }
 
-/// The numbers of such a plan begin with the cluster, the cluster again and the timeline. Version 0.5 asks with only the first.
+/// The numbers of such a plan begin with the cluster, the cluster again and the timeline.
 Lineage kept_by(std::string_view plan) {
   if (!plan.starts_with(choice_prefix)) return {};
   std::array<std::uint64_t, 3> numbers{};

@@ -14,7 +14,7 @@
 namespace conclave::lifecycle {
 namespace {
 
-bool has_data(const PeerAnswer& answer) { return answer.failure.empty() && (!answer.report || runs_engine(answer.report->state)); }
+bool has_data(const PeerAnswer& answer) { return answer.report && runs_engine(answer.report->state); }
 
 std::string history_of(const PeerAnswer& answer) {
   return answer.name + " belongs to cluster " + to_string(answer.cluster) +
@@ -95,8 +95,7 @@ void StartPlan::learn_peers(std::span<const PeerAnswer* const> running) {
   std::ranges::for_each(options_.members, add);
   std::ranges::for_each(options_.contacts, add);
   std::ranges::for_each(options_.standbys, add);
-  for (const PeerAnswer* answer : running)
-    if (answer->report) std::ranges::for_each(voters_without(*answer->report, options_.name), add);
+  for (const PeerAnswer* answer : running) std::ranges::for_each(voters_without(*answer->report, options_.name), add);
 }
 
 start::Step StartPlan::next(std::span<const PeerAnswer> answers, const std::string& obstacle) {
@@ -115,6 +114,11 @@ start::Step StartPlan::next(std::span<const PeerAnswer> answers, const std::stri
   }
   const std::size_t asked = peers_.size();
   learn_peers(running);
+  const auto old = std::ranges::find_if(answers, &PeerAnswer::is_too_old);
+  if (old != answers.end() && std::ranges::none_of(running, [](const PeerAnswer* answer) { return answer->report->leads; })) {
+    empty_before_.clear();
+    return start::Wait{old->failure};
+  }
   if (running.empty() && asked == peers_.size()) {
     std::vector<PeerAnswer> deciding;
     std::ranges::copy_if(answers, std::back_inserter(deciding), [this](const PeerAnswer& answer) { return has_say(answer); });
@@ -134,19 +138,16 @@ start::Step StartPlan::among_running(std::span<const PeerAnswer* const> running)
                          "; stop the members of the obsolete one"};
     }
     const bool is_newer = leader == nullptr || answer->membership_index > leader->membership_index;
-    if (answer->report && answer->report->leads && is_newer) leader = answer;
+    if (answer->report->leads && is_newer) leader = answer;
   }
   // Only an initial member is known by an incarnation whose directory does not exist yet.
   for (const PeerAnswer* answer : running)
-    if (answer->report && answer->known_incarnation == options_.incarnation) return join_or_wait(*answer);
+    if (answer->known_incarnation == options_.incarnation) return join_or_wait(*answer);
   // A member does not ask its own name, so only the followers can report that its namesake leads.
-  const auto is_connected = [](const PeerAnswer* answer) { return answer->report && answer->report->asker_connected; };
+  const auto is_connected = [](const PeerAnswer* answer) { return answer->report->asker_connected; };
   if (leader != nullptr ? is_connected(leader) : std::ranges::any_of(running, is_connected))
     return start::Wait{"another member named " + options_.name + " is running in this cluster: stop it, or choose another --name"};
   if (leader == nullptr) {
-    const auto older = std::ranges::find_if(running, [](const PeerAnswer* answer) { return !answer->report; });
-    if (older != running.end())
-      return start::Wait{(*older)->name + " runs an older version, which cannot admit this member: use --join ENDPOINT"};
     return start::Wait{
         history_of(*running.front()) +
         ", which has no leader to admit this member; start the other members that have data, or, if a majority is lost, "
@@ -223,6 +224,8 @@ Result<start::DirectStep> StartPlan::decide(std::span<const PeerAnswer> answers)
                     " is empty: its votes and acknowledgements are lost. Restore the original data directory. " +
                     "If it is lost, run `conclavectl member replace " + name + "` against the other members and start " + name +
                     " with an empty directory. If they have no quorum, run `conclavectl doctor`");
+  if (const auto old = std::ranges::find_if(answers, &PeerAnswer::is_too_old); old != answers.end())
+    return fail(Errc::version_mismatch, old->failure);
   // etcd's list for a running cluster has today's members, so no cluster id follows from it.
   if (options_.mode == StartMode::etcd_existing) return start::Wait{std::move(reasons)};
   if (std::ranges::any_of(answers, shows_later_history)) return start::OnlyJoin{};

@@ -6,7 +6,7 @@
 
 namespace conclave {
 
-/// A member's proof to its clients of where its timeline comes from. All zero: no proof, as from versions up to 0.4.
+/// A member's proof to its clients of where its timeline comes from. All zero: it has no timeline yet, and so no proof.
 struct Ancestry {
   ClusterId parent_cluster{};  ///< this and the next are set only by a recovery: a restored copy may be a drill
   TimelineId parent{};

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -28,9 +27,6 @@ enum class MemberState : std::uint8_t {
 [[nodiscard]] constexpr bool lacks_data(MemberState state) {
   return state == MemberState::empty || state == MemberState::blocked || state == MemberState::not_admitted;
 }
-
-/// Begins PeerReport::waits_for in MemberState::not_admitted. Version 0.3 has no other sign of that state.
-inline constexpr const char* not_admitted_text = "the cluster did not admit this member: ";
 
 /// What a member tells a peer that inquires. Its sentences are for operators, and no decision reads them.
 struct PeerReport {
@@ -60,20 +56,14 @@ struct PeerReport {
   /// hash_of() the names of all declared members, which themselves might not fit into a hello; empty: none are declared.
   std::vector<std::uint64_t> declared{};
 
-  // Of any member, from version 0.3 on.
+  // Of any member.
   std::string client_address{};
   std::vector<StateCopy> copies{};  ///< in its data directory; without `holder` and `place`
   std::string waits_for{};          ///< why it does not run; empty: it does
   bool recovering = false;          ///< it is about to found the successor of its cluster
-
-  // From version 0.4 on.
-  std::optional<Index> stored{};  ///< the last committed entry that it has flushed; nothing: it does not run, or does not say
-
-  // From version 0.5 on.
+  Index stored{};                   ///< the last committed entry that it has flushed; zero unless it runs
   std::string name{};
   bool starting = false;  ///< with MemberState::closed: it loads its data, and needs no operator
-
-  // From version 0.6 on.
   bool log_lost = false;  ///< it lacks entries that it had acknowledged, and so runs without voting
 
   [[nodiscard]] static std::uint64_t hash_of(const std::string& name) { return NameHash().add(name).value(); }

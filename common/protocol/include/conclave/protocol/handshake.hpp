@@ -53,7 +53,7 @@ struct PeerHello {
   Incarnation incarnation;
   MemberId expected_member;       ///< zero: any
   Incarnation known_incarnation;  ///< the receiver's, as the sender's membership has it; zero: not known
-  MachineVersion machine_version_max;
+  MachineVersion machine_version_max;  ///< zero in a probe of 0.6.0
   bool has_entries = false;
   bool probe = false;  ///< only asks; no link comes of it
   // The sender as its own membership has it, and an index as of which that holds. Empty: it is not in it.
@@ -79,14 +79,12 @@ struct PeerWelcome {
   bool removed = false;  ///< the connecting member was one, and the cluster went on without it
   TimelineId timeline{};
   Revision restored_from{};
-  Index membership_index{};            ///< as of which `known_incarnation` holds; zero from an older program
+  Index membership_index{};            ///< as of which `known_incarnation` holds
   std::optional<PeerReport> report{};  ///< answers an inquiry
   // Only with a report.
   Term term{};
   ClusterId parent_cluster{};  ///< the cluster that the sender's was restored from and replaces; zero: none
   TimelineId parent_timeline{};
-  Term last_term{};  ///< of the last log entry; both are zero while the sender has a leader
-  Index last_index{};
   bool operator==(const PeerWelcome&) const = default;
 };
 

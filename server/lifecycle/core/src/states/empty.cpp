@@ -173,7 +173,7 @@ Step Empty::on(Context& member, const Done<action::ChangeMembers>& event) {
   }
   const std::string& name = member.self.name;
   const bool lacks_rights = why.code == Errc::unauthenticated || why.code == Errc::permission_denied;
-  announce(member, not_admitted_text + why.message() + "; " +
+  announce(member, "the cluster did not admit this member: " + why.message() + "; " +
                        (lacks_rights ? "set --join-user and --join-password-file to a user with the role root"
                                      : "check --advertise-client, --cert-file and --trusted-ca-file") +
                        ", or run `conclavectl member " +

@@ -18,17 +18,20 @@ struct PeerAnswer {
   Incarnation incarnation{};        ///< the peer's
   Incarnation known_incarnation{};  ///< the prober's, as the peer's membership records it; zero: none
   Index membership_index{};
-  std::optional<PeerReport> report{};  ///< nothing: the peer has an older program
+  std::optional<PeerReport> report{};  ///< every response to an inquiry has one
   Term term{};
   ClusterId parent_cluster{};  ///< the cluster that the peer's was restored from and replaces; zero: none
   TimelineId parent_timeline{};
-  raft::EntryId last{};        ///< of the peer's log; zero while it has a leader
   bool may_run = false;        ///< with `failure`: a process took the connection, or the name servers did not respond
   bool refuses_token = false;  ///< with `failure`: a member responded, but it has another cluster token
   std::string token{};         ///< the token that it has accepted, if that is not the prober's own
   bool refuses_key = false;    ///< with `failure`: the peer says that the prober's certificate is revoked
+  /// With `failure` and `may_run`: a member responded, but its release is too old (oldest_peer.hpp). It may have any data, so
+  /// nobody bootstraps or recovers a cluster beside it.
+  bool is_too_old = false;
 };
 
+[[nodiscard]] PeerAnswer answer_of_old_peer(const std::string& name);
 [[nodiscard]] PeerAnswer answer_in(const std::string& name, const protocol::PeerWelcome& welcome);
 
 /// The response of a member with data to a probe by `asker`. `leads`: the member leads and `membership` is committed. `connected`:

@@ -22,7 +22,6 @@ struct MemberNow {
   TimelineId timeline{};                 ///< as applied; zero: none yet
   Revision restored_from{};              ///< zero: the cluster began empty
   engine::RequestLimits requests{0, 0};  ///< as RequestLimits::set_in() gives them
-  raft::EntryId last{};                  ///< of its log; zero while it has a leader
   Ancestry ancestry{};
 };
 

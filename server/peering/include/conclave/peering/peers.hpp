@@ -55,7 +55,7 @@ struct Greeting {
   std::optional<protocol::PeerWelcome> welcome{};  ///< to be sent first, also before a refusal
   Error refusal{};
   std::optional<Rejection> rejection{};
-  bool shows_cluster = false;  ///< with `wait`: the caller has data, and takes this member for its peer
+  bool shows_cluster = false;  ///< this member is waiting to start, and the caller has data and takes it for its peer
   bool shows_visitor = false;  ///< the caller gets no link, but has the token and a certificate for the address that it names
 };
 
@@ -119,7 +119,7 @@ class Peers {
   [[nodiscard]] Result<void> check_caller(const protocol::PeerHello& hello, const Reception& reception) const;
   /// For the log: a member that has no record, by the name that it had or that it claims.
   [[nodiscard]] std::string describe_stranger(MemberId id, const std::string& claimed_name = {}) const;
-  [[nodiscard]] MemberId id_of_inquirer(const protocol::PeerHello& hello, const MemberNow& now) const;
+  [[nodiscard]] MemberId id_of_inquirer(const protocol::PeerHello& hello) const;
   [[nodiscard]] protocol::PeerWelcome welcome_for(const protocol::PeerHello& hello, const MemberNow& now) const;
 
   [[nodiscard]] std::optional<Rejection> rejection_in(const protocol::PeerHello& hello, const MemberNow& now) const;

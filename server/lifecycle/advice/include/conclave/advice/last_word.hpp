@@ -51,8 +51,6 @@ using Word = std::variant<Describe, Diagnose, LookAgain, Report, Error>;
 /// The report with the step `wait`, and nothing to carry out.
 [[nodiscard]] Report withheld(Report report, std::string problem);
 
-/// The member's name. For version 0.4 and older it follows from the client address, and is empty if that is ambiguous.
-[[nodiscard]] std::string name_in(const PeerReport& report);
 [[nodiscard]] bool describes(const PeerReport& report, const Report::Member& member);
 /// The addresses of the voters that the responses name, but that have been neither called nor found at another address.
 [[nodiscard]] std::vector<std::string> uncalled_voters(const Descriptions& described);

@@ -16,7 +16,7 @@ enum class Step : std::uint8_t {
   wait,       ///< no command helps; `problem` says what to wait for or to check
   query,      ///< likewise, because a process that cannot be queried may complete a quorum; a Report has `wait` instead
   configure,  ///< the operator has to change what `problem` says; only last_word() concludes this
-  choose,     ///< the operator has to take one of `choices`; it is sent as `configure`, which version 0.5 knows
+  choose,     ///< the operator has to take one of `choices`; it is sent as `configure` without targets
   start,      ///< start `targets`
   admit,      ///< add or replace `targets`
   recover,    ///< the first of `targets` founds a successor from the newest copy
@@ -72,7 +72,6 @@ struct Report {
   std::string lost{};  ///< the text of the alarm data-lost
   std::string plan{};  ///< identifies the step in the order to carry it out
   std::vector<Choice> choices{};
-  bool supports_choices = true;  ///< version 0.3 does not
   std::string refusal{};         ///< why the last recovery at `seen_by` did not take place
 
   /// Not zero: all members serve, but the cluster had this many more voters before its recovery. The step is `start` if their names

@@ -41,7 +41,7 @@ namespace conclave::lifecycle {
 
 /// The copy in the peer's data directory, even one without entries; null: it reports none.
 [[nodiscard]] const StateCopy* data_in(const PeerAnswer& answer);
-/// The copies that the members report. That of an older program is pieced together from its answer.
+/// The copies that the members report.
 [[nodiscard]] std::vector<StateCopy> copies_in(std::span<const PeerAnswer> answers);
 
 }  // namespace conclave::lifecycle
