@@ -11,7 +11,7 @@ namespace conclave::ctl {
 namespace {
 
 constexpr std::uint64_t delete_page_keys = 1000;
-constexpr std::uint64_t single_delete_keys_max = 10'000;  // the servers' limit before machine version 6
+constexpr std::uint64_t single_delete_keys_max = 10'000;  // a larger deletion comes with the command that undoes it
 constexpr std::uint64_t guess_revisions_max = 5'000;      // on each side of the revision
 
 std::string common_prefix(const std::string& a, const std::string& b) { return {a.begin(), std::ranges::mismatch(a, b).in1}; }

@@ -46,7 +46,7 @@ class SettingsWait {
     if (in_force) note_progress(*list);
     const auto confirmed = client_->submit(Ask{Ask::ClusterApply{wanted_}}, deadline_.for_request()).get();
     if (!in_force && (confirmed || confirmed.error().certainty() == Certainty::unknown)) before_ = list->settings;
-    if (!confirmed) return fail(with_upgrade_hint(confirmed.error()));
+    if (!confirmed) return fail(confirmed.error());
     if (!std::exchange(confirmed_version_, wanted_.version + (in_force ? 0 : 1))) applied_(before_);
     const bool same_leader = list->header.member == confirmed->header.member && list->header.term == confirmed->header.term;
     return in_force && same_leader && undeclared_members(*list).empty();
@@ -89,12 +89,6 @@ class SettingsWait {
 Result<void> apply_and_wait(Session& session, const WantedSettings& wanted, const SettingsApplied& applied) {
   static_cast<void>(session.client());  // wrong options are no reason to try again
   return SettingsWait(session, wanted, applied).run();
-}
-
-Error with_upgrade_hint(Error error) {
-  if (error.code == Errc::unsupported)
-    error.context = "nothing was applied, because these settings need a newer version on every member: " + error.context;
-  return error;
 }
 
 }  // namespace conclave::ctl

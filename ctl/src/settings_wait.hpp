@@ -17,7 +17,4 @@ using SettingsApplied = std::function<void(const std::optional<ClusterSettings>&
 /// called once, when the leader has confirmed the settings. The error says what was still missing.
 [[nodiscard]] Result<void> apply_and_wait(Session& session, const WantedSettings& wanted, const SettingsApplied& applied);
 
-/// Adds the remedy to the refusal of a member that is too old for some settings.
-[[nodiscard]] Error with_upgrade_hint(Error error);
-
 }  // namespace conclave::ctl

@@ -44,8 +44,7 @@ Json backup_time_json(std::int64_t millis) { return millis == 0 ? Json() : Json(
 std::string backup_problem(const Status& leader) {
   const bool alarm = is_raised(AlarmId::backup_behind, leader.alarms);
   if (!leader.backup) {
-    return "the leader " + leader.name +
-           " reports no backup: backup-to is not set, the leader runs an older version, or the user lacks the root role";
+    return "the leader " + leader.name + " reports no backup: backup-to is not set, or the user lacks the root role";
   }
   if (leader.backup->failing) return leader.backup->error;
   if (alarm)

@@ -11,7 +11,7 @@
 namespace conclave::ctl {
 namespace {
 
-/// The longest TTL that every machine version accepts. All keys of a discovery URL are attached to its lease.
+/// All keys of a discovery URL are attached to one lease with this TTL.
 constexpr std::chrono::hours discovery_ttl{24};
 
 std::string random_token() {

@@ -38,7 +38,7 @@ Result<std::string> examine_on_disk(const Session& session, const DoctorFlags& f
   return ran->output;
 }
 
-/// The summaries of one option's revocation files, by member. Members of version 0.3 send none.
+/// The summaries of one option's revocation files, by member.
 using RevocationFiles = std::map<std::string, Json>;
 
 /// Names each member that revokes other certificates than the newest list does. The date decides which list that is, because an
@@ -67,17 +67,10 @@ struct DoctorResult {
   Json scrubs = Json::object();
 };
 
-/// Members before version 0.5 have no field "risks", and show a risk only by the end of a sentence.
 Result<Json> decode_rehearsal(const std::string& text) {
   Json found = parse_json<Json>(text, nullptr, false);
-  if (!found.contains("problems")) return fail(Errc::malformed, "invalid response");
-  if (found.contains("risks")) return found;
-  Json risks = Json::object();
-  for (const std::string& problem : found["problems"].get<std::vector<std::string>>()) {
-    if (problem.ends_with("it has no backup; set --backup-to")) risks["no-backup"] = problem;
-    if (problem.ends_with("has the alarm zone-at-risk")) risks["zone-at-risk"] = problem;
-  }
-  found["risks"] = risks;
+  for (const char* field : {"problems", "risks", "scrub", "revocations"})
+    if (!found.contains(field)) return fail(Errc::malformed, "invalid response");
   return found;
 }
 
@@ -121,12 +114,10 @@ DoctorResult rehearse_at_members(const Session& session, const advice::Report& d
       continue;
     }
     const Json& found = *reply;
-    if (found.contains("scrub")) result.scrubs[name] = found["scrub"];
+    result.scrubs[name] = found["scrub"];
     if (found.value("needs_replace", false)) result.need_replace.push_back(name);
     serials.merge(found.value("serials", std::set<std::string>()));
-    if (found.contains("revocations")) {
-      for (const auto& [option, file] : found["revocations"].items()) revocations[option][name] = file;
-    }
+    for (const auto& [option, file] : found["revocations"].items()) revocations[option][name] = file;
     result.problems.insert(result.problems.end(), found["problems"].begin(), found["problems"].end());
     for (const std::string& risk : flags.accepted)
       if (std::erase(result.problems, found["risks"].value(risk, "")) != 0) result.accepted.insert(risk);

@@ -264,22 +264,10 @@ std::vector<std::string> differences(const ClusterSettings& from, const ClusterS
 /// The leader accepts settings only from root. Any other user sees only its own entry in the list of users.
 Result<void> check_may_apply(Session& session) {
   const auto rules = session.client().access_list(session.call());
-  if (!rules) return rules.error().code == Errc::unsupported ? Result<void>() : fail(rules.error());
+  if (!rules) return fail(rules.error());
   const auto is_root = [](const AccessUser& user) { return std::ranges::count(user.roles, "root") > 0; };
   if (!rules->enabled || std::ranges::any_of(rules->users, is_root)) return {};
   return fail(Errc::permission_denied, "changing the cluster settings needs the role root");
-}
-
-/// What the leader would answer to a declaration or a leader's zone. Older members refuse both.
-Result<void> check_knows_declarations(Session& session, const ClusterSettings& wanted) {
-  constexpr std::uint64_t declarations_since = 6;
-  if (wanted.members.empty() && wanted.leader_zone.empty()) return {};
-  const auto status = session.client().status(session.call());
-  if (!status) return fail(status.error());
-  if (status->machine_version >= declarations_since) return {};
-  return fail(Errc::unsupported, "members and leader-zone need machine version " + std::to_string(declarations_since) +
-                                     ", but the cluster is at version " + std::to_string(status->machine_version) +
-                                     "; upgrade all members first, and start or remove any that does not run");
 }
 
 int run_cluster_apply_and_wait(Session& session, const std::string& path) {
@@ -320,12 +308,10 @@ int run_cluster_apply(Session& session, const std::string& path, bool dry_run) {
   if (!session.json())
     for (const std::string& change : changes) std::puts(change.c_str());
   if (!changes.empty() && !dry_run) {
-    if (const auto done = session.client().cluster_apply(wanted, session.call()); !done)
-      return report(with_upgrade_hint(done.error()));
+    if (const auto done = session.client().cluster_apply(wanted, session.call()); !done) return report(done.error());
   }
   if (!changes.empty() && dry_run) {
     if (const auto allowed = check_may_apply(session); !allowed) return report(allowed.error());
-    if (const auto known = check_knows_declarations(session, wanted); !known) return report(known.error());
   }
   const char* outcome = changes.empty() ? "nothing changes" : dry_run ? "not applied: --dry-run" : "applied";
   if (session.json())

@@ -19,7 +19,6 @@ namespace {
 using std::chrono::steady_clock;
 
 constexpr auto unreachable_max = std::chrono::seconds(30);  // before the download moves on to the next member
-constexpr auto prepare_max = std::chrono::minutes(10);      // an older member writes the snapshot to its disk first
 constexpr auto retry_pause = std::chrono::milliseconds(200);
 constexpr int attempts_max = 3;  // per member; a restarted member has lost its snapshots
 
@@ -58,12 +57,11 @@ class SnapshotDownload {
       auto chunk = response_as<SnapshotChunk>(ahead_.get());
       if (chunk) return chunk;
       const Errc code = chunk.error().code;
-      const bool preparing = code == Errc::timeout;
-      const bool retryable = preparing || code == Errc::connection_lost || code == Errc::unknown_outcome || code == Errc::not_sent;
+      const bool retryable =
+          code == Errc::timeout || code == Errc::connection_lost || code == Errc::unknown_outcome || code == Errc::not_sent;
       if (!failing_since) failing_since = steady_clock::now();
-      if (!retryable || steady_clock::now() - *failing_since > (preparing ? steady_clock::duration(prepare_max) : unreachable_max))
-        return chunk;
-      if (!preparing) std::this_thread::sleep_for(retry_pause);
+      if (!retryable || steady_clock::now() - *failing_since > unreachable_max) return chunk;
+      std::this_thread::sleep_for(retry_pause);
     }
   }
 

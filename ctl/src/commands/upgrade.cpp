@@ -14,6 +14,8 @@ namespace {
 
 /// The machine version of the first release, which has no --formats.
 constexpr std::uint64_t first_machine_version = 1;
+/// The machine version of 0.6.0. A cluster reaches it only when no member is left that this release would refuse.
+constexpr std::uint64_t rolling_upgrade_since = 7;
 
 /// Returns the standard output of `command`, or nullopt if it cannot be run or fails.
 std::optional<std::string> output_of(std::vector<std::string> command) {
@@ -40,10 +42,11 @@ std::string upgrade_obstacle(const std::vector<program::ProbedMember>& all, std:
     return "the cluster is at machine version " + std::to_string(current) + ", but this binary supports only version " +
            std::to_string(supported) + " and cannot read the cluster's Raft log; use a newer binary";
   }
-  for (const program::ProbedMember& member : all)
-    if (member.endpoint.ends_with(":0"))
-      return member.name + " cannot be checked, because it has recorded no client port, as version 0.4 does with etcd's flags; " +
-             "use `etcdctl endpoint health` until it is upgraded";
+  if (current != 0 && current < rolling_upgrade_since) {  // zero: no member has responded
+    return "the cluster is at machine version " + std::to_string(current) +
+           ", so it may have members older than 0.6.0; upgrade every member to 0.6.0 first, and start or remove any that does not "
+           "run; or stop all members and upgrade them together";
+  }
   const std::vector<MemberHealth> members(all.begin(), all.end());
   DowntimeVerdict verdict = may_stop(members, {});
   for (const MemberHealth& member : members)

@@ -3,8 +3,6 @@
 #include <algorithm>
 
 #include "command_line.hpp"
-#include "conclave/base/limits.hpp"
-#include "conclave/command_line/quantity.hpp"
 #include "conclave/gateway/etcd_version.hpp"
 #include "etcd_translation.hpp"
 #include "option_table.hpp"
@@ -43,15 +41,6 @@ void read_switches(CommandLine& line) {
     bool on = false;
     line.given[spec.name] = !CLI::detail::lexical_cast(values.back(), on) ? values.back() : on ? "true" : "false";
   }
-}
-
-/// Version 0.2.0 accepted a --max-txn-ops from 1, so such a command line still starts. Returns the warning, if any.
-std::optional<std::string> raise_txn_ops(std::map<std::string, std::string>& given) {
-  const auto value = given.find("max-txn-ops");
-  const std::uint64_t number = value == given.end() ? 0 : command_line::parse_number(value->second).value_or(0);
-  if (number == 0 || number >= limits::txn_ops_min) return std::nullopt;
-  value->second = std::to_string(limits::txn_ops_min);
-  return "--max-txn-ops: " + std::to_string(number) + " is too few for queues and `conclavectl undo`; using " + value->second;
 }
 
 Result<Options> assemble(const std::map<std::string, std::string>& given) {
@@ -167,7 +156,6 @@ Parsed parse_options(std::span<const std::string> arguments, const std::string& 
   if (line.lists_options) return {std::nullopt, option_list(), 0};
   if (line.app.count("--as-etcd") != 0) return usage_error("--as-etcd takes no value, and cannot be set in a file");
   read_switches(line);
-  const auto raised = raise_txn_ops(line.given);
   auto options = assemble(line.given);
   if (!options.has_value()) {
     const std::string& error = options.error().context;
@@ -175,7 +163,6 @@ Parsed parse_options(std::span<const std::string> arguments, const std::string& 
   }
   std::vector<std::string> warnings = unused_etcd_variables(environment);
   warnings.insert(warnings.end(), variables.warnings().begin(), variables.warnings().end());
-  if (raised) warnings.push_back(*raised);
   warn_of_unserved_ipv6(*options, warnings);
   return {std::move(*options), {}, 0, std::move(warnings)};
 }

@@ -11,7 +11,7 @@ namespace {
 Result<std::string> home_of(const std::string& user, Client& client) {
   if (user.empty()) return std::string();
   const auto rules = client.access_list();
-  if (!rules) return rules.error().code == Errc::unsupported ? Result<std::string>(std::string()) : fail(rules.error());
+  if (!rules) return fail(rules.error());
   const auto self = std::ranges::find(rules->users, user, &AccessUser::name);
   return self == rules->users.end() ? std::string() : self->home;
 }

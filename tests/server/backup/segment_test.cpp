@@ -75,7 +75,7 @@ TEST_CASE("names of files say what is in them, and sort as that does") {
   }
 }
 
-TEST_CASE("a range in a segment's name has the form of a term, so that older programs find the file") {
+TEST_CASE("a segment's name holds its range, and whether it was merged") {
   const SegmentName small{Index(0x10), Term(), true, Index(0x1f)}, merged{Index(0x10), Term(), false, Index(0xff), true};
   CHECK(text_of(small) == "log-0000000000000010-800000000000001f-anew");
   CHECK(text_of(merged) == "log-0000000000000010-c0000000000000ff");

@@ -223,12 +223,11 @@ TEST_CASE("the flags name one start mode") {
   CHECK(parse({"--join", "--initial-cluster", "default=h:1"}).output.find("--join is for new members") != std::string::npos);
 }
 
-TEST_CASE("a --max-txn-ops below the minimum of the cluster setting is raised with a warning") {
-  for (const Parsed& parsed : {parse({"--max-txn-ops", "127"}), parse({"--as-etcd", "--max-txn-ops", "1"})}) {
-    CHECK(parsed.options.value().max_txn_ops == 128);
-    REQUIRE(parsed.warnings.size() == 1);
-    CHECK_THAT(parsed.warnings.front(), Catch::Matchers::StartsWith("--max-txn-ops: ") && Catch::Matchers::EndsWith("using 128"));
-  }
+TEST_CASE("a --max-txn-ops below the minimum is raised with a warning only among etcd's flags") {
+  const Parsed parsed = parse({"--as-etcd", "--max-txn-ops", "1"});
+  CHECK(parsed.options.value().max_txn_ops == 128);
+  CHECK(parsed.warnings.size() == 1);
+  CHECK_FALSE(parse({"--max-txn-ops", "127"}).options.has_value());
   CHECK(parse({"--max-txn-ops", "128"}).warnings.empty());
 }
 

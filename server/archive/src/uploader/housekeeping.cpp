@@ -75,7 +75,6 @@ std::size_t Housekeeping::plan_expiry(const Retention& retention) {
   return count;
 }
 
-/// In ascending order: older programs skip a merged segment if the next name starts early enough, and then need all that follow.
 void Housekeeping::plan_removal_of_sources(std::size_t from) {
   const auto& segments = inventory_.names().segments;
   for (std::size_t i = from; i < segments.size(); ++i) {

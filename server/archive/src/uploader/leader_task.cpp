@@ -312,8 +312,7 @@ Duration LeaderTask::pass(const Member::Now& now) {
 }
 
 void LeaderTask::hand_over(const Member::Now& now) {
-  // A cluster without a timeline may have older members, whose segments must not overlap with ours.
-  if (!log_upload_ || self_.timeline.is_zero() || now.plan != first_.plan || (now.leads && now.term == first_.term)) return;
+  if (!log_upload_ || now.plan != first_.plan || (now.leads && now.term == first_.term)) return;
   if (uploads_fail_ || auditor_->findings().conflict) return;
   auditor_.reset();
   Member::Now flushed = now;

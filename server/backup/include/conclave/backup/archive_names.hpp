@@ -20,8 +20,6 @@
 ///     copy-INDEX-PART-end-REVISION-MADE   the last part, which completes the snapshot. MADE is in milliseconds since 1970
 ///     timeline-CLUSTER-TIMELINE           the claim of the history that writes here
 ///     discontinued                        the cluster no longer writes here; contains its next location, if any
-///
-/// Older programs read LAST as a term, which they use for nothing but the order, and ignore claims.
 namespace conclave::backup {
 
 inline constexpr std::string_view discontinued_name = "discontinued";
