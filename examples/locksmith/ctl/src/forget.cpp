@@ -114,7 +114,7 @@ int forget_everywhere(Session& session, const std::string& name) {
   }
   if (!others.why_no_steps.empty()) complain("ran no steps: " + others.why_no_steps);
   for (const std::string& left : others.left) complain(left);
-  return exit_ok;  // scripts for 0.4.0 read the code as that of the removal from the group
+  return exit_ok;  // the exit code is that of the removal from the group, whatever the steps left
 }
 
 }  // namespace conclave::locksmith::ctl

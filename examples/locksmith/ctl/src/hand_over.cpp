@@ -15,7 +15,7 @@ namespace {
 constexpr milliseconds daemon_poll_interval{100};
 /// The obstacle that a daemon reports at first may be from before it saw the request.
 constexpr milliseconds daemon_reaction_time = seconds(3);
-/// For a daemon that reports neither progress nor an obstacle: its checks are slow, or it is of version 0.2.0.
+/// For a daemon that reports neither progress nor an obstacle, because its checks are slow.
 constexpr milliseconds daemon_verdict_timeout = seconds(60);
 
 struct Progress {

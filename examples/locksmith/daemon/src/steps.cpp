@@ -34,9 +34,6 @@ bool is_leftover(const std::string& name) {
   return name.starts_with('.') || name.ends_with('~') || name.ends_with(".bak") || contains(".dpkg-") || contains(".rpm");
 }
 
-/// Masks and overrides may have the name that the scheduler's step has in version 0.3.0.
-std::string current_name(const std::string& name) { return name == "40-scheduler" ? "10-scheduler" : name; }
-
 }  // namespace
 
 bool is_monitor(const std::filesystem::path& step) {
@@ -52,7 +49,7 @@ Result<std::vector<std::filesystem::path>> find_steps(const std::vector<std::str
     std::set<std::filesystem::path> entries;
     for (std::filesystem::directory_iterator entry(directory, error), end; !error && entry != end; entry.increment(error))
       entries.insert(entry->path());
-    for (const std::filesystem::path& path : entries) by_name[current_name(path.filename().string())] = path;
+    for (const std::filesystem::path& path : entries) by_name[path.filename().string()] = path;
     if (error && error != std::errc::no_such_file_or_directory)
       return fail(Errc::io_error, "cannot read " + directory + ": " + error.message());
   }
@@ -73,7 +70,7 @@ Checks check_steps(const std::vector<std::string>& directories, fleet::HealthSco
   if (!steps) return {Check{"the steps", Check::Outcome::failed, steps.error().context}};
   Checks checks;
   for (const std::filesystem::path& step : *steps) {
-    Check& check = checks.emplace_back(Check{"step " + current_name(step.filename().string())});
+    Check& check = checks.emplace_back(Check{"step " + step.filename().string()});
     if (scope == fleet::HealthScope::baseline) continue;
     if (scope == fleet::HealthScope::commands || (scope == fleet::HealthScope::monitored && !is_monitor(step))) {
       check.outcome = Check::Outcome::skipped;

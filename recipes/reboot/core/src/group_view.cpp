@@ -120,7 +120,7 @@ std::vector<WaiterView> candidates(const GroupView& view, WallMillis now) {
     if (failure_of(view, machine)) failing.insert(machine.id);
   }
   std::erase_if(order, [&](const WaiterView& waiter) { return !exempt.contains(waiter.claim.machine); });
-  // A daemon of 0.5.0 takes its turn in a freeze only if it is failing, so it must not stand in the way of those that are.
+  // Failing machines go first. Every program in the queue must compute the same order, or two could wait for each other.
   std::ranges::stable_partition(order, [&](const WaiterView& waiter) { return failing.contains(waiter.claim.machine); });
   return order;
 }

@@ -5,7 +5,7 @@
 namespace conclave::locksmith {
 namespace {
 
-/// The journal's format has no field for the count, and older releases must still read it.
+/// The journal's format has no field for the count, and a daemon refuses a journal with a field that it does not know.
 constexpr const char* second_time = " again";
 
 }  // namespace

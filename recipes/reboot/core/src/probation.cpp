@@ -47,7 +47,7 @@ Checks excuse_drains(Checks checks, const GroupView& view, const std::string& ma
 std::string awaited_verdict(const GroupView& view) {
   for (const MachineView& machine : view.machines) {
     const auto& report = machine.presence;
-    if (!report || !report->accepts || report->regressed || report->needs_person) continue;
+    if (!report || report->regressed || report->needs_person) continue;
     const bool is_back = report->state == name_of(Stage::checking) || report->state == name_of(Stage::restoring) ||
                          report->state == name_of(Stage::verifying);
     const bool is_checking = is_back && (report->blocked_by.empty() || report->blocked_by == name_of(Cause::health));

@@ -59,7 +59,7 @@ Result<Safeguards> decode_safeguards(std::string_view text) {
   auto failed_before = check_names_in(json->value("failed_before", Json::array()));
   if (!baseline || !accepted || !failed_before)
     return fail(Errc::corruption, "baseline, accepted and failed_before must be lists of strings");
-  // Version 0.5.0 lists the health commands too.
+  // A file that 0.5.0 wrote lists the health commands too.
   std::erase_if(*baseline, [](const std::string& name) { return name.starts_with("health command '"); });
   if (!json->contains("baseline")) baseline.reset();
   return Safeguards{.cluster = ClusterId((*json)["cluster"].get<std::uint64_t>()),

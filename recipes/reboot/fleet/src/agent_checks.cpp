@@ -152,7 +152,7 @@ void Agent::check_members_are_back() {
   const bool has_slot = !life_.slot().is_zero();
   if (has_slot && !last_read_.is_known) return handle(happened::Health{false, not_connected, Cause::connection});
   host_.check_members(slots_.seen().claim.members, if_running<MemberChecks>([has_slot](Agent& self, const MemberChecks& cluster) {
-                        // A slot of 0.2.0, or one taken by hand, names no members, so only the list tells whether there are any.
+                        // A slot that was taken by hand names no members, so only the list tells whether there are any.
                         std::string why = member_not_back(cluster, self.slots_.seen().claim.members);
                         if (why.empty() && has_slot) why = cluster.error;
                         self.handle(happened::Health{why.empty(), why, Cause::cluster});

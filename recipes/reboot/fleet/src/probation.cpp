@@ -126,8 +126,6 @@ Task<Result<bool>> Group::accept_machine(Group self, std::string machine, std::s
   const std::vector<MachineStatus> statuses = machine_statuses(*view, self.store().wall_millis());
   const MachineStatus& status = *std::ranges::find(statuses, machine, &MachineStatus::id);
   if (Result<bool> needed = needs_acceptance(status); !needed || !*needed) co_return needed;
-  if (known->presence && !known->presence->accepts)
-    co_return fail(Errc::invalid_argument, "the daemon of " + status.name() + " is too old for `accept`; upgrade locksmithd there");
   Txn txn;
   if (known->presence)
     txn.then(put(self.key("accept", machine), known->presence->boot));

@@ -11,7 +11,7 @@ using namespace recipes::core;
 
 namespace {
 
-/// The keys of 0.3.0 and of plain reboot locks begin with a hexadecimal digit instead.
+/// The keys of plain reboot locks begin with a hexadecimal digit instead.
 std::string ranked_prefix(const Group& group) { return group.directory("queue") + "p"; }
 
 /// The key of a waiter shortly ahead of `place`, or empty for the head.

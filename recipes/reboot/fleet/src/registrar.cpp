@@ -29,7 +29,7 @@ std::string health_record(const Presence& presence, const std::string& stored) {
   if (!presence.failing.empty()) health.failing = presence.regressed ? presence.failing : "a service failed at its last report";
   health.regressed = presence.regressed;
   if (presence.on_probation) {
-    // The record counts only once the presence has expired, and then the machine has regressed. Version 0.4.0 reads it so too.
+    // The record counts only once the presence has expired, and then the machine has regressed.
     health.detail = std::exchange(health.failing, std::string(stopped_reporting));
     health.regressed = health.on_probation = true;
     health.cluster = presence.cluster;

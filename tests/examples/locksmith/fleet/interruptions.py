@@ -102,13 +102,6 @@ class Interruptions(FleetTest):
         self.assertTrue(first.has("drained"))
         self.assertNotIn(("b", "drain"), self.events())
 
-    def test_a_mask_with_the_old_name_of_the_schedulers_step_holds(self):
-        machine = self.machine("a")
-        machine.add_step("10-scheduler", "exit 1")
-        (machine.steps / "40-scheduler").symlink_to("/dev/null")
-        machine.start_daemon().await_reboot_request()
-        self.assertTrue(machine.has("drained"))
-
 
 if __name__ == "__main__":
     main()

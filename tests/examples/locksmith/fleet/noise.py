@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """A good update finishes in a noisy fleet without an operator, and a crash loop still stops a bad one. noise.py BIN_DIRECTORY [TEST...]
 
-FLEET_SIZE sets the number of machines. With FLEET_OLD_PROGRAMS, every third one runs the locksmithd of that folder, and has no noise.
+FLEET_SIZE sets the number of machines.
 """
 import os
 import time
@@ -11,7 +11,6 @@ from standin import FleetTest, Machine
 from updates import Host
 
 SIZE = int(os.environ.get("FLEET_SIZE", 4))
-OLD_PROGRAMS = os.environ.get("FLEET_OLD_PROGRAMS")
 # It counts its runs, and fails once in as many runs as the file `period` says.
 PROBE = 'cd "$HERE"; read period <period; echo >>runs; [ $(($(wc -l <runs) % period)) != 0 ] || { echo lost probe; exit 1; }'
 NEVER = 1_000_000
@@ -24,15 +23,12 @@ class NoisyFleet(FleetTest):
         super().setUp()
         self.hosts = [Host(self, number) for number in (1, 2)]
         self.machines = self.hosts + [Machine(self, f"m{number}") for number in range(3, SIZE + 1)]
-        self.old = self.machines[2::3] if OLD_PROGRAMS else []
         for host in self.hosts:
             host.add_instance("web", "blue", 80)
         for number, machine in enumerate(self.machines):
             machine.flags = [*TIMING, "--health-command", PROBE]
             (machine.folder / "runs").write_text("\n" * (37 * number))
             self.fail_every(NEVER, machine)
-            if machine in self.old:
-                machine.environment["PATH"] = f"{OLD_PROGRAMS}:{machine.environment['PATH']}"
             machine.boot() if machine in self.hosts else machine.start_daemon()
         for host in self.hosts:
             host.await_instance("web", "blue", "up")
@@ -58,14 +54,13 @@ class NoisyFleet(FleetTest):
 
     def test_a_good_update_finishes(self):
         def change(machine):
-            if machine not in self.old:
-                machine.flags[-1] = f"true; {PROBE}"
+            machine.flags[-1] = f"true; {PROBE}"
             if machine in self.hosts:  # the other one is on probation
                 other, = set(self.hosts) - {machine}
                 (other.services / "blue.toml").rename(other.services / "green.toml")
 
         quiet = self.roll_out()
-        for machine in set(self.machines) - set(self.old):
+        for machine in self.machines:
             self.fail_every(100, machine)
         noisy = self.roll_out(change)
         print(f"{SIZE} machines: {quiet:.0f} s quiet, {noisy:.0f} s with noise")

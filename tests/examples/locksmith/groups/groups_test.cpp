@@ -214,13 +214,13 @@ TEST_CASE("every resume records the cluster's id and touches the policy") {
   CHECK(deeds(group) == std::vector<std::string>{"resumed ", "resumed "});
 }
 
-TEST_CASE("waiters keep their order beside one of 0.3.0, also if the order changes while they wait") {
+TEST_CASE("waiters keep their order beside a plain reboot lock, also if the order changes while they wait") {
   Cluster cluster(1);
   Client client = cluster.client();
   Group group(client);
   REQUIRE(group.lock(machine("holder"))->slot);
-  const std::string old_entry = "/conclave/reboot/default//queue/0000000000000001-00000001";
-  REQUIRE(client.put(old_entry, to_json(machine("old", 1))));
+  const std::string plain_entry = "/conclave/reboot/default//queue/0000000000000001-00000001";
+  REQUIRE(client.put(plain_entry, to_json(machine("plain", 1))));
   std::vector<std::future<Result<Attempt>>> waits;
   for (const Claim& claim : {machine("e", INT64_MIN), machine("d", 0), machine("b", 7), machine("c", 7), machine("a", INT64_MAX)}) {
     waits.push_back(wait_for_slot(group, claim));
@@ -230,12 +230,12 @@ TEST_CASE("waiters keep their order beside one of 0.3.0, also if the order chang
   std::string holder = "holder";
   for (const std::string next : {"a", "b", "c", "d", "e"}) {
     REQUIRE(group.evict(holder, "test"));
-    Revision old_left;
-    if (next == "d") old_left = client.txn(Txn().then(DeleteOp{Keys::one(old_entry), false}))->header.revision;
+    Revision plain_left;
+    if (next == "d") plain_left = client.txn(Txn().then(DeleteOp{Keys::one(plain_entry), false}))->header.revision;
     REQUIRE(await(20s, [&] { return !group.status()->slots.empty(); }));
     const SlotView slot = group.status()->slots.front();
     REQUIRE(slot.claim.machine == next);
-    CHECK(slot.token > old_left);
+    CHECK(slot.token > plain_left);
     holder = next;
   }
 }

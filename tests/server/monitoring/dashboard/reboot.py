@@ -75,7 +75,7 @@ def main(conclaved, directory=None):
         add_daemon(store, "web", "web1", "idle", suspect="the disk is full")
         page.shows("#places", "not yet a regression: the disk is full")
 
-        add_daemon(store, "web", "web1", "waiting", blocked_by=NASTY, detail=NASTY, needed_since_ms=NASTY)
+        add_daemon(store, "web", "web1", "waiting", blocked_by=NASTY, detail=NASTY, needed_since_ms=NASTY, suspect=NASTY)
         page.shows("#places", f"{NASTY}: {NASTY}")
         assert page.run("return document.images.length") == 0
         check_status_table(page, store)

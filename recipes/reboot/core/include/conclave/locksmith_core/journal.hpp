@@ -35,7 +35,7 @@ struct Journal {
   Revision token;    ///< of the slot; zero: none
   Revision wish;     ///< that is fulfilled by the reboot; zero: none
   std::string reason;
-  int repeats = 0;  ///< how often the reboot request was repeated; written only if not zero, so that 0.2.0 reads a usual journal
+  int repeats = 0;  ///< how often the reboot request was repeated; written only if not zero
   bool operator==(const Journal&) const = default;
 };
 

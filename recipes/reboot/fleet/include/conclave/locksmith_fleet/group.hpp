@@ -69,7 +69,7 @@ class Group {
     return look_at_own(*this, std::move(machine), std::move(call));
   }
   /// While the result lives, `waiting` ends when a freeze may have begun for `machine` since `view`, which is from look(). It misses
-  /// a slot that becomes overdue, and a daemon of 0.3.0 that reports bad health.
+  /// a slot that becomes overdue.
   [[nodiscard]] Watches watch_health(recipes::core::Waiting& waiting, GroupView view, std::string machine) const;
   /// Queues for a slot, and gives the one that the machine has already. `wait` false: only if one is there at once. A wait that
   /// ends at the call's deadline is no error: `why_not` tells what was missing. Told as it waits: `on_wait`, with why.
@@ -127,7 +127,7 @@ class Group {
     return directory(part) + std::string(machine);
   }
   [[nodiscard]] std::string rest_key() const { return budget_ + "//rest"; }
-  /// A key and not a field of the policy, because daemons of 0.2.0 refuse a policy with a field that they do not know.
+  /// Written with every change of a policy that has a spacing. See GroupView::rests_after_release.
   [[nodiscard]] std::string rest_after_release_key() const { return budget_ + "//rest-after-release"; }
   [[nodiscard]] std::string resumed_key() const { return budget_ + "//resumed"; }
   [[nodiscard]] std::string notified_key() const { return budget_ + "//notified"; }
