@@ -28,8 +28,7 @@ groups:
           description: "Its instances get no traffic. Run conclave-discovery ls for the reason."
 
       - alert: ConclaveDiscoveryServiceDown
-        # Agents up to version 0.3.0 lack the first metric.
-        expr: max by (job, service) (conclave_discovery_agent_serving or conclave_discovery_agent_healthy * (1 - conclave_discovery_agent_draining)) == 0
+        expr: max by (job, service) (conclave_discovery_agent_serving) == 0
         for: 1m
         labels: {severity: critical}
         annotations:

@@ -47,14 +47,9 @@ tests:
   - name: ConclaveDiscoveryServiceDown
     interval: 1m
     input_series:
-      # a is unhealthy, b drains for ten minutes, and c has weight 0. Only c has the newer metric.
-      - {series: 'conclave_discovery_agent_healthy{job="conclave-discovery",instance="a",service="web",id="web-a"}', values: "0x19"}
-      - {series: 'conclave_discovery_agent_draining{job="conclave-discovery",instance="a",service="web",id="web-a"}', values: "0x19"}
-      - {series: 'conclave_discovery_agent_healthy{job="conclave-discovery",instance="b",service="web",id="web-b"}', values: "1x19"}
-      - {series: 'conclave_discovery_agent_draining{job="conclave-discovery",instance="b",service="web",id="web-b"}', values: "1x9 0x9"}
-      - {series: 'conclave_discovery_agent_healthy{job="conclave-discovery",instance="c",service="web",id="web-c"}', values: "1x19"}
-      - {series: 'conclave_discovery_agent_draining{job="conclave-discovery",instance="c",service="web",id="web-c"}', values: "0x19"}
-      - {series: 'conclave_discovery_agent_serving{job="conclave-discovery",instance="c",service="web",id="web-c"}', values: "0x19"}
+      # a takes no traffic, and b drains for ten minutes.
+      - {series: 'conclave_discovery_agent_serving{job="conclave-discovery",instance="a",service="web",id="web-a"}', values: "0x19"}
+      - {series: 'conclave_discovery_agent_serving{job="conclave-discovery",instance="b",service="web",id="web-b"}', values: "0x9 1x9"}
     alert_rule_test:
       - eval_time: 8m
         alertname: ConclaveDiscoveryServiceDown

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "conclave/base/assert.hpp"
-#include "conclave/discovery_core/maintenance.hpp"
 #include "conclave/recipes_core/wakener.hpp"
 #include "listing.hpp"
 #include "mutants.hpp"
@@ -55,17 +54,6 @@ Task<Result<StoredCensus>> read_census(Store& store, RosterEntries services, Rev
   co_return stored;
 }
 
-/// Agents of version 0.3.0 keep no roster. Without an entry, a machine that waits for one of them to reboot would stop waiting
-/// just when that one goes down.
-std::map<std::string, RosterEntries> unlisted_rebooting_machines(const Census& census) {
-  std::map<std::string, RosterEntries> machines;
-  for (const auto& [name, service] : census.services)
-    for (const auto& [id, record] : service.records)
-      if (maintenance_in(record).for_reboot && !service.roster.contains(machine_of(record)))
-        machines[machine_of(record)][name].ids.insert(id);
-  return machines;
-}
-
 std::vector<Compare> conditions_of(const Assessment& assessment, const StoredCensus& stored) {
   std::vector<Compare> conditions;
   conditions.reserve(assessment.relied_records.size() + assessment.relied_machines.size());
@@ -108,11 +96,6 @@ Task<Result<RebootGuard::Finding>> RebootGuard::assess(Ptr self, Revision at, Ca
   auto stored = co_await read_census(self->store_, roster_of(instances), at, call);
   if (!stored) co_return fail(stored.error());
   self->time_absences(stored->census);
-  const auto unlisted = unlisted_rebooting_machines(stored->census);
-  for (const auto& machine : unlisted) {
-    const auto added = co_await update_roster(self->store_, {machine.first, machine.second, true}, call);
-    if (!added) co_return fail(added.error());
-  }
   const Assessment assessment = assess_reboot(self->machine_, instances, stored->census);
   const std::size_t records = stored->modified.size();
   const Duration reuse = static_cast<int>(records) * (assessment.refusal ? refusal_reuse_per_record : consent_reuse_per_record);

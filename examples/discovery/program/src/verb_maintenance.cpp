@@ -68,10 +68,9 @@ Result<void> start_maintenance(Client& client, const recipes::CachedView& view, 
   if (const auto put = client.put(key, request); !put) return fail(put.error());
   if (await_operator_reason(view, flags.machine, reason_in_request(request), timeout)) return {};
   const bool is_withdrawn = !earlier->kv && client.erase(Keys::one(key));
-  return fail(Errc::deadline_exceeded, "not all instances of '" + flags.machine +
-                                           "' started draining: its agent is not running, is of version 0.2.0, or may not read " +
-                                           std::string(drains_prefix) + "; the request " +
-                                           (is_withdrawn ? "was withdrawn" : "is still pending"));
+  return fail(Errc::deadline_exceeded,
+              "not all instances of '" + flags.machine + "' started draining: its agent is not running, or may not read " +
+                  std::string(drains_prefix) + "; the request " + (is_withdrawn ? "was withdrawn" : "is still pending"));
 }
 
 Result<void> end_maintenance(Client& client, const recipes::CachedView& view, const std::string& machine,

@@ -8,9 +8,7 @@ import json
 import shutil
 import signal
 import socket
-import socketserver
 import subprocess
-import threading
 
 from harness import decode, encode, main, wait_for
 from maintenance import STEP, MachinesTest
@@ -196,45 +194,23 @@ class AvailabilityTest(MachinesTest):
         self.cluster.await_ready()
         self.await_keys(ROSTER, "web//a")
 
-    def test_the_step_and_the_agent_speak_the_protocol_of_version_0_5_0(self):
-        self.start_web("ab")
-        path = next(file for file in (self.folder / "a").iterdir() if file.is_socket())
-        moved = path.rename(path.with_name("moved"))
-        requests = set()
-
-        class WithoutNewFields(socketserver.StreamRequestHandler):
-            def handle(self):
-                request = self.rfile.readline()
-                requests.add(request)
-                with socket.socket(socket.AF_UNIX) as agent, agent.makefile("rb") as stream:
-                    agent.connect(str(moved))
-                    agent.sendall(request)
-                    response = b""
-                    while not response.endswith(b"\0") and (more := stream.read1()):
-                        response += more
-                for field in (b'"counted"', b'"in_maintenance"', b'"answers_in_json"'):
-                    response = response.replace(field, b'"unknown"')
-                self.wfile.write(response)
-
-        proxy = socketserver.UnixStreamServer(str(path), WithoutNewFields)
-        threading.Thread(target=proxy.serve_forever, daemon=True).start()
-        self.addCleanup(proxy.server_close)
-        self.addCleanup(proxy.shutdown)
-        self.step("a", "drain")
-        self.step("a", "undrain")
-        self.await_health("a")
-        self.await_step("b", "drain", 0)
-        self.assertRegex(self.step("a", "gate", code=76, LOCKSMITH_STEP_VERSION="2"), "^service web .* is rebooting$")
-        self.assertEqual(requests, {b"status\n", b"gate\n", b"claim\n"})
-
-    def test_an_agent_without_a_roster_is_awaited_through_its_reboot(self):
+    def test_the_agent_answers_the_step_of_version_0_6_0(self):
         self.start_web("a")
-        self.register("old", state="draining", meta={"reboot_reason": "kernel"})
-        self.step("a", "gate", code=75)
-        self.cluster.ctl("del", "/conclave/service/web//old:web")
-        self.step("a", "gate", code=75)
-        self.register("old")
-        self.step("a", "gate")
+        path = next(file for file in (self.folder / "a").iterdir() if file.is_socket())
+
+        def ask(request):
+            with socket.socket(socket.AF_UNIX) as agent, agent.makefile("rb") as stream:
+                agent.settimeout(60)
+                agent.connect(str(path))
+                agent.sendall(request)
+                response = b""
+                while not response.endswith(b"\0") and (more := stream.read1()):
+                    response += more
+            self.assertEqual(response[:1], b"+", response)
+            return json.loads(response[1:-1])
+
+        self.assertIs(ask(b"status\n")["answers_in_json"], True)
+        self.assertIsNone(ask(b"gate json\n"))
 
 
 if __name__ == "__main__":

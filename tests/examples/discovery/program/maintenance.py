@@ -183,7 +183,7 @@ class MaintenanceTest(MachinesTest):
         self.world.kill("a")
         self.assertIn("agent is not running", self.step("a", "health", code=1))
 
-    def test_the_files_of_version_0_5_0_are_read_and_written(self):
+    def test_the_files_of_version_0_5_0_are_read(self):
         name = {"service": "web", "id": "a:web"}
         web = self.write("a", "web", "drain = true")
         web.unlink()
@@ -193,7 +193,7 @@ class MaintenanceTest(MachinesTest):
         self.start_agent("a")
         self.await_states("web", a="reboot: kernel")
         self.step("a", "undrain")
-        self.assertEqual(json.loads(record.read_text())["passing"], [name | {"file": "its file"}])
+        self.assertEqual(json.loads(record.read_text())["passing"], [name])
         self.await_health("a", "fails now")
         web.touch()
         self.await_health("a")

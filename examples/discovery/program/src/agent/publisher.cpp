@@ -12,7 +12,6 @@
 #include "command_line.hpp"
 #include "conclave/client_asio.hpp"
 #include "conclave/discovery_core/maintenance.hpp"
-#include "conclave/program/process.hpp"
 #include "conclave/recipes/asio.hpp"
 #include "records.hpp"
 
@@ -71,9 +70,8 @@ std::optional<Publisher::Holder> Publisher::holder() const {
   return Holder{std::move(*record), is_restarting(stored->value)};
 }
 
-/// Agents of earlier versions wrote the system's host name, whatever --host said.
 bool Publisher::is_from_this_machine(const recipes::core::ServiceRecord& record) const {
-  return machine_of(record) == options_.host || machine_of(record) == program::host_name();
+  return machine_of(record) == options_.host;
 }
 
 std::optional<recipes::core::ServiceRecord> Publisher::inherited(const recipes::ServiceInstance& instance) const {

@@ -71,16 +71,14 @@ void serve_reboot_step(Agent& agent, const std::string& request, const ControlSe
     return agent.forget(request.substr(forget_request.size()), [respond](const Result<std::string>& done) {
       respond(done ? done : Result<std::string>(fail(done.error().code, done.error().message())));
     });
-  const bool in_json = request.ends_with(json_request_suffix);
-  const std::string question = in_json ? request.substr(0, request.size() - json_request_suffix.size()) : request;
-  if (question != gate_request && question != claim_request)
+  if (request != gate_request && request != claim_request)
     return respond(fail(Errc::invalid_argument, "the agent does not know the request '" + request + "'"));
-  const auto send = [respond, in_json](const Result<Refusal>& answer) {
+  const auto send = [respond](const Result<Refusal>& answer) {
     if (!answer) return respond(fail(answer.error().code, answer.error().message()));
-    respond(in_json ? refusal_json(*answer) : answer->value_or(Objection()).text);
+    respond(refusal_json(*answer));
   };
   if (const auto lost = lost_by_reboot(agent.status())) return send(Refusal(Objection{*lost}));
-  agent.ask_guard(question == gate_request ? RebootGuard::check : RebootGuard::claim, send);
+  agent.ask_guard(request == gate_request ? RebootGuard::check : RebootGuard::claim, send);
 }
 
 void exit_for_restart(Agent& agent, std::chrono::milliseconds within) {

@@ -19,11 +19,9 @@ namespace conclave::discovery {
 
 inline constexpr const char* reload_request = "reload";
 inline constexpr const char* status_request = "status";
-/// The result of these two is why a service cannot spare the machine; it is empty if all can.
-inline constexpr const char* gate_request = "gate";
-inline constexpr const char* claim_request = "claim";
-/// After either of them, asks for the result as refusal_json(). See AgentStatus::answers_in_json.
-inline constexpr std::string_view json_request_suffix = " json";
+/// The result of these two says whether the services can spare the machine, as refusal_json().
+inline constexpr const char* gate_request = "gate json";
+inline constexpr const char* claim_request = "claim json";
 /// Followed by a machine's name. The result says what was done.
 inline constexpr std::string_view forget_request = "forget ";
 

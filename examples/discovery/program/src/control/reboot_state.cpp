@@ -16,10 +16,6 @@ constexpr const char* reboot_state_file = "reboot.json";
 constexpr const char* regressed_file = "regressed.json";
 constexpr std::size_t reboot_state_bytes_max = std::size_t{16} << 20U;
 
-nlohmann::json instance_object(const std::string& file, const InstanceName& name) {
-  return {{"file", file}, {"service", name.service}, {"id", name.id}};
-}
-
 InstanceName name_in_object(const nlohmann::json& object) {
   return {object.at("service").get<std::string>(), object.at("id").get<std::string>()};
 }
@@ -84,12 +80,10 @@ Result<RebootState> read_reboot_state(const std::filesystem::path& directory) {
 
 Result<void> write_reboot_state(const std::filesystem::path& directory, const RebootState& state) {
   nlohmann::json object;
-  if (state != RebootState()) object["passing"] = nlohmann::json::array();
+  if (state != RebootState()) object["passing"] = names_array(state.passing);
   if (state.reason) object["reason"] = *state.reason;
   if (state.is_claiming) object["claiming"] = true;
   if (state.had_agent) object["had_agent"] = true;
-  // Versions up to 0.5.0 require a file name, and print it in "because ... is gone".
-  for (const InstanceName& name : state.passing) object["passing"].push_back(instance_object("its file", name));
   return write_state_file(directory / reboot_state_file, object);
 }
 
@@ -104,7 +98,7 @@ Result<void> write_regressed(const std::filesystem::path& directory, const std::
 std::string agent_status_json(const AgentStatus& status) {
   auto instances = nlohmann::json::array();
   for (const InstanceStatus& instance : status.instances) {
-    nlohmann::json one = instance_object(instance.file, instance.name);
+    nlohmann::json one{{"file", instance.file}, {"service", instance.name.service}, {"id", instance.name.id}};
     if (instance.is_healthy.has_value()) one["healthy"] = *instance.is_healthy;
     one["passed"] = instance.has_passed;
     one["published"] = instance.is_published;
@@ -120,7 +114,7 @@ std::string agent_status_json(const AgentStatus& status) {
                            {"drained", names_array(status.drained)},
                            {"counted", names_array(status.counted)},
                            {"in_maintenance", status.is_in_maintenance},
-                           {"answers_in_json", status.answers_in_json},
+                           {"answers_in_json", true},  // without it, the step of 0.6.0 asks for an answer in text
                            {"invalid_files", status.invalid_files}});
 }
 
@@ -131,10 +125,9 @@ Result<AgentStatus> agent_status_from(std::string_view text) {
     object.at("started").get_to(status.has_started);
     object.at("drains_for_reboot").get_to(status.drains_for_reboot);
     object.at("invalid_files").get_to(status.invalid_files);
-    if (object.contains("drained")) status.drained = names_in_array(object.at("drained"));
-    if (object.contains("counted")) status.counted = names_in_array(object.at("counted"));
-    status.is_in_maintenance = object.value("in_maintenance", false);
-    status.answers_in_json = object.value("answers_in_json", false);
+    status.drained = names_in_array(object.at("drained"));
+    status.counted = names_in_array(object.at("counted"));
+    object.at("in_maintenance").get_to(status.is_in_maintenance);
     status.drain_time = std::chrono::milliseconds(object.at("drain_time_ms").get<std::int64_t>());
     for (const auto& one : object.at("instances")) {
       InstanceStatus instance{one.at("file").get<std::string>(), name_in_object(one)};
@@ -142,8 +135,8 @@ Result<AgentStatus> agent_status_from(std::string_view text) {
       one.at("passed").get_to(instance.has_passed);
       one.at("published").get_to(instance.is_published);
       one.at("failing").get_to(instance.failing);
-      instance.is_drained_by_operator = one.value("drained_by_operator", false);
-      instance.endpoint = one.value("endpoint", "");
+      one.at("drained_by_operator").get_to(instance.is_drained_by_operator);
+      one.at("endpoint").get_to(instance.endpoint);
       status.instances.push_back(std::move(instance));
     }
     return status;
@@ -164,11 +157,6 @@ Result<Refusal> refusal_from_json(std::string_view text) {
   } catch (const nlohmann::json::exception& error) {
     return fail(Errc::malformed, std::string("the agent's answer is invalid: ") + error.what());
   }
-}
-
-Refusal refusal_from_released_text(const std::string& text) {
-  if (text.empty()) return std::nullopt;
-  return Objection{text, text.find(" is rebooting") != std::string::npos};
 }
 
 }  // namespace conclave::discovery

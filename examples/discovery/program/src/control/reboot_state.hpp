@@ -28,8 +28,6 @@ namespace conclave::discovery {
 
 [[nodiscard]] std::string refusal_json(const Refusal& refusal);
 [[nodiscard]] Result<Refusal> refusal_from_json(std::string_view text);
-/// Reads the answer of an agent up to version 0.5.0, which has only the text.
-[[nodiscard]] Refusal refusal_from_released_text(const std::string& text);
 
 /// Exists from an agent's start until it has deregistered its instances, so also while it has crashed or restarts.
 [[nodiscard]] inline std::filesystem::path in_use_marker(const std::filesystem::path& directory) { return directory / "in-use"; }

@@ -34,7 +34,7 @@ void print_step_line(const std::string& line) { std::fprintf(stderr, "%s\n", ter
 
 std::string step_variable(const char* name) { return command_line::process_environment(name).value_or(""); }
 
-/// An older locksmithd would take exit_planned for a failure.
+/// The manual promises exit_planned only to a caller that announces step version 2. Any other would take it for a failure.
 bool daemon_knows_planned() {
   int version = 0;
   return absl::SimpleAtoi(step_variable("LOCKSMITH_STEP_VERSION"), &version) && version >= 2;
@@ -210,18 +210,12 @@ class RebootStep {
     return answer;
   }
 
-  [[nodiscard]] Result<Refusal> ask_services(std::string request) const {
-    const auto current = status();
-    const bool in_json = current && *current && (*current)->answers_in_json;
-    if (in_json) request += json_request_suffix;
-    const auto response = current ? control_call(control_socket_path(directory_, "agent"), request, step_call_timeout)
-                                  : Result<std::optional<std::string>>(fail(current.error()));
-    if (response && *response)
-      return in_json ? refusal_from_json(**response) : Result<Refusal>(refusal_from_released_text(**response));
+  [[nodiscard]] Result<Refusal> ask_services(const std::string& request) const {
+    const auto response = control_call(control_socket_path(directory_, "agent"), request, step_call_timeout);
+    if (response && *response) return refusal_from_json(**response);
     std::string cause = response ? agent_is_down : response.error().context;
     if (response && !is_unit_)
       cause = "the discovery agent is not running; start it, or remove " + in_use_marker(directory_).string();
-    if (cause.starts_with("the agent does not know")) cause = "the discovery agent is older than this step; restart it";
     return fail(Errc::io_error, "cannot tell whether the services can spare this machine: " + cause);
   }
 

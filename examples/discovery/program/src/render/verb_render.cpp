@@ -255,7 +255,6 @@ int run_render(const GlobalFlags& global, const RenderFlags& flags) {
   if (const auto valid = check_domain(flags, *settings); !valid) return report(valid.error());
   if (const auto valid = check_behind_proxy(flags, *settings); !valid) return report(valid.error());
   if (std::ranges::find(flags.tags, "") != flags.tags.end()) return report({Errc::invalid_argument, "--tag: must not be empty"});
-  // No setup of version 0.2.0 has a tag, so each of them gets these warnings.
   if (is_ready_balancer(flags) && flags.tags.empty()) {
     log_line("warning: the balancer publishes every service, also internal ones; choose with --tag TAG, or confirm with --tag '*'");
     if (!settings->contains("behind_proxy"))

@@ -37,7 +37,6 @@ struct AgentStatus {
   std::set<InstanceName> drained{};
   std::set<InstanceName> counted{};  ///< the agent's latest counted_instances(); empty until it has counted
   bool is_in_maintenance = false;    ///< the whole machine, by an operator
-  bool answers_in_json = true;       ///< to `gate` and `claim`, on request; false up to version 0.5.0
   bool operator==(const AgentStatus&) const = default;
 };
 
