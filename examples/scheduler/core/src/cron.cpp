@@ -52,26 +52,21 @@ std::optional<int> value_of(std::string_view text, const FieldRule& rule) {
 
 bool is_cron_name(std::string_view text) { return !text.empty() && absl::ascii_isalpha(static_cast<unsigned char>(text.front())); }
 
-/// A value as released schedulers read it: they know only the first three letters of a name.
-std::string short_value(std::string_view text) { return std::string(is_cron_name(text) ? text.substr(0, short_name_size) : text); }
-
-/// The values that a field or an item of its list matches.
-struct CronValues {
-  std::vector<int> values;
-  std::string spelling;  ///< the same values, in the grammar of released schedulers
-};
+std::string short_name(std::string_view name) { return std::string(name.substr(0, short_name_size)); }
 
 std::string range_text(int from, int to) { return from == to ? absl::StrCat(from) : absl::StrCat(from, "-", to); }
+
+/// The values that a field or an item of its list matches.
+using CronValues = std::vector<int>;
 
 /// Reads "*", "A" or "A-B". Before a step, "A" means from A to the field's end.
 Result<CronValues> read_cron_range(std::string_view text, bool has_step, const FieldRule& rule) {
   CronValues range;
   const auto add = [&](int from, int to) {
-    for (int value = from; value <= to; ++value) range.values.push_back(value);
+    for (int value = from; value <= to; ++value) range.push_back(value);
   };
   if (text == "*" || (text == "?" && rule.is_day)) {
     add(rule.least, rule.most);
-    range.spelling = "*";
     return range;
   }
   const auto dash = text.find('-');
@@ -81,24 +76,20 @@ Result<CronValues> read_cron_range(std::string_view text, bool has_step, const F
   const auto last = value_of(end, rule);
   if (!first || !last) {
     std::string allowed = absl::StrCat("must be from ", rule.least, " to ", rule.most);
-    if (!rule.names.empty()) allowed += ", or " + short_value(rule.names.front()) + " to " + short_value(rule.names.back());
+    if (!rule.names.empty()) allowed += ", or " + short_name(rule.names.front()) + " to " + short_name(rule.names.back());
     return fail(Errc::invalid_argument, allowed);
   }
   if (dash == std::string_view::npos) {
     add(*first, has_step ? rule.most : *first);
-    range.spelling = short_value(begin);
   } else if (*first <= *last) {
     add(*first, *last);
-    range.spelling = short_value(begin) + "-" + short_value(end);
   } else if (rule.most == sunday_as_last && *last == 0) {
     add(*first, sunday_as_last);
-    range.spelling = absl::StrCat(*first, "-", sunday_as_last);
   } else {
-    range.spelling = range_text(*first, rule.most) + "," + range_text(rule.least, *last);
     // "nov-feb" has one meaning, but "17-9" may be "9-17" mistyped.
     if (has_step || !is_cron_name(begin) || !is_cron_name(end))
-      return fail(Errc::invalid_argument,
-                  "the range ends before it begins; use two ranges separated by a comma, such as " + range.spelling);
+      return fail(Errc::invalid_argument, "the range ends before it begins; use two ranges separated by a comma, such as " +
+                                              range_text(*first, rule.most) + "," + range_text(rule.least, *last));
     add(*first, rule.most);
     add(rule.least, *last);
   }
@@ -116,9 +107,7 @@ Result<CronValues> read_cron_item(std::string_view text, const FieldRule& rule) 
     return fail(Errc::invalid_argument,
                 absl::StrCat("the step after '/' must be from 1 to ", rule.cycle, ", because it counts within this field only"));
   CronValues item;
-  for (std::size_t i = 0; i < range->values.size(); i += static_cast<std::size_t>(*step)) item.values.push_back(range->values[i]);
-  // Released schedulers refuse the steps 60 and 24, which leave one value.
-  item.spelling = *step > rule.most ? absl::StrCat(item.values.front()) : absl::StrCat(range->spelling, "/", *step);
+  for (std::size_t i = 0; i < range->size(); i += static_cast<std::size_t>(*step)) item.push_back((*range)[i]);
   return item;
 }
 
@@ -128,10 +117,14 @@ Result<CronValues> read_field(const std::string& text, const FieldRule& rule) {
   for (const std::string& part : parts) {
     const auto item = read_cron_item(part, rule);
     if (!item) return fail(Errc::invalid_argument, absl::StrCat("cron: ", rule.name, " '", part, "': ", item.error().context));
-    field.values.insert(field.values.end(), item->values.begin(), item->values.end());
-    field.spelling += (field.spelling.empty() ? "" : ",") + item->spelling;
+    field.insert(field.end(), item->begin(), item->end());
   }
   return field;
+}
+
+std::vector<std::string> cron_fields(std::string_view text) {
+  const std::string line(text);
+  return absl::StrSplit(line, absl::ByAnyChar(" \t\r\n"), absl::SkipEmpty());
 }
 
 std::string_view meaning_of(std::string_view name) {
@@ -175,17 +168,14 @@ std::int64_t day_of(std::int64_t seconds) { return seconds / day_seconds - (seco
 }  // namespace
 
 Result<Cron> Cron::parse(std::string_view text) {
-  const std::string line(text);
-  std::vector<std::string> fields = absl::StrSplit(line, absl::ByAnyChar(" \t\r\n"), absl::SkipEmpty());
+  const std::vector<std::string> fields = cron_fields(text);
   if (!fields.empty() && fields.front().starts_with('@')) {
     const std::string shorthand = absl::StrJoin(fields, " ");
     const std::string_view meaning = meaning_of(absl::AsciiStrToLower(shorthand));
     if (meaning.empty())
       return fail(Errc::invalid_argument,
                   "cron: unknown shorthand " + shorthand + "; use @hourly, @daily, @weekly, @monthly or @yearly");
-    auto cron = parse(meaning);
-    if (cron) cron->spelling_ = shorthand;
-    return cron;
+    return parse(meaning);
   }
   if (!fields.empty() && fields.front().contains("TZ="))
     return fail(Errc::invalid_argument, "cron: '" + fields.front() + "' is not a field; give the zone with --time-zone");
@@ -196,8 +186,7 @@ Result<Cron> Cron::parse(std::string_view text) {
   const auto read = [&](std::size_t field, auto& into) -> Result<void> {
     const auto matched = read_field(fields[field], field_rules[field]);
     if (!matched) return fail(matched.error());
-    for (const int value : matched->values) into.set(static_cast<std::size_t>(value) % into.size());
-    fields[field] = matched->spelling;
+    for (const int value : *matched) into.set(static_cast<std::size_t>(value) % into.size());
     return {};
   };
   if (const auto good = read(0, cron.minutes_); !good) return fail(good.error());
@@ -205,10 +194,9 @@ Result<Cron> Cron::parse(std::string_view text) {
   if (const auto good = read(2, cron.days_); !good) return fail(good.error());
   if (const auto good = read(3, cron.months_); !good) return fail(good.error());
   if (const auto good = read(4, cron.weekdays_); !good) return fail(good.error());  // 7 is Sunday, too
-  cron.any_hour_ = fields[1].starts_with('*');
-  cron.any_day_ = fields[2].starts_with('*');
-  cron.any_weekday_ = fields[4].starts_with('*');
-  cron.spelling_ = absl::StrJoin(fields, " ");
+  cron.any_hour_ = fields[1].starts_with('*') && !fields[1].starts_with("*/24");    // that step leaves one fixed hour
+  cron.any_day_ = fields[2].starts_with('*') || fields[2].starts_with('?');
+  cron.any_weekday_ = fields[4].starts_with('*') || fields[4].starts_with('?');
   return cron;
 }
 
@@ -217,7 +205,7 @@ Result<std::string> Cron::accept(std::string_view text) {
   if (!cron) return fail(cron.error());
   if (!cron->next(0, [](std::int64_t) { return std::int64_t{0}; }))
     return fail(Errc::invalid_argument, "cron: '" + std::string(text) + "' never matches: none of its months has such a day");
-  return cron->spelling_;
+  return absl::StrJoin(cron_fields(text), " ");
 }
 
 bool Cron::is_day(std::int64_t local_day) const {

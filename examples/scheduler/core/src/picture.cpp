@@ -129,7 +129,7 @@ const ScheduleHistory& Picture::history_of(std::string_view schedule) const {
   static const ScheduleHistory none;
   const auto row = schedules.find(schedule);
   const auto history = histories.find(schedule);
-  // An older program removes a schedule without its history, and may then add another under that name.
+  // Version 0.1.0 removed a schedule without its history, which a later schedule of that name must not inherit.
   const bool is_its_own = row != schedules.end() && history != histories.end() && history->second.changed >= row->second.created;
   return is_its_own ? history->second.record : none;
 }

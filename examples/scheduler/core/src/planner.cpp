@@ -20,7 +20,6 @@ JobRecord settled(const JobRecord& before, Phase phase, std::string reason, std:
   after.phase = phase;
   after.reason = std::move(reason);
   after.delay_ms = delay_ms;
-  // The leader notes the failure, because an older agent would not. Such an agent also drops the earlier entries.
   if (before.phase == Phase::failed) {
     std::erase(after.failed_on, before.agent);
     after.failed_on.push_back(before.agent);
@@ -142,16 +141,14 @@ void Planner::time_reboots(const Picture& picture, Instant now) {
   std::set<std::string_view> with_work;
   for (const auto& [job, assignment] : picture.assignments) with_work.insert(assignment.agent);
   for (const auto& [name, row] : picture.reboots) {
-    const auto agent = picture.agents.find(name);
-    const bool is_registered = agent != picture.agents.end();
-    const bool has_returned = is_registered && !agent->second.record.reboots;  // as an older version, which leaves the key
-    if (is_registered && !has_returned && with_work.contains(name)) {
+    const bool is_registered = picture.agents.contains(name);
+    if (is_registered && with_work.contains(name)) {
       reboots_.erase(name);
       continue;
     }
     Reboot& reboot = reboots_[name];
     if (reboot.created != row.created) reboot = {row.created, now};
-    if (const Instant until = reboot.since + settings_.reboot_wait; now < until && !has_returned) {
+    if (const Instant until = reboot.since + settings_.reboot_wait; now < until) {
       wake(until);
       continue;
     }
@@ -210,7 +207,7 @@ void Planner::settle(const Picture& picture) {
     if (spec == nullptr) {
       decisions_.emplace_back(Settle{name, settled(record, Phase::dead, "the job spec is missing or invalid")});
     } else if (auto why = forbids_another_run(*spec, record); why && record.phase != Phase::failed) {
-      // Also if it is pending: an older leader requeues such a job.
+      // Also if it is pending, as a leader of 0.2.0 may have stored it.
       decisions_.emplace_back(Settle{name, settled(record, Phase::dead, std::move(*why))});
     } else if (record.phase == Phase::pending) {
       const Readiness& all = ready(picture, *spec);

@@ -55,13 +55,11 @@ void Planner::keep_schedules(const Picture& picture, Instant now, std::int64_t w
   const auto is_removed = [&](const auto& entry) { return !picture.schedules.contains(entry.first); };
   std::erase_if(timetables_, is_removed);
   std::erase_if(stranded_, is_removed);
-  // This is what keeps runs apart, however they came about: due, by hand, by `retry`, or from an older program.
+  // This is what keeps runs apart, however they came about: due, by hand, or by `retry`.
   for (const auto& [run, earlier] : held_runs(picture))
     if (!mutants::run_beside_another) held_.insert(run);
   for (const auto& [name, row] : picture.schedules)
     if (!is_full()) keep_schedule(picture, name, now, wall_ms);
-  for (const auto& history : picture.histories)
-    if (!is_full() && is_removed(history)) decisions_.emplace_back(ForgetHistory{history.first});
 }
 
 void Planner::keep_schedule(const Picture& picture, const std::string& name, Instant now, std::int64_t wall_ms) {

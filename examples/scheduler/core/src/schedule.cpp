@@ -31,7 +31,7 @@ ScheduleRecord::Note note_from(const Json& json) {
   lenient::read(json, "last_ms", note.last_ms);
   lenient::read(json, "count", note.count);
   const auto cause = lenient::get<std::string>(json, "cause");
-  // Older programs write only the time and the text, also when they rewrite a newer note.
+  // A note that 0.1.0 stored has only the time and the text.
   const auto says = [&](std::string_view words) { return note.what.find(words) != std::string::npos; };
   const MissCause in_text = says("no scheduler ")      ? MissCause::no_scheduler
                             : says(" was paused")      ? MissCause::paused

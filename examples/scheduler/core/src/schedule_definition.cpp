@@ -25,7 +25,7 @@ bool needs_shell(const std::vector<std::string>& command) {
   return program.find_first_of(" \t\r\n|&;<>()$`\\\"'*?") != std::string::npos;
 }
 
-/// Released versions of `schedule add` take such an argument for the path of a program, as in "/opt/my tools/report".
+/// Such an argument may be the path of a program and not a line of shell, as in "/opt/my tools/report".
 bool may_be_one_path(const std::string& argument) {
   return (argument.starts_with('/') || argument.starts_with("./")) && argument.find(" -") == std::string::npos &&
          argument.find(" /") == std::string::npos && argument.find_first_of("|&;<>$`") == std::string::npos;

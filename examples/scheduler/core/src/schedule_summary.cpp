@@ -58,8 +58,7 @@ std::pair<Blocker, std::string> blocker_of(const Picture& picture, const Schedul
   if (picture.leader() == nullptr) return {Blocker::no_scheduler, std::string(no_scheduler_reason)};
   if (leader_lacks_zone(picture, summary.name)) return {Blocker::unknown_time_zone, unknown_zone_text(picture, record.time_zone)};
   if (ignored_ms)
-    return {Blocker::stalled, "the leading scheduler has ignored the run due at " + run_stamp(*ignored_ms) +
-                                  "; check its clock, and upgrade it if it is older than this program"};
+    return {Blocker::stalled, "the leading scheduler has ignored the run due at " + run_stamp(*ignored_ms) + "; check its clock"};
   if (const Readiness after = readiness(picture, record.job); after.ready == Ready::never)
     return {Blocker::dependency, after.reason};
   if (std::string why = why_no_agent(picture, record.job); !why.empty()) return {Blocker::no_agent, std::move(why)};

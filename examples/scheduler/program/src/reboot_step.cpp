@@ -115,7 +115,7 @@ int health_step(const std::filesystem::path& state) {
   const auto agent = find_local_agent(state);
   if (!agent) return fail_step("cannot check the scheduler's agent: " + agent.error().context);
   const std::string worked = read_reboot_file(state / reboot_file::worked);
-  // An older step's drain has recorded nothing, but an agent that confirmed that drain was running.
+  // A drain by 0.4.0 has left no record on the disk, but an agent that confirmed that drain was running.
   const StepHealth health = step_health(*agent, worked.empty() ? agent->runs || agent->is_drained : worked == "yes");
   if (!health.line.empty()) print_step_line(health.line);
   return health.code;

@@ -21,7 +21,7 @@ namespace {
 using nlohmann::json;
 using recipes::core::Call;
 
-/// How long `add` waits for the leader to check the time zone. Older leaders never do.
+/// How long `add` waits for the leader to check the time zone.
 constexpr std::chrono::milliseconds zone_check_timeout(3000);
 constexpr std::chrono::milliseconds zone_check_interval(50);
 

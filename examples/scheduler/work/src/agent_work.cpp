@@ -121,9 +121,6 @@ std::optional<RunState> Agent::refusal_to_start(const Held& held, const Spec& sp
   end.phase = Phase::failed;
   if (spec.command.empty()) {
     end.reason = "the job spec is missing or invalid";
-  } else if (auto why = forbids_another_run(spec, held.seat.record)) {
-    end.reason = std::move(*why);  // an older leader has requeued it; a failure is what makes that leader mark it dead
-    log("not starting job " + held.run.job + " again: " + end.reason);
   } else if (wanted().leaving || !in_time || held.stop != Stop::none) {
     end.phase = Phase::lost;
     end.reason = "the run was not started";

@@ -26,7 +26,7 @@ Task<Result<OutputPiece>> Board::read_file(HubPtr hub, Keys keys, std::string ag
   if (!row) co_return fail(std::move(row.error()));
   const auto record = *row ? agent_from_json((*row)->value) : std::nullopt;
   if (!record || !record->answers || record->leaving)
-    co_return fail(Errc::key_not_found, "agent " + agent + " has the files but is not running, or is too old to serve them");
+    co_return fail(Errc::key_not_found, "agent " + agent + " has the files but is not running, or does not serve them");
   Result<KeptLeasePtr> lease = co_await hub->keeper({request_lease_ttl, "asks agents for files"})->lease(call);
   if (!lease) co_return fail(std::move(lease.error()));
   const std::string id = (*lease)->unique_name();

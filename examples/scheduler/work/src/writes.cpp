@@ -211,14 +211,6 @@ struct Writing {
     if (!picture.schedules.contains(decision.schedule)) return std::nullopt;
     return schedule_txn(keys, picture, decision, wall_ms);
   }
-  Maybe operator()(const ForgetHistory& decision) const {
-    const auto before = picture.histories.find(decision.schedule);
-    if (before == picture.histories.end()) return std::nullopt;
-    Txn txn;
-    txn.when(Compare::mod_revision_is(keys.history(decision.schedule), before->second.changed));
-    txn.then(erase_of(keys.history(decision.schedule)));
-    return txn;
-  }
   Maybe operator()(const ForgetSpec& decision) const {
     Txn txn;
     const auto spec = picture.specs.find(decision.spec);

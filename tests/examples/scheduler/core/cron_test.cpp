@@ -145,7 +145,7 @@ TEST_CASE("names, lists, ranges, steps and short forms mean what cron means by t
   CHECK(first("0 0 29 2 *") == utc_of(1, 1, 0) + std::int64_t{(365 + 365 + 59)} * 86'400);
 }
 
-TEST_CASE("a cron line is stored in a spelling that released schedulers read, with the same times") {
+TEST_CASE("a cron line has the same times as its plain spelling") {
   const OffsetAt berlin = test_zones::zones().front().function();
   const std::vector<std::pair<const char*, const char*>> lines = {{"5 8 * * thu-sun", "5 8 * * 4-7"},
                                                                   {"5 8 * * Mon-Sun/2", "5 8 * * 1-7/2"},
@@ -157,16 +157,21 @@ TEST_CASE("a cron line is stored in a spelling that released schedulers read, wi
                                                                   {"*/60 */24 * * *", "0 0 * * *"},
                                                                   {"7/60 3-20/24 * * *", "7 3 * * *"},
                                                                   {"5 8 ? * wed", "5 8 * * wed"},
+                                                                  {"5 8 3 * ?", "5 8 3 * *"},
                                                                   {" */10\t8-17  * * 1-5\r\n", "*/10 8-17 * * 1-5"},
-                                                                  {"@Daily", "@Daily"}};
-  for (const auto& [written, stored] : lines) {
+                                                                  {"@Daily", "0 0 * * *"}};
+  for (const auto& [written, plain] : lines) {
     INFO(written);
-    REQUIRE(Cron::accept(written).value_or("refused") == stored);
+    REQUIRE(Cron::accept(written));
     const Cron as_written = *Cron::parse(written);
-    const Cron as_stored = *Cron::parse(stored);
+    const Cron as_plain = *Cron::parse(plain);
     for (std::int64_t at = year_begin; at < year_begin + year_seconds; at += 40'000)
-      REQUIRE(as_written.next(at, berlin) == as_stored.next(at, berlin));
+      REQUIRE(as_written.next(at, berlin) == as_plain.next(at, berlin));
   }
+}
+
+TEST_CASE("a cron line is stored as it was written, with single spaces") {
+  CHECK(Cron::accept(" */10\t8-17  * * fri-sun\r\n").value() == "*/10 8-17 * * fri-sun");
 }
 
 TEST_CASE("a cron line that never matches is refused for a new schedule, and still read from the store") {

@@ -29,7 +29,7 @@ bool loses_a_run(Planner& planner, const test::Made& made, Duration after) {
 
 }  // namespace
 
-TEST_CASE("a job that runs at most once is dead after a lost run, also if an older leader has requeued it") {
+TEST_CASE("a job that runs at most once is dead after a lost run, also if it is stored as pending") {
   test::Made made;
   made.submit(one_attempt("pay"));
   JobRecord record;

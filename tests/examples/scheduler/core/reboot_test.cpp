@@ -156,15 +156,6 @@ TEST_CASE("nothing waits for a rebooting machine that could not take it afterwar
   CHECK(site.last_run() == Phase::dead);
 }
 
-TEST_CASE("the leader ends the reboot of an agent that comes back as an older version") {
-  RebootSite site;
-  site.drain();
-  site.go_down();
-  site.made.agent("b", {0, 0, 8});
-  site.plan();
-  CHECK(site.made.picture.reboots.empty());
-}
-
 TEST_CASE("of the agents whose jobs have long postponed their reboots, one takes what no other agent can") {
   Made made;
   AgentRecord busy;

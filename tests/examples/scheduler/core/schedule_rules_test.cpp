@@ -146,7 +146,7 @@ TEST_CASE("the notes of queued times that are overtaken leave out a pause betwee
   CHECK(site.record().notes.at(2) == ScheduleRecord::Note{hour_ms(5), replaced, MissCause::overlap, hour_ms(5), 1});
 }
 
-TEST_CASE("a run that is retried, or submitted by an older program, waits for the active one") {
+TEST_CASE("a run that is retried, or submitted beside the schedule, waits for the active one") {
   Site site;
   site.must(AddSchedule{Site::hourly()});
   site.pass_minutes(30);
@@ -404,15 +404,9 @@ TEST_CASE("a history outlives its jobs, but not its schedule") {
   CHECK(site.made.picture.jobs.empty());
   CHECK(site.summary().runs.at(0).reason == "exit code 5");
   const std::string stored = to_json(site.record());
-  site.made.erase(site.made.keys.schedule("n"));  // as an older program removes it
-  SECTION("removed") {
-    site.plan();
-    CHECK(site.made.picture.histories.empty());
-  }
-  SECTION("added again") {
-    site.made.put(site.made.keys.schedule("n"), stored);
-    CHECK(site.summary().runs.empty());
-  }
+  site.made.erase(site.made.keys.schedule("n"));  // 0.1.0 left the history behind
+  site.made.put(site.made.keys.schedule("n"), stored);
+  CHECK(site.summary().runs.empty());
 }
 
 }  // namespace conclave::scheduler

@@ -89,7 +89,7 @@ TEST_CASE("a schedule is read as it was written") {
   CHECK_FALSE(schedule_from_json(to_json(record)).has_value());
 }
 
-TEST_CASE("a note of an older scheduler gets its cause from its text") {
+TEST_CASE("a stored note without a cause gets its cause from its text") {
   const auto read = schedule_from_json(R"({"cron": "@daily", "job": {"command": ["true"]}, "notes": [
       {"at_ms": 5, "what": "no scheduler was running: 4 skipped"}, {"at_ms": 6, "what": "skipped: n-1 was still running"}]})");
   REQUIRE(read.has_value());

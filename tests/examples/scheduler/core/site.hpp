@@ -118,7 +118,6 @@ class Site {
                  [&](const MarkGone& gone) {
                    made.put(made.keys.gone(gone.agent), to_json(GoneRecord{gone.given_up, now_ms}));
                  },
-                 [&](const ForgetHistory& forget) { made.erase(made.keys.history(forget.schedule)); },
                  [&](const ForgetSpec& forget) {
                    made.erase(made.keys.job(forget.spec));
                    made.erase(made.keys.spec(forget.spec));

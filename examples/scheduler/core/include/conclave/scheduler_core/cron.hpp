@@ -26,8 +26,8 @@ class Cron {
   /// Errors: invalid_argument, naming the field.
   [[nodiscard]] static Result<Cron> parse(std::string_view text);
 
-  /// Checks the expression of a new schedule, and returns the spelling to store: one that every released scheduler can read, such
-  /// as "5-7" for "fri-sun". Errors: those of parse(), and invalid_argument for an expression that never matches.
+  /// Checks the expression of a new schedule, and returns it with single spaces between its fields. Errors: those of parse(), and
+  /// invalid_argument for an expression that never matches.
   [[nodiscard]] static Result<std::string> accept(std::string_view text);
 
   /// The first match after `after_seconds`, in seconds since 1970; nothing if the expression never matches.
@@ -43,7 +43,6 @@ class Cron {
   bool add_hour(std::vector<std::int64_t>& times, std::int64_t begin, const OffsetAt& offset) const;
   [[nodiscard]] std::optional<std::int64_t> first_of_day(std::int64_t local_day, std::int64_t after_seconds,
                                                          const OffsetAt& offset) const;
-  std::string spelling_;  ///< what accept() returns
   std::bitset<60> minutes_;
   std::bitset<24> hours_;
   std::bitset<32> days_;

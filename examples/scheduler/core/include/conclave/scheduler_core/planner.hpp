@@ -78,16 +78,12 @@ struct Extend {
   std::uint64_t from = 0;
   std::uint64_t end = 0;
 };
-/// Deletes a history whose schedule was removed by an older program.
-struct ForgetHistory {
-  std::string schedule;
-};
 /// A spec all of whose jobs are final goes, with its jobs.
 struct ForgetSpec {
   std::string spec;
 };
 using Decision = std::variant<Assign, Lose, Settle, AskToStop, MarkGone, ForgetGone, BeginFreeze, EndFreeze, Extend, ScheduleChange,
-                              ForgetHistory, ForgetSpec, ForgetReboot>;
+                              ForgetSpec, ForgetReboot>;
 
 /// What a leading scheduler should do next. Made when the leadership begins: what it remembers is when it saw what, by its own
 /// clock. Only schedules go by the clock on the wall. All decisions of a round can be carried out in any order, each or not at all;

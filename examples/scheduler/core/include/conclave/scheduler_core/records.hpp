@@ -40,7 +40,7 @@ struct AgentRecord {
   bool leaving = false;  ///< it is about to end in good order
   std::int64_t since_ms = 0;
   bool answers = false;  ///< it can be asked for files of its runs (file_request.hpp)
-  bool reboots = false;  ///< it is drained for a reboot; `leaving` is set too, which older schedulers understand
+  bool reboots = false;  ///< it is drained for a reboot; `leaving` is set too, so that it gets no jobs
   bool needs_reboot = false;  ///< its machine will be drained for a reboot when its turn comes
   bool unhealthy = false;     ///< locksmithd does not count its machine as healthy
   bool last_resort = false;   ///< its jobs have long kept its machine from rebooting, so it gets only those that no other can take

@@ -22,7 +22,7 @@ struct ScheduleDefinition {
 
 [[nodiscard]] Result<void> check_schedule_name(const std::string& field, const std::string& name);
 
-/// The words that run a line of shell. Only words are stored, so agents and schedulers of every version can run them.
+/// The words that run a line of shell. A stored command is always a list of words.
 [[nodiscard]] std::vector<std::string> shell_command(const std::string& line);
 /// The words that run a command which `schedule add` got as one argument. A program's name or path still starts that program.
 [[nodiscard]] std::vector<std::string> command_of_argument(const std::string& argument);

@@ -40,8 +40,7 @@ struct ScheduleRun {
 
 inline constexpr std::size_t schedule_runs_max = 20;
 
-/// history/NAME. It is written only together with schedule/NAME, and has a key of its own because older schedulers drop the fields
-/// of schedule/NAME that they do not know.
+/// history/NAME. It is written only together with schedule/NAME.
 struct ScheduleHistory {
   /// A leader could not load the schedule's time zone, so it cannot tell when the schedule is due.
   struct UnknownZone {

@@ -15,7 +15,7 @@ enum class Blocker : std::uint8_t {
   paused,
   no_scheduler,
   unknown_time_zone,  ///< at the leader
-  stalled,  ///< a leader has ignored a due time for five minutes, as older ones do with a zone or cron line they cannot read
+  stalled,            ///< a leader has ignored a due time for five minutes, as when its clock is wrong
   dependency,
   no_agent,
   never_due,
