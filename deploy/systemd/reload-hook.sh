@@ -88,7 +88,7 @@ reload() {
   status=$(member_status)
   # A rotated audit log must be reopened even if the rest fails.
   trap 'kill -HUP "$MAINPID"' EXIT
-  [[ -z $status || $status == running* ]] || fail "the member cannot reload yet ($status); restart it instead"
+  [[ $status == running* ]] || fail "the member cannot reload yet ($status); restart it instead"
   # systemd 257 does not give this variable to ExecReload, so it is taken from the member.
   CREDENTIALS_DIRECTORY=$(sed -zn 's/^CREDENTIALS_DIRECTORY=//p' "/proc/$MAINPID/environ" | tr -d '\0')
   find_sources
@@ -96,11 +96,6 @@ reload() {
     mapfile -t outdated < <(outdated_credentials)
   elif [ ${#source_of[@]} != 0 ]; then
     fail "the member was started without credentials; restart it instead"
-  fi
-  # Version 0.2.0 has no status. It keeps running after an upgrade of the package.
-  if [ -z "$status" ]; then
-    [ ${#outdated[@]} = 0 ] || fail "the running member is too old to reload ${outdated[*]}; restart it instead"
-    return 0
   fi
   [ ${#outdated[@]} = 0 ] || replace_credentials "${outdated[@]}" || fail "cannot replace ${outdated[*]}; restart the member instead"
   trap - EXIT

@@ -182,12 +182,8 @@ class Reload(ServiceTest):
         self.config.write_text(before + 'bakup-to = "/mnt/x"\n')
         self.reload("bakup-to")
 
-    def test_a_member_that_reports_nothing_fails_only_with_new_files(self):
+    def test_a_member_that_is_still_starting_cannot_reload(self):
         self.member.pause()
-        self.set_status("")
-        self.reload()
-        self.renew("n1.pem", "n1.key")
-        self.reload("too old to reload")
         self.set_status("starting: loading the data")
         self.reload("cannot reload yet")
 
