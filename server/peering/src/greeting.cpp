@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "conclave/engine/member_id.hpp"
+#include "conclave/mvcc/machine.hpp"
 #include "conclave/peering/inquiry.hpp"
 #include "conclave/peering/oldest_peer.hpp"
 #include "conclave/peering/peers.hpp"
@@ -16,7 +17,7 @@ Error wrong_certificate(const std::string& name, const std::string& address) {
 /// The probes of 0.6.0 name no machine version, and look like those of earlier releases. So all of them get an answer, which also
 /// keeps an old machine from bootstrapping a cluster beside this one. Such a machine is refused when it asks for a link.
 bool is_too_old(const protocol::PeerHello& hello) {
-  return hello.machine_version_max < oldest_peer_machine_version && !(hello.probe && hello.machine_version_max.is_zero());
+  return hello.machine_version_max < mvcc::machine_version_min && !(hello.probe && hello.machine_version_max.is_zero());
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 #include "conclave/peering/inquiry.hpp"
 
 #include "conclave/engine/declaration.hpp"
+#include "conclave/mvcc/machine.hpp"
 #include "conclave/peering/oldest_peer.hpp"
 #include "conclave/raft/membership_change.hpp"
 
@@ -11,7 +12,7 @@ PeerAnswer answer_of_old_peer(const std::string& name) {
 }
 
 PeerAnswer answer_in(const std::string& name, const protocol::PeerWelcome& welcome) {
-  if (welcome.machine_version_max < oldest_peer_machine_version) {
+  if (welcome.machine_version_max < mvcc::machine_version_min) {
     PeerAnswer answer = answer_of_old_peer(name);
     answer.known_incarnation = welcome.known_incarnation;  // it still shows that the prober has lost a data directory
     return answer;

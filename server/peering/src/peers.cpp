@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "conclave/base/assert.hpp"
+#include "conclave/mvcc/machine.hpp"
 #include "conclave/peering/oldest_peer.hpp"
 #include "mutants.hpp"
 
@@ -115,7 +116,7 @@ Welcomed Peers::welcomed(const std::string& address, const protocol::PeerHello& 
   // The membership may have changed since the hello was sent.
   if (auto current = check_link(welcome.member, welcome.incarnation); !current) return {std::move(current)};
   const raft::Member& peer = records_.at(welcome.member);
-  if (welcome.machine_version_max < oldest_peer_machine_version) return {fail(too_old(peer.name))};
+  if (welcome.machine_version_max < mvcc::machine_version_min) return {fail(too_old(peer.name))};
   found_as_listed_.erase(peer.id);
   if (address != peer.peer_address && std::ranges::count(self_.listed, address, &ListedMember::peer_address) != 0)
     found_as_listed_.insert(peer.id);

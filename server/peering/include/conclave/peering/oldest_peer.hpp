@@ -2,14 +2,10 @@
 
 #include <string_view>
 
-#include "conclave/base/ids.hpp"
 #include "conclave/base/result.hpp"
 
-/// A member works only with peers of release 0.6.0 or later.
+/// A member works only with peers that know mvcc::machine_version_min, which are those of release 0.6.0 or later.
 namespace conclave::peering {
-
-/// The newest machine version that 0.6.0 knows. No earlier release knows it.
-inline constexpr MachineVersion oldest_peer_machine_version{7};
 
 /// The same rule for a caller on the client port, where a member shows its release (as in "0.5.0") but not what it knows.
 [[nodiscard]] bool is_release_too_old(std::string_view release);
