@@ -3,12 +3,10 @@ package conclave
 import (
 	"bytes"
 	"context"
-	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -89,7 +87,7 @@ func (a *attempt) run(ctx context.Context, response any) *failure {
 			once.Do(func() { go a.takeTurn(ctx, cancel) })
 		}
 	})
-	if f == nil || f.outdated || f.kind != ErrUnavailable && !f.broken || f.cause == "unsupported" && a.canDoWithout() {
+	if f == nil || f.outdated || f.kind != ErrUnavailable && !f.broken || a.canDoWithout(f) {
 		return f
 	}
 	if f.broken && ctx.Err() != nil {
@@ -201,7 +199,7 @@ func (a *attempt) exchange(post *http.Request, response any, connected func()) *
 	defer reply.Body.Close()
 	a.noteResponse(reply)
 	if reply.StatusCode == http.StatusOK && a.receive != nil {
-		if f := a.checkTimeline(reply, nil); f != nil {
+		if f := a.checkTimeline(reply); f != nil {
 			return f
 		}
 		return a.readStream(json.NewDecoder(reply.Body))
@@ -210,7 +208,7 @@ func (a *attempt) exchange(post *http.Request, response any, connected func()) *
 	if err != nil {
 		return connectionFailure(err, true)
 	}
-	if f := a.checkTimeline(reply, body); f != nil {
+	if f := a.checkTimeline(reply); f != nil {
 		return f
 	}
 	if reply.StatusCode != http.StatusOK {
@@ -233,12 +231,9 @@ func (a *attempt) exchange(post *http.Request, response any, connected func()) *
 }
 
 // checkTimeline discards the response of a cluster that the client does not use.
-func (a *attempt) checkTimeline(reply *http.Response, body []byte) *failure {
+func (a *attempt) checkTimeline(reply *http.Response) *failure {
 	from := lineageOfHeader(reply.Header.Get(timelineHeader))
 	refused := from.cluster != 0 && reply.StatusCode == http.StatusPreconditionFailed
-	if from.cluster == 0 {
-		from = lineageOfBody(body)
-	}
 	var err error
 	if a.timeline, err = a.transport.admit(a.link.endpoint, from, reply.StatusCode == http.StatusOK); err != nil {
 		return &failure{kind: ErrUnavailable, text: err.Error(), uncertain: !refused, foreign: true}
@@ -276,10 +271,7 @@ func (a *attempt) encode(ctx context.Context) (*http.Request, error) {
 	if a.token != "" && a.token != anonymous {
 		post.Header.Set("Authorization", a.token)
 	}
-	// A guard has the name of its hold, which may not survive in a header.
-	if strings.IndexFunc(a.guard, func(r rune) bool { return r <= ' ' || r > '~' || r == ',' }) >= 0 {
-		post.Header.Set("Conclave-Guard-Bin", base64.StdEncoding.EncodeToString([]byte(a.guard)))
-	} else if a.guard != "" {
+	if a.guard != "" {
 		post.Header.Set("Conclave-Guard", a.guard)
 	}
 	return post, nil

@@ -9,9 +9,7 @@ import (
 	"net/url"
 	"regexp"
 	"strconv"
-	"strings"
 	"time"
-	"unicode/utf8"
 )
 
 // A claim is one request for a hold or an item. It ends as a Hold, or is withdrawn.
@@ -33,12 +31,12 @@ type claimed struct {
 
 var guardParts = regexp.MustCompile(`(?s)^(pct:)?\d+:(\d+):(.+)`) // LEASE:TOKEN:KEY
 
-// plainGuard undoes the escapes of a guard, which members of 0.3.0 refuse during an upgrade.
-func (c claimed) plainGuard() string {
-	if plain, err := url.PathUnescape(c.Guard); err == nil && strings.HasPrefix(plain, "pct:") && utf8.ValidString(plain) {
-		return strings.TrimPrefix(plain, "pct:")
+// keyOfGuard takes the submatches of guardParts.
+func keyOfGuard(parts []string) string {
+	if key, err := url.PathUnescape(parts[3]); err == nil && parts[1] != "" {
+		return key
 	}
-	return c.Guard
+	return parts[3]
 }
 
 func newRequestID() string {
@@ -159,8 +157,7 @@ func (m *claim) accept(response claimed) (*Hold, error) {
 		}
 		response = response.Items[0]
 	}
-	guard := response.plainGuard()
-	parts := guardParts.FindStringSubmatch(guard)
+	parts := guardParts.FindStringSubmatch(response.Guard)
 	if parts == nil {
 		return nil, fmt.Errorf("%w: the response has no guard", ErrInvalid)
 	}
@@ -169,12 +166,12 @@ func (m *claim) accept(response claimed) (*Hold, error) {
 	}
 	hold := &Hold{claim: m, got: response}
 	hold.token, _ = strconv.ParseInt(parts[2], 10, 64) // the pattern has checked the digits
-	hold.access = access{m.client.transport, newScope(m.lease.scope, m.client.life), hold.Err, guard}
+	hold.access = access{m.client.transport, newScope(m.lease.scope, m.client.life), hold.Err, response.Guard}
 	if err := hold.Err(); err != nil {
 		return nil, err
 	}
 	if m.kind != "queue" {
-		go hold.watchForEviction(parts[3])
+		go hold.watchForEviction(keyOfGuard(parts))
 	}
 	return hold, nil
 }
@@ -209,7 +206,7 @@ func (m *claim) withdraw(ctx context.Context) error {
 	fields["timeout_ms"] = 0
 	err := t.call(ctx, m.request("take", fields), &taken)
 	if err == nil && len(taken.Items) > 0 {
-		err = t.call(ctx, m.release(taken.Items[0].plainGuard()), nil)
+		err = t.call(ctx, m.release(taken.Items[0].Guard), nil)
 	}
 	if code := codeOf(err); code == codeAborted || code == codePrecondition {
 		return nil

@@ -87,33 +87,13 @@ type apiError struct {
 	Uncertain bool
 }
 
-// Members up to version 0.4 send no cause.
-var causesOfOldTexts = [][2]string{
-	{"conclave: fenced", "fenced"},
-	{"etcdserver: requested lease not found", "lease_not_found"},
-	{"etcdserver: user name is empty", "unauthenticated"},
-	{"etcdserver: too many requests", "overloaded"},
-	{"conclave: overloaded", "overloaded"},
-	{"too many connections", "overloaded"},
-	{"etcdserver: not leader", "not_leader"},
-	{"etcdserver: no leader", "no_leader"},
-	{"etcdserver: leader changed", "dropped"},
-	{"etcdserver: server stopped", "shutting_down"},
-	{"unknown field write_id", "unsupported"},
-}
-
 func (e apiError) failure() *failure {
 	isTemporary := e.Status >= 499 && e.Status != http.StatusNotImplemented
-	if e.Cause == "" {
-		for _, old := range causesOfOldTexts {
-			if e.Cause == "" && strings.Contains(e.Message, old[0]) {
-				e.Cause = old[1]
-			}
+	if e.Cause == "" { // from a proxy, or from a member's HTTP server, which has not read the call
+		if strings.Contains(e.Message, "too many connections") {
+			e.Cause = "overloaded"
 		}
-		e.Uncertain = isTemporary && e.Cause == "" || strings.Contains(e.Message, "may have been pushed")
-	}
-	if e.Code == codeInvalid && strings.HasPrefix(e.Message, "unknown field transaction") { // up to version 0.5
-		e.Cause = "unsupported"
+		e.Uncertain = isTemporary && e.Cause == ""
 	}
 	f := &failure{kind: ErrUnavailable, code: e.Code, cause: e.Cause, uncertain: e.Uncertain, text: strings.TrimPrefix(e.Message, "conclave: ")}
 	switch {

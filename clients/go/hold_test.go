@@ -52,7 +52,7 @@ func TestWithLockReportsALossThatTheWorkDidNotNotice(t *testing.T) {
 	c, releases := m.connect(Config{}), m.intercept("lock/release")
 	m.is(c.WithLock(background, "l", func(_ context.Context, held *Hold) error { pause(held.claim.lease); return nil }), ErrLost)
 	done := start(func() error { return c.WithLock(background, "l", func(context.Context, *Hold) error { return nil }) })
-	next(releases).refuse(400, codePrecondition, "conclave: fenced: it was lost")
+	next(releases).refuseFor(400, codePrecondition, "fenced")
 	m.is(next(done), ErrLost)
 }
 

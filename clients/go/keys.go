@@ -71,14 +71,14 @@ func pair(key string, value []byte) object {
 
 // Put sets a key. Like Delete and CompareAndSwap, it is repeated until a member answers, and takes effect once.
 func (a *access) Put(ctx context.Context, key string, value []byte) error {
-	old := &request{probe: readOf(key), path: "/v3/kv/put", body: pair(key, value)}
-	return a.write(ctx, &request{path: recipes + "key/put", body: old.body, withoutID: old}, nil)
+	plain := &request{probe: readOf(key), path: "/v3/kv/put", body: pair(key, value)}
+	return a.write(ctx, &request{path: recipes + "key/put", body: plain.body, withoutID: plain}, nil)
 }
 
 // Delete removes a key, if it exists.
 func (a *access) Delete(ctx context.Context, key string) error {
-	old := &request{probe: readOf(key), path: "/v3/kv/deleterange", body: object{"key": []byte(key)}}
-	return a.write(ctx, &request{path: recipes + "key/delete", body: old.body, withoutID: old}, nil)
+	plain := &request{probe: readOf(key), path: "/v3/kv/deleterange", body: object{"key": []byte(key)}}
+	return a.write(ctx, &request{path: recipes + "key/delete", body: plain.body, withoutID: plain}, nil)
 }
 
 // CompareAndSwap sets a key if its Entry.Revision is the given one, and reports whether it did.
@@ -88,11 +88,11 @@ func (a *access) CompareAndSwap(ctx context.Context, key string, revision int64,
 	}
 	var response struct{ Changed, Succeeded bool }
 	put := pair(key, value)
-	old := &request{probe: readOf(key), path: "/v3/kv/txn", body: object{
+	plain := &request{probe: readOf(key), path: "/v3/kv/txn", body: object{
 		"compare": []object{{"key": put["key"], "target": "MOD", "result": "EQUAL", "mod_revision": revision}},
 		"success": []object{{"request_put": put}},
 	}}
 	body := object{"key": put["key"], "value": put["value"], "revision": revision}
-	err := a.write(ctx, &request{path: recipes + "key/swap", body: body, withoutID: old}, &response)
+	err := a.write(ctx, &request{path: recipes + "key/swap", body: body, withoutID: plain}, &response)
 	return response.Changed || response.Succeeded, err
 }

@@ -103,7 +103,7 @@ func TestARenewalByARestoredClusterEndsTheLease(t *testing.T) {
 	m.restores.Add(1)
 	renewed := renewNow(held.claim.lease)
 	for range m.members {
-		next(renewals).reply(200, `{"result":{"header":{"cluster_id":"8"},"TTL":"200"}}`)
+		next(renewals).reply(200, aRenewal)
 	}
 	next(renewed)
 	m.is(held.Err(), ErrLost)

@@ -29,7 +29,7 @@ type mock struct {
 	leases                atomic.Int64
 	restores              atomic.Int64
 	over                  chan struct{}
-	isOld                 bool // it knows no sessions, like members of 0.4
+	isFull                bool // it has no room for a session
 	sessions, connections atomic.Int64
 }
 
@@ -66,9 +66,9 @@ const (
 
 func newMock(t *testing.T) *mock { return startMock(t, (*httptest.Server).Start) }
 
-func newOldMock(t *testing.T) *mock {
+func newFullMock(t *testing.T) *mock {
 	m := newMock(t)
-	m.isOld = true
+	m.isFull = true
 	return m
 }
 
@@ -100,6 +100,7 @@ func (m *mock) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		panic(http.ErrAbortHandler)
 	}
 	path := strings.TrimPrefix(strings.TrimPrefix(r.URL.Path, recipes), "/v3/")
+	w.Header().Set(timelineHeader, fmt.Sprint(7+m.restores.Load(), 1, 0, 0, 0))
 	if queue, ok := m.intercepted.Load(path); ok {
 		queue.(chan *exchange) <- e
 		select {
@@ -113,8 +114,10 @@ func (m *mock) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case "lease/grant": // so long that a lease ends only when a test ends it
 		fmt.Fprintf(w, `{"ID":"%d","TTL":"200"}`, m.leases.Add(1))
 	case "session/open":
-		if m.isOld {
-			w.WriteHeader(http.StatusNotFound)
+		if m.isFull {
+			w.WriteHeader(http.StatusTooManyRequests)
+			fmt.Fprintf(w, `{"code":%d,"message":"conclave: no space","cause":"no_space"}`, codeExhausted)
+			return
 		}
 		fmt.Fprintf(w, `{"session":"s%d"}`, m.sessions.Add(1))
 	case "lock/acquire", "election/acquire":
@@ -124,7 +127,7 @@ func (m *mock) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case "queue/take":
 		io.WriteString(w, anItem)
 	default:
-		fmt.Fprintf(w, `{"header":{"cluster_id":"%d"},"token":"first"}`, 7+m.restores.Load())
+		io.WriteString(w, `{"header":{},"token":"first"}`)
 	}
 }
 

@@ -1,14 +1,12 @@
 package conclave
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"strconv"
-	"strings"
 	"unicode/utf8"
 )
 
@@ -196,22 +194,7 @@ func (g *Registration) send(ctx context.Context, instance json.RawMessage) (err 
 	if codeOf(err) == codeAborted {
 		return fmt.Errorf("%w: another lease has the instance %q", ErrReplaced, g.id)
 	}
-	if codeOf(err) != codeInvalid || !strings.Contains(err.Error(), "unknown field resume") {
-		return err
-	}
-	// A member of 0.3.0 overwrites any successor, so look for one first, and write only if necessary.
-	var found struct{ Kvs []struct{ Lease string } }
-	if err := c.call(ctx, &request{path: "/v3/kv/range", body: object{"key": g.key()}}, &found); err != nil {
-		return err
-	}
-	if len(found.Kvs) > 0 && found.Kvs[0].Lease != g.lease.id {
-		return fmt.Errorf("%w: another lease has the instance %q", ErrReplaced, g.id)
-	}
-	if len(found.Kvs) > 0 && !g.inDoubt && bytes.Equal(instance, g.instance) {
-		return nil
-	}
-	delete(r.body, "resume")
-	return c.call(ctx, r, nil)
+	return err
 }
 
 // deletePredecessor deletes an entry that a restore has brought back. The comparison is part of the

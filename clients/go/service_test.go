@@ -7,7 +7,7 @@ func TestARegistrationResumesOnANewLeaseUntilItIsReplaced(t *testing.T) {
 	g := must(m.connect(Config{}).Register(background, "s", Instance{ID: "i"}))
 	registrations := m.intercept("service/register")
 	g.lease.end(ErrLost)
-	next(registrations).refuse(404, codeNotFound, "etcdserver: requested lease not found")
+	next(registrations).refuseFor(404, codeNotFound, "lease_not_found")
 	again := next(registrations)
 	m.equal(again.body["lease"], 3)
 	m.equal(again.body["resume"], true)
@@ -21,19 +21,4 @@ func TestARegistrationResumesOnANewLeaseUntilItIsReplaced(t *testing.T) {
 	next(g.Context().Done())
 	m.is(g.Update(background, Instance{ID: "i"}), ErrReplaced)
 	m.is(g.Close(), nil)
-}
-
-func TestAnOldMemberIsNotAskedToOverwriteASuccessor(t *testing.T) {
-	m := newMock(t)
-	g := must(m.connect(Config{}).Register(background, "s", Instance{ID: "i"}))
-	registrations, reads := m.intercept("service/register"), m.intercept("kv/range")
-	unchanged := start(func() error { return g.Update(background, Instance{ID: "i"}) })
-	next(registrations).refuse(400, codeInvalid, "unknown field resume")
-	next(reads).reply(200, `{"kvs":[{"lease":"1"}]}`)
-	m.is(next(unchanged), nil)
-	updated := start(func() error { return g.Update(background, Instance{ID: "i", State: Draining}) })
-	next(registrations).refuse(400, codeInvalid, "unknown field resume")
-	next(reads).reply(200, `{"kvs":[{"lease":"77"}]}`)
-	m.is(next(updated), ErrReplaced)
-	m.equal(len(registrations), 0)
 }

@@ -60,7 +60,7 @@ func (t *transport) beginWrite(ctx context.Context) (*session, *writeID, *failur
 		var opened struct{ Session string }
 		half := t.config.Timeout + time.Second
 		r := &request{path: sessionPath, body: object{"ttl_ms": 2 * half.Milliseconds(), "owner": t.config.Owner}}
-		if f := t.repeat(ctx, r, &opened); f != nil && f.cause != "unsupported" && f.kind != ErrExhausted {
+		if f := t.repeat(ctx, r, &opened); f != nil && f.kind != ErrExhausted {
 			return nil, nil, f
 		}
 		t.session = &session{name: opened.Session, useUntil: r.sentAt.Add(half), first: 1, next: 1}
@@ -68,26 +68,26 @@ func (t *transport) beginWrite(ctx context.Context) (*session, *writeID, *failur
 	return nil, nil, t.timedOut()
 }
 
-// writeOnce repeats a write under one ID. Where that is impossible, as at members of 0.4, it sends r.withoutID instead.
+// writeOnce repeats a write under one ID. If the cluster has no room for a session, it sends r.withoutID instead.
 func (t *transport) writeOnce(ctx context.Context, r *request, response any) *failure {
 	for {
 		s, id, f := t.beginWrite(ctx)
 		if f != nil {
 			return f
 		}
-		if f = (&failure{cause: "unsupported"}); s.name != "" {
-			r.body["write_id"] = id
-			f = t.repeat(ctx, r, response)
-			delete(r.body, "write_id")
-		}
-		s.finish(id, f != nil && f.cause == "session_expired")
-		switch {
-		case f == nil || r.uncertain || f.cause != "unsupported" && f.cause != "session_expired":
-			return f
-		case f.cause == "unsupported":
+		if s.name == "" {
+			s.finish(id, false)
 			r.withoutID.guard = r.guard
 			*r = *r.withoutID
 			return t.repeat(ctx, r, response)
+		}
+		r.body["write_id"] = id
+		f = t.repeat(ctx, r, response)
+		delete(r.body, "write_id")
+		hasExpired := f != nil && f.cause == "session_expired"
+		s.finish(id, hasExpired)
+		if !hasExpired || r.uncertain {
+			return f
 		}
 	}
 }

@@ -16,7 +16,7 @@ func TestAWriteKeepsItsIDInEveryRepeat(t *testing.T) {
 	put := func() error { return c.Put(background, "k", nil) }
 	slow := start(put)
 	next(puts).hangUp()
-	next(puts).refuse(404, codeNotFound, "Not Found") // an old member, which must not get the write without its ID now
+	next(puts).refuse(404, codeNotFound, "Not Found") // as from a misconfigured proxy
 	repeat := next(puts)
 	m.equal(repeat.body["write_id"], idOf("s1", 1, 1))
 	quick := start(put)
@@ -42,16 +42,14 @@ func TestAWriteGetsANewSessionOnlyIfItWasNotApplied(t *testing.T) {
 	m.is(next(written), ErrUnknownOutcome)
 }
 
-func TestAnOldMemberAmongNewOnesGetsTheWriteWithItsGuard(t *testing.T) {
-	m := newMock(t)
-	held, puts, old := must(m.connect(Config{}).Lock(background, "l")), m.intercept("key/put"), m.intercept("kv/put")
+func TestAWriteWithoutAnIDKeepsItsGuard(t *testing.T) {
+	m := newFullMock(t)
+	held, puts := must(m.connect(Config{}).Lock(background, "l")), m.intercept("kv/put")
 	ctx, cancel := context.WithCancel(background)
 	written := start(func() error { return held.Put(ctx, "k", nil) })
-	first := next(puts)
-	first.refuse(404, codeNotFound, "Not Found")
-	second := next(old)
-	m.equal(second.body, object{"key": "aw==", "value": ""})
-	m.equal(second.Header.Get("Conclave-Guard-Bin"), first.Header.Get("Conclave-Guard-Bin"))
+	put := next(puts)
+	m.equal(put.body, object{"key": "aw==", "value": ""})
+	m.equal(put.Header.Get("Conclave-Guard"), held.Guard())
 	cancel()
 	m.is(next(written), ErrUnknownOutcome)
 }

@@ -1,22 +1,15 @@
 package conclave
 
-import (
-	"encoding/json"
-	"fmt"
-)
+import "fmt"
 
 // In a request, timelineHeader names the timeline that may apply it. In a response, it has the member's lineage.
 const timelineHeader = "Conclave-Timeline"
-
-// A recovery or restore adds at least a billion to the revision. Half of that allows for the writes that it has lost.
-const revisionJump = 500_000_000
 
 // A lineage identifies one life of a cluster. Zero stands for what is not known.
 type lineage struct {
 	cluster, timeline     uint64
 	parentCluster, parent uint64 // only after a recovery
 	firstRevision         uint64
-	revision              uint64 // only from members up to version 0.4, whose only proof is its jump
 }
 
 func lineageOfHeader(text string) (l lineage) {
@@ -24,23 +17,6 @@ func lineageOfHeader(text string) (l lineage) {
 		return lineage{}
 	}
 	return l
-}
-
-// lineageOfBody is for members up to version 0.4, which name only their cluster and revision, and only in responses of etcd's API.
-func lineageOfBody(body []byte) lineage {
-	type header struct {
-		ClusterID uint64 `json:"cluster_id,string"`
-		Revision  uint64 `json:",string"`
-	}
-	var response struct {
-		Header header
-		Result struct{ Header header } // of a renewal
-	}
-	_ = json.Unmarshal(body, &response) // a response without a header says nothing
-	if response.Header.ClusterID == 0 {
-		response.Header = response.Result.Header
-	}
-	return lineage{cluster: response.Header.ClusterID, revision: response.Header.Revision}
 }
 
 func (l lineage) String() string {
@@ -73,11 +49,8 @@ func (h *timelines) learn(own lineage) {
 	if h.own.timeline == 0 {
 		h.own.cluster, h.own.timeline = own.cluster, own.timeline
 	}
-	if own.revision > h.own.revision {
-		h.own.revision = own.revision
-	}
 	if own.parentCluster != 0 || own.firstRevision != 0 {
-		own.timeline, own.revision = h.own.timeline, h.own.revision
+		own.timeline = h.own.timeline
 		h.own = own
 	}
 }
@@ -116,8 +89,7 @@ func (h *timelines) isSuccessor(other lineage) bool {
 			return true
 		}
 	}
-	jumped := other.revision > h.own.revision+revisionJump && other.revision > h.own.firstRevision+revisionJump
-	return other.succeeds(h.own) || jumped
+	return other.succeeds(h.own)
 }
 
 func (h *timelines) noteFailure(e *endpoint) {

@@ -33,22 +33,18 @@ func (s *site) serve(endpoint int, w http.ResponseWriter, r *http.Request) {
 	if name == "-" {
 		panic(http.ErrAbortHandler)
 	}
-	numbers, revision := s.clusters[name], "1"
-	if len(numbers) == 2 {
-		revision = strings.TrimPrefix(numbers[1], "@")
-	} else {
-		w.Header().Set(timelineHeader, strings.Join(numbers, " "))
-		for i, expected := range strings.Fields(r.Header.Get(timelineHeader)) {
-			if expected != "0" && expected != numbers[i] {
-				w.WriteHeader(http.StatusPreconditionFailed)
-				return
-			}
-		}
-		if name != used {
-			s.Errorf("%v: %s has applied a request", s.step, name)
+	numbers := s.clusters[name]
+	w.Header().Set(timelineHeader, strings.Join(numbers, " "))
+	for i, expected := range strings.Fields(r.Header.Get(timelineHeader)) {
+		if expected != "0" && expected != numbers[i] {
+			w.WriteHeader(http.StatusPreconditionFailed)
+			return
 		}
 	}
-	fmt.Fprintf(w, `{"header":{"cluster_id":%q,"revision":%q},"name":%q}`, numbers[0], revision, name)
+	if name != used {
+		s.Errorf("%v: %s has applied a request", s.step, name)
+	}
+	fmt.Fprintf(w, `{"name":%q}`, name)
 }
 
 func (s *site) play(steps []string) {

@@ -49,8 +49,8 @@ func (a *access) Commit(ctx context.Context, transaction Transaction) (bool, err
 		return false, fmt.Errorf("%w: the transaction has neither a put nor a delete", ErrInvalid)
 	}
 	var response struct{ Changed, Succeeded bool }
-	old := &request{probe: readOf(changed[0]), path: "/v3/kv/txn", body: object{"compare": compares, "success": writes}}
+	plain := &request{probe: readOf(changed[0]), path: "/v3/kv/txn", body: object{"compare": compares, "success": writes}}
 	body := object{"transaction": object{"conditions": conditions, "puts": puts, "deletes": deletes}}
-	err := a.write(ctx, &request{path: recipes + "key/swap", body: body, withoutID: old}, &response)
+	err := a.write(ctx, &request{path: recipes + "key/swap", body: body, withoutID: plain}, &response)
 	return response.Changed || response.Succeeded, err
 }

@@ -115,9 +115,9 @@ func (r *request) releases() bool {
 	return strings.HasSuffix(r.path, "/release") || strings.HasSuffix(r.path, "/reject") || strings.HasSuffix(r.path, "/revoke")
 }
 
-// canDoWithout reports whether the caller has another way if a member does not know the call.
-func (r *request) canDoWithout() bool {
-	return r.path == sessionPath || r.path == listPath || r.withoutID != nil && !r.uncertain
+// canDoWithout reports whether the client goes on without the call, as it does behind a proxy that hides the list of members.
+func (r *request) canDoWithout(f *failure) bool {
+	return f.cause == "unsupported" && r.path == listPath
 }
 
 // begin waits until the request may be sent.
@@ -236,7 +236,7 @@ func (t *transport) repeat(ctx context.Context, r *request, response any) *failu
 		r.uncertain, slow = r.uncertain || f.uncertain, slow || time.Since(r.sentAt) >= limit
 		mayLeaveEarly = mayLeaveEarly && time.Since(r.sentAt) < a.limit
 		switch {
-		case r.probe != nil && f.uncertain, f.cause == "session_expired", f.cause == "unsupported" && r.canDoWithout():
+		case r.probe != nil && f.uncertain, f.cause == "session_expired", r.canDoWithout(f):
 			return f
 		case f.code == codeUnauthenticated && token != "":
 			expired = token

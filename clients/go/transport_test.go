@@ -2,7 +2,6 @@ package conclave
 
 import (
 	"crypto/tls"
-	"encoding/base64"
 	"errors"
 	"io"
 	"log"
@@ -14,7 +13,7 @@ import (
 )
 
 func TestAWriteWithoutAnIDIsRepeatedOnlyIfItWasNotApplied(t *testing.T) {
-	m := newOldMock(t)
+	m := newFullMock(t)
 	held, swaps := must(m.connect(Config{}).Lock(background, "l")), m.intercept("kv/txn")
 	for _, fail := range []func(*exchange){
 		(*exchange).hangUp,
@@ -24,8 +23,9 @@ func TestAWriteWithoutAnIDIsRepeatedOnlyIfItWasNotApplied(t *testing.T) {
 		func(*exchange) { held.claim.lease.end(ErrLost) },
 	} {
 		swapped := start(func() error { return errorOf(held.CompareAndSwap(background, "k", 0, nil)) })
-		next(swaps).refuse(503, 14, "etcdserver: no leader")
-		next(swaps).refuse(429, codeExhausted, "etcdserver: too many requests")
+		next(swaps).refuseFor(503, 14, "no_leader")
+		next(swaps).refuseFor(429, codeExhausted, "overloaded")
+		next(swaps).refuse(503, 14, "too many connections; retry later")
 		fail(next(swaps))
 		err := next(swapped)
 		m.is(err, ErrUnknownOutcome)
@@ -39,7 +39,7 @@ func TestAFencedWriteEndsTheHold(t *testing.T) {
 	held, puts := must(m.connect(Config{}).Lock(background, "l")), m.intercept("key/put")
 	written := start(func() error { return held.Put(background, "k", nil) })
 	put := next(puts)
-	m.equal(put.Header.Get("Conclave-Guard-Bin"), base64.StdEncoding.EncodeToString([]byte("1:9007199254740993:ü")))
+	m.equal(put.Header.Get("Conclave-Guard"), "pct:1:9007199254740993:%C3%BC")
 	put.refuseFor(400, codePrecondition, "fenced")
 	m.is(next(written), ErrLost)
 	m.is(held.Err(), ErrLost)
@@ -77,7 +77,7 @@ func TestCallsShareTheRenewalOfAToken(t *testing.T) {
 	next(logins).refuse(400, codePrecondition, "etcdserver: authentication is not enabled")
 	read := next(reads)
 	m.equal(read.Header.Get("Authorization"), "")
-	read.refuse(400, codeInvalid, "etcdserver: user name is empty")
+	read.refuseFor(400, codeInvalid, "unauthenticated")
 	next(logins).refuse(400, codeInvalid, "etcdserver: authentication failed, invalid user ID or password")
 	m.is(next(denied), ErrDenied)
 }
@@ -134,12 +134,12 @@ func TestAWrongConfigurationIsNamedWithoutItsSecrets(t *testing.T) {
 }
 
 func TestEachAttemptOfAWriteWithoutAnIDFollowsAReadAtItsMember(t *testing.T) {
-	m := newOldMock(t)
+	m := newFullMock(t)
 	c := m.connect(Config{})
 	reads, puts := m.intercept("kv/range"), m.intercept("kv/put")
 	written := start(func() error { return c.Put(background, "k", nil) })
 	next(reads).reply(200, "{}")
-	next(puts).refuse(503, 14, "etcdserver: leader changed")
+	next(puts).refuseFor(503, 14, "dropped")
 	next(reads).hangUp()
 	read := next(reads)
 	read.refuse(403, codeDenied, "etcdserver: permission denied")

@@ -54,11 +54,10 @@ func TestAPrefixEndsAfterItsLastKey(t *testing.T) {
 	}
 }
 
-func TestATransactionIsSentOnceToAMemberThatCannotRepeatIt(t *testing.T) {
-	m := newMock(t)
-	c, swaps, plain := m.connect(Config{}), m.intercept("key/swap"), m.intercept("kv/txn")
+func TestATransactionIsSentOnceToAClusterWithoutRoomForASession(t *testing.T) {
+	m := newFullMock(t)
+	c, plain := m.connect(Config{}), m.intercept("kv/txn")
 	done := start(func() error { return errorOf(c.Commit(background, Transaction{Deletes: []string{"a"}})) })
-	next(swaps).reply(400, `{"code":3,"message":"unknown field transaction; the fields are write_id","cause":"other"}`)
 	sent := next(plain)
 	m.equal(sent.body["success"], "[map[request_delete_range:map[key:YQ==]]]")
 	sent.hangUp()

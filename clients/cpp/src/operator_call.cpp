@@ -62,7 +62,7 @@ class OperatorCall {
   }
 
   void on_closed(Error why) {
-    if (why.code == Errc::connection_lost) why.context += "; the member may have stopped, need TLS, or be older than version 0.3";
+    if (why.code == Errc::connection_lost) why.context += "; the member may have stopped, or may need TLS";
     if (!outcome_) outcome_ = fail(std::move(why));
   }
 

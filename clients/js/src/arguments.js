@@ -1,6 +1,5 @@
 "use strict";
 /** @import { Bytes } from "../index.js" */
-const { unescape } = require("./node.js").querystring;
 const { types } = require("./node.js").util;
 const { ConclaveError } = require("./errors.js");
 
@@ -42,12 +41,6 @@ function wholeDelay(ms, name = "delayMs") {
 /** Responses leave out empty fields. */
 const decode = (base64 = "") => Buffer.from(base64, "base64");
 
-/**
- * Members of 0.3.0 refuse a percent-encoded guard, and all members accept the decoded one.
- * @param {string} guard
- */
-const decodeGuard = (guard) => (guard.startsWith("pct:") ? unescape(guard.slice("pct:".length)) : guard);
-
 /** @param {object} body */
 function toJson(body) {
   return JSON.stringify(body, (name, value) => {
@@ -62,5 +55,4 @@ exports.fields = fields;
 exports.encode = encode;
 exports.wholeDelay = wholeDelay;
 exports.decode = decode;
-exports.decodeGuard = decodeGuard;
 exports.toJson = toJson;

@@ -20,7 +20,7 @@ const { Writes } = require("./writes.js");
  * @property {string} [guard]
  * @property {boolean} [writes] A failure after an uncertain attempt is `unknown-outcome`.
  * @property {{ path: string, body: object, probe: string }} [withoutId] The write gets an id. This is its form without one.
- * @property {boolean} [optional] The caller has another way if a member does not know the call.
+ * @property {boolean} [optional] The client goes on without the call if a proxy hides its path.
  * @property {string} [probe] The write must not be applied twice. A read of this key first finds a working member.
  * @property {boolean} [waits] The member may rightly stay silent.
  * @property {(result: Message) => boolean | void} [onResult] The response is a stream. True ends the call.
@@ -142,8 +142,7 @@ class Cluster {
             endpoints.listSoon();
           }
           scope.throwIfEnded();
-          const hasOtherWay = failure.fault === "unsupported" && call.optional && !(uncertain && call.writes);
-          if (hasOtherWay || failure.fault === "session") throw failure;
+          if ((failure.fault === "unsupported" && call.optional) || failure.fault === "session") throw failure;
           if (failure.fault === "reopen") {
             [failures, silences] = [0, this.silences];
             continue;
@@ -185,7 +184,7 @@ class Cluster {
         call.onAttempt?.();
       }
       if (attempt.path === "/v3/watch") headers["grpc-metadata-hasleader"] = "true"; // Or it stays open at a member that is cut off.
-      if (call.guard !== undefined) headers["conclave-guard-bin"] = Buffer.from(call.guard).toString("base64");
+      if (call.guard !== undefined) headers["conclave-guard"] = call.guard;
       return await this.#send(attempt, headers, call);
     } catch (failure) {
       if (!hasFault(failure, "login") || !login || !this.settings.login) throw failure;

@@ -3,10 +3,17 @@
 /** @import { Call } from "./cluster.js" */
 /** @import { Message } from "./member.js" */
 /** @import { Request } from "./request.js" */
-const { check, decode, decodeGuard, encode, fields, wholeDelay } = require("./arguments.js");
+const { unescape } = require("./node.js").querystring;
+const { check, decode, encode, fields, wholeDelay } = require("./arguments.js");
 const { ConclaveError, causeOf, hasCode, hasFault, messageOf } = require("./errors.js");
 const { Scope, waitAtMost } = require("./scope.js");
 const { Store, encodePut, once } = require("./store.js");
+
+/** @param {string} guard LEASE:TOKEN:KEY. After the prefix `pct:`, the key is percent-encoded. */
+function partsOf(guard) {
+  const [, isEncoded, token, key] = /^(pct:)?\d+:(\d+):(.+)/s.exec(guard) ?? [];
+  return { token: BigInt(token), key: isEncoded ? unescape(key) : key };
+}
 
 const REASON_LENGTH_MAX = 16 << 10;
 const RETRY_DELAY_MS = 10_000;
@@ -15,7 +22,6 @@ const RETRY_DELAY_MS = 10_000;
 class Hold extends Store {
   #request;
   #scope;
-  #guard;
   #endedByOwner = false;
   /** @type {{ verb: string, error: unknown } | undefined} The acknowledgement or rejection whose outcome is unknown. */
   #inDoubt;
@@ -55,11 +61,10 @@ class Hold extends Store {
     super((...call) => this.sendGuarded(...call), request.session.cluster.settings.owner);
     this.#request = request;
     this.guard = String(granted.guard);
-    this.#guard = decodeGuard(this.guard);
     /** @type {string | undefined} */
     this.warning = granted.warning || undefined;
     if (this.warning) request.session.cluster.settings.log(this.warning);
-    this.token = BigInt(this.#guard.split(":")[1]);
+    this.token = partsOf(this.guard).token;
     this.#scope = new Scope(request.session.scope, request.lease.scope).keepProcessRunning();
     this.#scope.onEnd(() => {
       if (this.#endedByOwner) return;
@@ -93,7 +98,7 @@ class Hold extends Store {
   async sendGuarded(path, body, call, options = {}) {
     const { cluster, scope } = this.#request.session;
     const signals = [fields(options, "signal").signal, call.writes ? scope : this.#scope];
-    const guard = call.writes ? this.#guard : undefined;
+    const guard = call.writes ? this.guard : undefined;
     const calling = cluster.call(path, body, { ...call, signals, guard, onAttempt: () => this.#checkHeld() });
     if (call.writes) this.#writes.add(calling);
     try {
@@ -115,7 +120,7 @@ class Hold extends Store {
    * @param {"acknowledge" | "reject"} verb @param {Message} body
    */
   async settle(verb, body) {
-    const [request, guards] = [this.#request, [this.#guard]];
+    const [request, guards] = [this.#request, [this.guard]];
     if (this.#inDoubt?.verb === verb) return this.#repeat(this.#inDoubt, body);
     if (this.#endedByOwner) throw this.#scope.reason ?? this.#released();
     if (verb === "reject" || !this.held) this.#end();
@@ -161,7 +166,7 @@ class Hold extends Store {
     if (verb !== "acknowledge") throw error;
     const request = this.#request;
     try {
-      await request.session.track(request.call(verb, { guards: [this.#guard], ...body }, { writes: true }));
+      await request.session.track(request.call(verb, { guards: [this.guard], ...body }, { writes: true }));
     } catch {
       throw error;
     }
@@ -187,14 +192,14 @@ class Hold extends Store {
 
   /** @param {Call} call */
   #giveBack(call) {
-    if (this.#request.kind !== "queue") return this.#request.call("release", { guard: this.#guard }, call);
-    return this.#request.call("reject", { guards: [this.#guard], untouched: true }, call);
+    if (this.#request.kind !== "queue") return this.#request.call("release", { guard: this.guard }, call);
+    return this.#request.call("reject", { guards: [this.guard], untouched: true }, call);
   }
 
   /** An eviction leaves the lease alive, so a holder that does not write would never learn of it. */
   async #watchForEviction() {
     const { cluster } = this.#request.session;
-    const body = { key: encode(this.#guard.replace(/^\d+:\d+:/, ""), "the key"), keys_only: true };
+    const body = { key: encode(partsOf(this.guard).key, "the key"), keys_only: true };
     const call = { signals: [this.#scope], background: true };
     while (this.held) {
       await this.#scope.sleep(cluster.settings.ttlMs / 3);
@@ -217,7 +222,7 @@ class Leadership extends Hold {
 
   /** @type {api.Leadership["proclaim"]} */
   async proclaim(value, options) {
-    const body = { name: this.#name, guard: decodeGuard(this.guard), value: encode(value, "the value") };
+    const body = { name: this.#name, guard: this.guard, value: encode(value, "the value") };
     const probe = encode(`/conclave/election/${this.#name}`, "the name");
     const path = "/recipes/v1/election/proclaim";
     await this.sendGuarded(path, body, once(path, body, probe), options);

@@ -31,15 +31,6 @@ const REFUSALS = {
   11: ["invalid"],
   16: ["denied", "login"],
 };
-/** Members up to version 0.4 send no cause. */
-const OLD_TEXTS = Object.entries({
-  fenced: /^conclave: fenced/,
-  lease_not_found: /^etcdserver: requested lease not found/,
-  unauthenticated: /^etcdserver: (user name is empty|authentication failed)/,
-  unsupported: /unknown field write_id/,
-  overloaded: /too many (requests|connections)|^conclave: overloaded/,
-  not_leader: /^etcdserver: (not leader|no leader|leader changed|server stopped)$/,
-});
 
 /** Sends single attempts to one member or balancer. It has two links, so that no renewal or release queues behind calls. */
 class Member {
@@ -52,7 +43,7 @@ class Member {
   /** The client began with this address, or its cluster has named it or answered there. */
   isOwnAddress = false;
   isProbed = false;
-  /** As its last response said. Members up to version 0.5 name none. */
+  /** As its last response said. A proxy's own response names none. */
   electionTimeoutMs = Infinity;
   /** Ends when the waits and streams are to start again, on the same links. */
   waits = new Scope();
@@ -174,19 +165,15 @@ class Member {
     this.#checkTimeline(lineage, status);
     if (status === OTHER_TIMELINE && expected !== this.#timelines.expected)
       throw new AttemptError("unavailable", "the cluster was restored or replaced", false, "reopen");
-    const body = this.#parse(status, text);
-    // Members up to version 0.4 name only their cluster and revision, and only in responses of etcd's API.
-    const { header } = body.result ?? body;
-    if (!lineage && header) this.#checkTimeline(header.cluster_id, status, Number(header.revision) || 0);
-    return body;
+    return this.#parse(status, text);
   }
 
   /**
    * Discards the response of a cluster that the client does not use.
    * @param {unknown} lineage @param {number} status
    */
-  #checkTimeline(lineage, status, revision = 0) {
-    const problem = this.#timelines.admit(this.url, String(lineage ?? ""), status === 200, revision);
+  #checkTimeline(lineage, status) {
+    const problem = this.#timelines.admit(this.url, String(lineage ?? ""), status === 200);
     this.isOwnCluster = Boolean(lineage) && !problem;
     if (problem) throw new AttemptError("unavailable", `${this.url.origin}: ${problem}`, status !== OTHER_TIMELINE, "foreign");
   }
@@ -209,10 +196,10 @@ class Member {
 
   /** @param {number} status @param {string} text @param {Message} error */
   #refusal(status, text, error) {
-    const lacksField = text.startsWith("unknown field transaction"); // Up to version 0.5.
-    const cause = lacksField ? "unsupported" : (error.cause ?? OLD_TEXTS.find(([, pattern]) => pattern.test(text))?.[0]);
+    // Neither a proxy nor a member's HTTP server, which has not read the call, names a cause.
+    const cause = error.cause ?? (text.includes("too many connections") ? "overloaded" : undefined);
     const isTemporary = status === 408 || (status >= 499 && status !== 501);
-    const uncertain = error.uncertain ?? ((isTemporary && !cause) || text.includes("may have been pushed"));
+    const uncertain = error.uncertain ?? (isTemporary && !cause);
     const message = `${this.url.origin}: ${status === 413 ? "too large: " : ""}${text}`;
     const ofProxy = { 401: 16, 403: 7, 413: 3, 429: "overloaded" }[status] ?? "";
     const [code, fault] = REFUSALS[cause] ?? REFUSALS[error.code ?? ofProxy] ?? [];

@@ -1,7 +1,6 @@
 "use strict";
 /** @import * as api from "../index.js" */
 /** @import { Session } from "./session.js" */
-const { isDeepStrictEqual } = require("./node.js").util;
 const { encode, fields } = require("./arguments.js");
 const { ConclaveError, causeOf, hasCode, hasFault, messageOf } = require("./errors.js");
 const { Lease } = require("./lease.js");
@@ -22,7 +21,6 @@ class Registration {
   #lastUpdate = Promise.resolve();
   /** @type {Lease | undefined} An entry from before its grant is no successor's. */
   #confirmedOn;
-  #isInDoubt = false;
 
   /** @param {Session} session @param {string} name @param {api.Instance} instance @param {AbortSignal} [signal] */
   static async open(session, name, instance, signal) {
@@ -104,11 +102,10 @@ class Registration {
         await this.#register(instance, lease, scope);
         this.#instance = instance;
         this.#confirmedOn = lease;
-        this.#isInDoubt = false;
         return;
       } catch (error) {
         const failure = causeOf(error);
-        if (hasCode(error, "unknown-outcome")) [this.#instance, this.#isInDoubt] = [instance, true];
+        if (hasCode(error, "unknown-outcome")) this.#instance = instance;
         if (scope.ended) throw error;
         if (hasCode(failure, "not-acquired", "replaced")) this.#scope.end(new ConclaveError("replaced", messageOf(failure)));
         if (!hasFault(failure, "lease")) throw this.#scope.reason ?? error;
@@ -138,21 +135,12 @@ class Registration {
     try {
       await this.#cluster.call(REGISTER, { ...body, resume: Boolean(this.#confirmedOn) || undefined }, call);
     } catch (error) {
-      if (this.#confirmedOn && this.#confirmedOn !== lease && hasCode(causeOf(error), "not-acquired", "replaced")) {
-        // A restore may have brought back a predecessor. The transaction compares, because a successor may register at any moment.
-        const isOlder = { key, target: "MOD", result: "LESS", mod_revision: String(this.#confirmedOn.grantRevision + 1n) };
-        const deletion = { compare: [isOlder], success: [{ request_delete_range: { key } }] };
-        await this.#cluster.call("/v3/kv/txn", deletion, { signals: [scope] });
-        await this.#cluster.call(REGISTER, { ...body, resume: true }, call);
-        return;
-      }
-      if (!/unknown field.*resume/.test(messageOf(error))) throw error;
-      // Members of 0.3.0 overwrite any successor, so the client looks first, and writes only if it must.
-      const { kvs } = await this.#cluster.call("/v3/kv/range", { key }, { signals: [scope] });
-      if (kvs?.length && kvs[0].lease !== lease.id)
-        throw new ConclaveError("replaced", `another instance has the id "${instance.id}"`);
-      const isCurrent = kvs?.length && !this.#isInDoubt && isDeepStrictEqual(instance, this.#instance);
-      if (!isCurrent) await this.#cluster.call(REGISTER, body, call);
+      if (!this.#confirmedOn || this.#confirmedOn === lease || !hasCode(causeOf(error), "not-acquired", "replaced")) throw error;
+      // A restore may have brought back a predecessor. The transaction compares, because a successor may register at any moment.
+      const isOlder = { key, target: "MOD", result: "LESS", mod_revision: String(this.#confirmedOn.grantRevision + 1n) };
+      const deletion = { compare: [isOlder], success: [{ request_delete_range: { key } }] };
+      await this.#cluster.call("/v3/kv/txn", deletion, { signals: [scope] });
+      await this.#cluster.call(REGISTER, { ...body, resume: true }, call);
     }
   }
 }

@@ -4,7 +4,7 @@
 /** @import { Message } from "./member.js" */
 /** @import { Session } from "./session.js" */
 const { randomUUID } = require("./node.js").crypto;
-const { check, decodeGuard } = require("./arguments.js");
+const { check } = require("./arguments.js");
 const { ConclaveError, hasCode, hasFault, messageOf } = require("./errors.js");
 const { RECEIPT_MS } = require("./lease.js");
 const { Scope } = require("./scope.js");
@@ -158,7 +158,7 @@ class Request {
     const { items } = await this.call("take", { ...this.#identity, timeout_ms: 0 }, call);
     if (!items?.length) return undefined;
     this.#wasGranted = true;
-    return this.call("reject", { guards: [decodeGuard(items[0].guard)], untouched: true }, call);
+    return this.call("reject", { guards: [items[0].guard], untouched: true }, call);
   }
 }
 

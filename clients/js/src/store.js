@@ -9,7 +9,7 @@ const { rangeOf, readPrefix } = require("./prefix.js");
 /** @typedef {(path: string, body: object, call: Call, options?: api.CallOptions) => Promise<Message>} Send */
 
 /**
- * For a write that takes effect once. The arguments are its form for members that know no write ids.
+ * For a write that takes effect once. The arguments are its form for a cluster that has no room for a session.
  * @param {string} path @param {object} body @param {string} probe @returns {Call}
  */
 const once = (path, body, probe) => ({ writes: true, withoutId: { path, body, probe } });

@@ -2,9 +2,6 @@
 const { ConclaveError } = require("./errors.js");
 const { Scope } = require("./scope.js");
 
-/** A recovery or restore adds at least a billion to the revision. Half of that allows for the writes that it has lost. */
-const REVISION_JUMP = 500_000_000;
-
 /** One life of a cluster. Zero stands for what is not known, and only a recovery sets the parent. */
 class Lineage {
   /** @param {bigint[]} numbers As in the header Conclave-Timeline. */
@@ -45,7 +42,6 @@ class Timelines {
   #endpoints;
   #onMove;
   #own = new Lineage();
-  #highestRevision = 0;
   /** Of the own timeline. Nearly every response repeats it. */
   #lastHeader = "";
   /** @type {Lineage[]} */
@@ -86,15 +82,14 @@ class Timelines {
   /**
    * Returns why the client does not use the timeline that has answered, if it does not.
    * @param {URL} endpoint @param {string} header @param {boolean} succeeded
-   * @param {number} revision Only from members up to version 0.4, whose only proof is its jump.
    */
-  admit(endpoint, header, succeeded, revision) {
-    if (header === this.#lastHeader && !revision && this.#failed.size === 0) return undefined;
+  admit(endpoint, header, succeeded) {
+    if (header === this.#lastHeader && this.#failed.size === 0) return undefined;
     this.#lastHeader = "";
     if (!/^[1-9]\d*( \d+)*$/.test(header)) return undefined;
     const [own, from] = [this.#own, new Lineage(header.split(" ").map(BigInt))];
     if (!own.cluster || own.is(from)) {
-      this.#learn(from, revision);
+      this.#learn(from);
       this.#lastHeader = header;
       this.#failed.delete(endpoint.origin);
       if (succeeded) this.#failed.clear();
@@ -105,14 +100,12 @@ class Timelines {
       return `${from} was replaced, and a running client never returns to it`;
     // `recover --keep` may continue a timeline that the client has left.
     const isSuccessor = from.succeeds(own) || this.#left.some((left) => from.succeeds(left) && from.beginsAfter(own));
-    const hasJumped = revision > this.#highestRevision + REVISION_JUMP;
-    if (!isSuccessor && !hasJumped && !this.#hasMostEndpoints(from))
+    if (!isSuccessor && !this.#hasMostEndpoints(from))
       return `expected ${own}, but the member belongs to ${from}; restart the program if that is the right cluster`;
     this.#left = [own, ...this.#left.filter((left) => !left.is(from))];
     // A cluster that began empty may be an accident, as when a founder has lost its disk. It replaces nothing for good.
     if (from.firstRevision !== 1n) this.#replaced = this.#left;
     this.#own = from;
-    this.#highestRevision = Math.max(revision, Number(from.firstRevision));
     this.#failed.clear();
     this.loseHolds(`the cluster was restored or replaced (it changed from ${own} to ${from})`);
     this.#onMove(endpoint);
@@ -126,9 +119,8 @@ class Timelines {
     this.revision = 0n;
   }
 
-  /** @param {Lineage} own @param {number} revision */
-  #learn(own, revision) {
-    this.#highestRevision = Math.max(this.#highestRevision, revision, Number(own.firstRevision));
+  /** @param {Lineage} own */
+  #learn(own) {
     const timeline = this.#own.timeline || own.timeline;
     if (!this.#own.cluster || own.parentCluster || own.firstRevision) this.#own = own;
     this.#own.timeline = timeline;

@@ -26,7 +26,7 @@ class Writes {
   }
 
   /**
-   * Repeats a write under one id. Where that is impossible, as at members of 0.4, it sends `withoutId` instead.
+   * Repeats a write under one id. If the cluster has no room for a session, it sends `withoutId` instead.
    * @param {string} path @param {object} body @param {Call} options @param {NonNullable<Call["withoutId"]>} withoutId
    * @returns {Promise<Message>}
    */
@@ -48,10 +48,9 @@ class Writes {
       const id = { session: session.name, sequence: session.next++, first_outstanding: first };
       session.outstanding.add(id.sequence);
       try {
-        return await cluster.call(path, { ...body, write_id: id }, { ...call, optional: true });
+        return await cluster.call(path, { ...body, write_id: id }, call);
       } catch (error) {
         if (hasFault(causeOf(error), "session")) session.useUntil = 0;
-        if (hasFault(error, "unsupported")) break;
         if (!hasFault(error, "session")) throw error;
       } finally {
         session.outstanding.delete(id.sequence);
@@ -64,12 +63,12 @@ class Writes {
     const { timeoutMs, owner } = this.#cluster.settings;
     const halfMs = Math.ceil(timeoutMs) + 1000;
     let useUntil = 0;
-    const call = { background: true, optional: true, onAttempt: () => (useUntil = performance.now() + halfMs) };
+    const call = { background: true, onAttempt: () => (useUntil = performance.now() + halfMs) };
     try {
       const { session } = await this.#cluster.call("/recipes/v1/session/open", { ttl_ms: 2 * halfMs, owner }, call);
       this.#session = newSession(session, useUntil);
     } catch (error) {
-      if (hasFault(error, "unsupported") || hasCode(error, "exhausted")) this.#session = newSession("", useUntil);
+      if (hasCode(error, "exhausted")) this.#session = newSession("", useUntil);
       else if (!hasCode(error, "unavailable")) throw error; // Each write has its own timeout.
     }
   }

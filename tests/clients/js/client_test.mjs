@@ -4,7 +4,7 @@ import { execFile } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
 import { inspect, promisify } from "node:util";
 import { connect } from "../../../clients/js/src/index.js";
-import { DENIED, FENCED, GRANTED_MS, GUARD, TIMED_OUT, TOKEN, waitFor } from "./mock.mjs";
+import { DENIED, FENCED, GRANTED_MS, GUARD, NO_LEASE, TIMED_OUT, TOKEN, waitFor } from "./mock.mjs";
 import { ATTEMPT_MS, EVICTION_CHECK_MS, RENEWAL_MS, REOPEN_MS, TIMEOUT_MS } from "./scenario.mjs";
 import { distinctBodies, drop, failsWith, hang, refuse, scenario } from "./scenario.mjs";
 
@@ -19,7 +19,7 @@ scenario("every write of a hold carries its guard, and 64-bit numbers stay exact
   assert.equal(token, TOKEN);
   assert.equal(mock.calls("swap")[0].body.revision, String(TOKEN));
   for (const name of ["swap", "put", "delete", "push"]) {
-    assert.equal(Buffer.from(mock.calls(name)[0].headers["conclave-guard-bin"], "base64").toString(), GUARD);
+    assert.equal(mock.calls(name)[0].headers["conclave-guard"], GUARD);
   }
 });
 
@@ -37,7 +37,7 @@ scenario("a response without a guard is no hold", async ({ mock, client }) => {
 scenario("a wait is repeated unchanged after failures, and from time to time", async ({ mock, clock, client }) => {
   const proxyError = (call) => call.response.writeHead(504).end("<html>");
   const truncated = (call) => call.response.end('{"guard":"1:');
-  mock.first("acquire", hang, drop, proxyError, truncated, refuse(429, 8, "conclave: overloaded"));
+  mock.first("acquire", hang, drop, proxyError, truncated, refuse(429, 8, "conclave: overloaded", "overloaded"));
   const locking = client.lock("l");
   const first = await mock.seen("acquire");
   await clock.fire(REOPEN_MS);
@@ -135,7 +135,7 @@ scenario("an error line does not end the lease, and a TTL of zero does", async (
 });
 
 scenario("a wait starts again on a new lease if its lease is missing or past its deadline", async ({ mock, clock, client }) => {
-  mock.first("acquire", refuse(404, 5, "etcdserver: requested lease not found"), (call) => {
+  mock.first("acquire", refuse(...NO_LEASE), (call) => {
     clock.wallOffsetMs += GRANTED_MS;
     call.reply({ guard: GUARD });
   });
@@ -301,7 +301,7 @@ scenario("a port that has only ever hung up may need TLS", async ({ mock, clock,
   await waitFor(() => timerOf((ms) => ms <= 1000));
   timerOf((ms) => ms === TIMEOUT_MS).fire();
   await connecting;
-  mock.isOld = true;
+  mock.isFull = true;
   mock.on("put", drop);
   await failsWith("unknown-outcome", client.put("k", "v"), /socket hang up$/);
 });
@@ -324,7 +324,7 @@ scenario("a fenced write or an eviction ends only that hold", async ({ mock, clo
 });
 
 scenario("a write without an id that may have been applied is never sent again", async ({ mock, client, signal, abort }) => {
-  mock.isOld = true;
+  mock.isFull = true;
   mock.first("txn", drop, refuse(...TIMED_OUT), (call) => call.response.writeHead(502).end(), abort);
   for (let sent = 1; sent <= 4; sent++) {
     await failsWith("unknown-outcome", client.compareAndSwap("k", 0n, "v", { signal }));
@@ -333,9 +333,9 @@ scenario("a write without an id that may have been applied is never sent again",
 });
 
 scenario("a write without an id moves on while it is certain that nothing was applied", async ({ mock, clock, client }) => {
-  mock.isOld = true;
+  mock.isFull = true;
   mock.first("range", hang, drop);
-  mock.first("put", refuse(503, 14, "etcdserver: no leader"));
+  mock.first("put", refuse(503, 14, "etcdserver: no leader", "no_leader"));
   const putting = client.put("k", "v");
   await mock.seen("range");
   await clock.fire(ATTEMPT_MS);
@@ -397,7 +397,7 @@ scenario("a repeated rejection stays unknown", async ({ mock, client }) => {
 
 scenario("an update of an instance stays unknown if its repeat on a new lease fails", async ({ mock, client }) => {
   const registration = await client.register("s", { id: "i", address: "a" });
-  mock.first("register", drop, refuse(404, 5, "etcdserver: requested lease not found"), refuse(429, 8, "conclave: no_space"));
+  mock.first("register", drop, refuse(...NO_LEASE), refuse(429, 8, "conclave: no_space"));
   await failsWith("unknown-outcome", registration.update({ port: 1 }));
 });
 
@@ -409,7 +409,7 @@ scenario("calls share one new login when the token has expired, and errors have 
   await Promise.all(["a", "b", "c"].map((key) => client.put(key, "v")));
   assert.equal(mock.calls("authenticate").length, 2);
   mock.on("put", expired);
-  mock.on("authenticate", refuse(400, 3, "etcdserver: authentication failed, invalid user ID or password"));
+  mock.on("authenticate", refuse(400, 3, "etcdserver: authentication failed, invalid user ID or password", "unauthenticated"));
   await assert.rejects(client.put("k", "v"), (error) => error.code === "denied" && !inspect(error).includes("secret"));
   await client.close();
 });
@@ -442,7 +442,7 @@ scenario("a registration returns only after its old lease is gone, and yields to
   const updating = registration.update({ port: 80 });
   await waitFor(() => mock.calls("revoke").length > 3);
   assert.equal(mock.calls("grant").length, 1);
-  mock.on("revoke", refuse(404, 5, "etcdserver: requested lease not found"));
+  mock.on("revoke", refuse(...NO_LEASE));
   await updating;
   mock.on("register", refuse(409, 10, "conclave: replaced: another lease has the id"));
   await failsWith("replaced", registration.update({ state: "DRAINING" }));
@@ -462,20 +462,6 @@ scenario("a registration yields to a successor that follows the deletion of its 
   assert.deepEqual(
     mock.calls("register").map(({ body }) => body.resume),
     [undefined, true, true],
-  );
-});
-
-scenario("a registration looks for a successor itself at a member of 0.3.0", async ({ mock, clock, client }) => {
-  mock.on("register", (call) => (call.body.resume ? call.refuse(400, 3, "unknown field resume") : call.reply({})));
-  mock.first("range", ...["1", "1", "9"].map((lease) => (call) => call.reply({ kvs: [{ lease }] })));
-  const registration = await client.register("web", { id: "web-1", address: "127.0.0.1", port: 80 });
-  await registration.update({ port: 81 });
-  await clock.fire(REOPEN_MS);
-  await clock.fire(REOPEN_MS);
-  await waitFor(() => registration.signal.reason?.code === "replaced");
-  assert.deepEqual(
-    mock.calls("register").flatMap(({ body }) => (body.resume ? [] : body.instance.port)),
-    [80, 81],
   );
 });
 

@@ -5,10 +5,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 export const TOKEN = 9007199254740993n; // A double would round it.
 export const GRANTED_MS = 240_000; // So that no lease ends merely because the machine is busy.
-export const GUARD = `1:${TOKEN}:/conclave/lock/東京`;
-const ENCODED_GUARD = `pct:${encodeURI(GUARD)}`;
-const ITEM = { id: "item", body: "aGk=", guard: ENCODED_GUARD, attempt: 1 };
+export const GUARD = `pct:1:${TOKEN}:${encodeURI("/conclave/lock/東京")}`;
+const ITEM = { id: "item", body: "aGk=", guard: GUARD, attempt: 1 };
 export const FENCED = [400, 9, "conclave: overloaded, says a text that must not count", "fenced"];
+export const NO_LEASE = [404, 5, "etcdserver: requested lease not found", "lease_not_found"];
+const NO_SPACE = [429, 8, "conclave: no space", "no_space"];
 export const TIMED_OUT = [503, 14, "etcdserver: request timed out"];
 export const DENIED = [403, 7, "etcdserver: permission denied"];
 
@@ -28,14 +29,14 @@ export class MockCluster {
   #handlers = {
     grant: (call) => call.reply({ ID: String(++this.#leases), TTL: String(GRANTED_MS / 1000) }),
     keepalive: (call) => call.reply({ result: { TTL: String(GRANTED_MS / 1000) } }),
-    acquire: (call) => call.reply({ guard: ENCODED_GUARD, token: String(TOKEN) }),
+    acquire: (call) => call.reply({ guard: GUARD, token: String(TOKEN) }),
     take: (call) => call.reply({ items: [ITEM] }),
-    open: (call) => (this.isOld ? call.refuse(404, 5, "Not Found") : call.reply({ session: `s${this.calls("open").length}` })),
+    open: (call) => (this.isFull ? call.refuse(...NO_SPACE) : call.reply({ session: `s${this.calls("open").length}` })),
     push: (call) => call.reply({ items: [{ id: "item" }] }),
   };
   frozen = new Set();
   id = "7";
-  isOld = false; // It knows no sessions, like members of 0.4.
+  isFull = false; // It has no room for a session.
 
   async start(members) {
     for (let member = 0; member < members; member++) {
@@ -87,13 +88,14 @@ export class MockCluster {
       member,
       body,
       response,
-      reply: (message) => response.end(JSON.stringify({ header: { cluster_id: this.id }, ...message })),
+      reply: (message) => response.end(JSON.stringify({ header: {}, ...message })),
       refuse: (status, code, message, cause) =>
         response.writeHead(status).end(JSON.stringify({ error: message, code, message, cause })),
       line: (result) => response.write(`${JSON.stringify({ result })}\n`),
       drop: () => response.destroy(),
     };
     response.on("close", () => (call.closed = true));
+    response.setHeader("Conclave-Timeline", `${this.id} 1 0 0 0`);
     this.#calls.push(call);
     if (!this.frozen.has(member)) this.#handlerOf(call.name)(call);
   }

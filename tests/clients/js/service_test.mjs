@@ -12,7 +12,7 @@ const notFound = refuse(404, 5, "Not Found");
 const expired = refuse(404, 5, "any text", "session_expired");
 const idsOf = (mock) => mock.calls("put").map(({ body }) => Object.values(body.write_id ?? {}).join(" "));
 
-scenario("a write keeps its id in every repeat, also past an old member", async ({ mock, client }) => {
+scenario("a write keeps its id in every repeat, also past a misconfigured proxy", async ({ mock, client }) => {
   mock.first("put", drop, notFound, hang);
   const slow = client.put("k", "v");
   const repeat = await waitFor(() => mock.calls("put")[2]);
@@ -25,12 +25,13 @@ scenario("a write keeps its id in every repeat, also past an old member", async 
 });
 
 scenario("a write gets another id, or none, only if it was not applied", async ({ mock, client }) => {
-  mock.first("put", expired, drop, expired, notFound);
+  mock.first("put", expired, drop, expired);
   const held = await client.lock("l");
   await failsWith("unknown-outcome", held.put("k", "v"));
+  mock.isFull = true;
   await held.put("k", "v");
-  assert.deepEqual(idsOf(mock), ["s1 1 1", "s2 1 1", "s2 1 1", "s3 1 1", ""]);
-  assert.equal(Buffer.from(mock.calls("put")[4].headers["conclave-guard-bin"], "base64").toString(), GUARD);
+  assert.deepEqual(idsOf(mock), ["s1 1 1", "s2 1 1", "s2 1 1", ""]);
+  assert.equal(mock.calls("put")[3].headers["conclave-guard"], GUARD);
 });
 
 scenario(
@@ -245,8 +246,8 @@ scenario("a view shows only whole revisions, and resumes after the last", async 
   assert.throws(() => view.get("a"), { code: "denied" });
 });
 
-scenario("a transaction is sent once to a member that cannot repeat it", async ({ mock, client }) => {
-  mock.on("swap", refuse(400, 3, "unknown field transaction; the fields are write_id", "other"));
+scenario("a transaction is sent once to a cluster that has no room for a session", async ({ mock, client }) => {
+  mock.isFull = true;
   mock.on("txn", drop);
   await failsWith("unknown-outcome", client.commit({ deletes: ["a"] }));
   assert.deepEqual(

@@ -19,16 +19,16 @@ function arrange(mock, step) {
     if (step[3] === "-" && ++requests > 7) controller.abort("-");
     if (name === "-") return call.drop();
     const numbers = clusters.get(name);
-    if (numbers.length > 2) {
-      call.response.setHeader("Conclave-Timeline", numbers.join(" "));
-      const differs = (expected, i) => expected !== "0" && expected !== numbers[i];
-      if (wordsOf(call.headers["conclave-timeline"]).some(differs)) return call.refuse(412, 9, "conclave: wrong cluster");
-      assert.equal(name, step[3], "another cluster has applied a request");
-    }
-    const header = { cluster_id: numbers[0], revision: numbers[1].split("@")[1] };
-    return call.reply({ header, kvs: [{ value: btoa(name), mod_revision: "1" }] });
+    call.response.setHeader("Conclave-Timeline", numbers.join(" "));
+    const differs = (expected, i) => expected !== "0" && expected !== numbers[i];
+    if (wordsOf(call.headers["conclave-timeline"]).some(differs)) return call.refuse(412, 9, "conclave: wrong cluster");
+    assert.equal(name, step[3], "another cluster has applied a request");
+    return call.reply({ kvs: [{ value: btoa(name), mod_revision: "1" }] });
   };
-  mock.on("list", (call) => call.refuse(403, 7, "so that it tells nothing about the cluster"));
+  mock.on("list", (call) => {
+    call.response.removeHeader("Conclave-Timeline");
+    call.refuse(403, 7, "so that it tells nothing about the cluster");
+  });
   mock.on("timetolive", serve);
   mock.on("range", serve);
   return controller.signal;

@@ -20,10 +20,9 @@ class NativeDriver:
         self.tasks, self.holds = {}, {}
 
     def connect(self, request):
-        connection = {"connection_file": request["connection"]} if "connection" in request else {}  # old releases lack the argument
         self.client = conclave.aio.Client(request.get("endpoints"), timeout=request["timeout_ms"] / 1000, ca_file=request.get("ca"),
                                           user=request.get("user"), password=request.get("password"), session_ttl=request["ttl_ms"] / 1000,
-                                          cert_file=request.get("cert"), key_file=request.get("key"), **connection,
+                                          cert_file=request.get("cert"), key_file=request.get("key"), connection_file=request.get("connection"),
                                           follow_leader=request.get("follow_leader", True), follow_restore=request.get("follow_restore", False))
         self.options = {"ttl": request["ttl_ms"] / 1000, "owner": request["owner"]}
         self.queue = functools.cache(lambda name: self.client.queue(name, **self.options))

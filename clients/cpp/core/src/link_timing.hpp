@@ -35,7 +35,6 @@ constexpr Duration silent_after_max = milliseconds(750);
 /// further from the members than they are from each other would never get a response in time, so its own handshake sets a lower
 /// bound.
 constexpr Duration silent_after(Duration election_timeout, Duration handshake) {
-  if (election_timeout == Duration()) return silent_after_max;
   return std::min(silent_after_max, std::max(election_timeout * 3 / 4, 3 * handshake));
 }
 

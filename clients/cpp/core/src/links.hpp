@@ -97,8 +97,6 @@ class Links {
   void describe(ClientStats& stats) const;
   [[nodiscard]] std::optional<Instant> next_deadline() const;
   [[nodiscard]] std::uint32_t requests_max() const { return requests_max_; }
-  /// What both sides of the serving link know (protocol/version.hpp); nothing while there is none.
-  [[nodiscard]] std::uint64_t features() const { return main_ ? main_->features : 0; }
 
  private:
   /// A connection that does not serve yet.
@@ -119,7 +117,6 @@ class Links {
     LinkId id;
     std::string endpoint;
     MemberId member;
-    std::uint64_t features = 0;
     bool has_leader = false;
     Instant since;
     Instant last_received;

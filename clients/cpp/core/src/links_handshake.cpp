@@ -17,7 +17,7 @@ void Links::on_handshake_started(LinkId id) {
 
 void Links::on_connected(LinkId id) {
   if (find_attempt(id) == nullptr) return;
-  // It names no expected cluster, so that members of every version say who they are instead of refusing.
+  // It names no expected cluster, so that the member of another one says who it is instead of refusing.
   protocol::ClientHello hello;
   hello.name = shared_.options.owner;
   shared_.act(Send{id, protocol::encode(hello)});
@@ -51,15 +51,14 @@ void Links::on_hello(LinkId id, const protocol::Frame& frame) {
   const auto hello = protocol::decode_server_hello(frame.payload);
   if (!hello) return cut(id, hello.error());
   if (superseded_) return cut(id, *superseded_);
-  // Such a member may turn out to have any timeline, even a replaced one, so it neither serves the client nor moves it.
-  const bool awaits_timeline = hello->timeline.is_zero() && (hello->features & protocol::feature_late_timeline) != 0;
-  if (awaits_timeline && !shared_.timelines.own().timeline.is_zero())
+  // A member without a timeline may turn out to have any, even a replaced one, so it neither serves the client nor moves it.
+  if (hello->timeline.is_zero() && !shared_.timelines.own().timeline.is_zero())
     return cut(id, {Errc::no_leader, endpoint + " has not learned its timeline from a leader yet"});
   const Lineage lineage{hello->cluster, hello->timeline, hello->ancestry};
   if (shared_.timelines.relation_of(lineage) != Timelines::Relation::own) return on_other_cluster(id, endpoint, lineage);
   shared_.timelines.learn(lineage);
   adopt_file_if_it_names(endpoint);
-  if (hello->request_bytes_max != 0) shared_.request_bytes_max = hello->request_bytes_max;
+  shared_.request_bytes_max = hello->request_bytes_max;
   if (attempt == nullptr) return;  // a hello is repeated only to name the timeline or a new limit
   if (main_ && main_->member == hello->member) main_->refused_since.reset();  // its next refusal starts another search
   if (!is_better(*attempt, *hello)) return cut(id, {Errc::no_leader, endpoint + " is no better than the member that serves"});
@@ -110,7 +109,7 @@ void Links::take_over(const Attempt& attempt, const protocol::ServerHello& hello
     retire(LinkNews::Kind::retired, retired_max);
   }
   if (attempt.at_member && shared_.now - attempt.since >= silent_after_max) be_patient(MemberId());
-  main_ = Link{attempt.id, attempt.endpoint, hello.member, hello.features, false, shared_.now, shared_.now};
+  main_ = Link{attempt.id, attempt.endpoint, hello.member, false, shared_.now, shared_.now};
   main_->costly = attempt.at_member;
   main_->silent_after = silent_after(milliseconds(hello.election_timeout_millis), shared_.now - attempt.since);
   ++connections_;

@@ -38,11 +38,6 @@ void Login::on_done(LinkId link, const WireLoggedIn& answer) {
 std::optional<Error> Login::on_refused(LinkId link, const Error& why) {
   if (link != link_) return std::nullopt;
   state_ = State::none;
-  if (why.code == Errc::unsupported) {  // a member of an older version, which has no authentication
-    state_ = State::done;
-    has_home_ = true;
-    return std::nullopt;
-  }
   if (showed_token_ && why.code == Errc::unauthenticated) {
     token_.clear();
     return std::nullopt;

@@ -48,7 +48,6 @@ void SessionCore::Parts::work() {
   if ((shared.options.follow_leader && members_old) || probes) request_members(*link);
   if (links.looks_for_zone()) return;
   if (session.is_zero() && operations.wants_session()) open_session(*link);
-  shared.features = links.features();
   operations.flush(
       *link,
       std::min<std::uint32_t>(links.requests_max() / 2 + 1, static_cast<std::uint32_t>(shared.options.requests_in_flight_max)),

@@ -28,7 +28,6 @@ struct Shared {
   Encoder encoder;
   Timelines timelines{options.cluster};
   std::string last_link_error{};
-  std::uint64_t features = 0;  ///< of the serving link
   std::uint64_t wire_ids = 0;
   Home home{};  ///< of the user
   std::size_t request_bytes_max = protocol::request_bytes_max;  ///< as the member that greeted last has it

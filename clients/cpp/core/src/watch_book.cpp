@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "conclave/protocol/version.hpp"
-
 namespace conclave::client {
 
 LocalWatchId WatchBook::add(WatchOptions options) {
@@ -70,7 +68,6 @@ void WatchBook::ask(LocalWatchId id, Watch& watch, LinkId link, std::uint64_t wi
   WatchOptions options = watch.options;
   shared_.home.put_before(options);
   options.from = watch.next;
-  if ((shared_.features & protocol::feature_caught_up) == 0) options.progress_when_caught_up = false;  // it would be refused
   shared_.act(Send{link, shared_.encoder.watch(watch.wire_id, id.value(), options)});
 }
 
@@ -88,7 +85,6 @@ void WatchBook::flush(LinkId link) {
 }
 
 void WatchBook::on_sending(OperationId operation, LinkId link, std::uint64_t wire_id) {
-  if ((shared_.features & protocol::feature_turn_with_write) == 0) return;
   const auto found = beginning_.find(operation);
   if (found == beginning_.end()) return;
   Watch& watch = watches_.at(found->second);

@@ -148,7 +148,7 @@ void Bench::deliver(const Bytes& frame) {
   pump();
 }
 
-void Bench::hello(std::uint64_t member, std::uint64_t leads, std::uint64_t features) {
+void Bench::hello(std::uint64_t member, std::uint64_t leads) {
   core.on_connected(link, now);
   pump();
   protocol::ServerHello hello;
@@ -157,7 +157,6 @@ void Bench::hello(std::uint64_t member, std::uint64_t leads, std::uint64_t featu
   hello.ancestry = lineage.ancestry;
   hello.member = MemberId(member);
   hello.leader = MemberId(leads);
-  hello.features = features;
   hello.election_timeout_millis = election_timeout_millis;
   leader = leads;
   deliver(protocol::encode(hello));

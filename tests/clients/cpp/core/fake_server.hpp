@@ -36,7 +36,7 @@ class Bench {
   /// Time passes in steps of 10 ms.
   void run(Duration time);
   /// The newest link comes up, member `member` answers the hello.
-  void hello(std::uint64_t member = 1, std::uint64_t leads = 1, std::uint64_t features = protocol::features_known);
+  void hello(std::uint64_t member = 1, std::uint64_t leads = 1);
   void lose_link(const std::string& why = "reset");
   /// The client is at member 1, hears that 2 leads, and moves there; what `before` asks is under way at member 1 then. Returns the
   /// link to member 1; the newest link is that to member 2.
@@ -75,7 +75,7 @@ class Bench {
   Instant now{seconds(50)};
   std::uint64_t leader = 1;  ///< as every answer says
   Lineage lineage{ClusterId(77)};  ///< as every hello says
-  std::uint32_t election_timeout_millis = 0;  ///< as every hello says
+  std::uint32_t election_timeout_millis = 1000;  ///< as every hello says
   bool answers_pings = false;  ///< while time passes: members are slow, but not silent
   SessionCore core;
   std::vector<Sent> sent;

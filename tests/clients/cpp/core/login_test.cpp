@@ -187,15 +187,6 @@ TEST_CASE("a login that a member cannot judge at the moment is tried again withi
   CHECK(bench.outcome(put) == nullptr);
 }
 
-TEST_CASE("a member of an older version needs no login") {
-  Ann ann;
-  Bench bench(ann.options());
-  bench.put("a");
-  bench.hello();
-  bench.answer_refused(bench.last("login").id, Errc::unsupported);
-  CHECK(bench.count("open") == 1);
-}
-
 TEST_CASE("without a user, unauthenticated and permission_denied reach the caller") {
   Bench bench;
   bench.hello();

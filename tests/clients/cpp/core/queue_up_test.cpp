@@ -12,8 +12,8 @@ namespace {
 
 /// Has a link and a session.
 struct Queued : Bench {
-  explicit Queued(std::uint64_t features = protocol::features_known) {
-    hello(1, 1, features);
+  Queued() {
+    hello();
     put("warm");
     answer_opened(last("open").id);
     answer_put(last("put warm").id);
@@ -46,17 +46,6 @@ TEST_CASE("a turn goes in front of its place, and nothing more is asked when tha
   CHECK(bench.sent.size() == 2);
 }
 
-TEST_CASE("a member that does not know how is asked for the turn when the place is taken") {
-  Queued bench(0);
-  const QueuedUp both = bench.queue_up();
-  CHECK(bench.whats() == std::vector<std::string>{"put q/me"});
-  bench.answer_put(bench.last("put").id);
-  CHECK(bench.whats() == std::vector<std::string>{"put q/me", "turn q/me"});
-  bench.answer_watch(bench.last("turn").id, 5);
-  bench.push_turn(both.turn.value());
-  CHECK(bench.notices == std::vector<std::string>{"turn"});
-}
-
 TEST_CASE("over a new link the turn goes with its place again, and alone once that is taken") {
   Queued bench;
   const QueuedUp both = bench.queue_up();
@@ -76,18 +65,6 @@ TEST_CASE("over a new link the turn goes with its place again, and alone once th
   CHECK(bench.count("put") == 0);
   bench.push_turn(both.turn.value());
   CHECK(bench.notices == std::vector<std::string>{"turn"});
-}
-
-TEST_CASE("over a new link to a member that does not know how the turn waits for its place") {
-  Queued bench;
-  bench.queue_up();
-  bench.lose_link();
-  bench.run(milliseconds(100));
-  bench.sent.clear();
-  bench.hello(2, 2, 0);
-  CHECK(bench.count("turn") == 0);
-  bench.answer_put(bench.last("put").id);
-  CHECK(bench.last("turn").what == "turn q/me");
 }
 
 TEST_CASE("a place that is refused for now is tried again with its turn") {

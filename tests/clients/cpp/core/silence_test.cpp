@@ -124,7 +124,7 @@ TEST_CASE("a request that takes seconds to upload is not moved twice") {
 
 TEST_CASE("the client leaves a silent member before the election timeout ends, unless it is far away itself") {
   const auto [election_timeout, handshake, leaves_after] =
-      GENERATE(table<std::uint32_t, int, int>({{200, 0, 150}, {200, 100, 300}, {1000, 0, 750}, {60'000, 0, 750}, {0, 0, 750}}));
+      GENERATE(table<std::uint32_t, int, int>({{200, 0, 150}, {200, 100, 300}, {1000, 0, 750}, {60'000, 0, 750}}));
   Bench bench(behind_one_name(false));
   bench.election_timeout_millis = election_timeout;
   bench.run(milliseconds(handshake));

@@ -32,7 +32,7 @@ Lineage answer_connections(Bench& bench, const Occupants& occupants, LinkId answ
       continue;
     }
     bench.lineage = found->second;
-    bench.hello(1, 1, bench.lineage.timeline.is_zero() ? 0 : protocol::features_known);
+    bench.hello();
     if (!bench.is_closed(link)) return bench.lineage;
   }
   return {};
@@ -68,7 +68,7 @@ TEST_CASE("the client chooses its cluster as the table of all clients says") {
     } else if (kind == "case") {
       title = line;
       bench = std::make_unique<Bench>(following());
-    } else if (kind == "step" && !title.starts_with("case over HTTP")) {
+    } else if (kind == "step") {
       CAPTURE(title, line);
       Occupants occupants;
       for (const std::string& endpoint : Bench::defaults().endpoints)

@@ -192,11 +192,10 @@ TEST_CASE("of many leases each is renewed and told of at its own time") {
   CHECK(bench.core.take_extended_leases() == std::vector<LeaseId>{LeaseId(1)});
 }
 
-TEST_CASE("only a member that knows how is asked to say when a watch has caught up") {
-  const bool knows = GENERATE(false, true);
+TEST_CASE("a watch can ask the member to say when it has caught up") {
   Bench bench;
-  bench.hello(1, 1, knows ? protocol::features_known : protocol::feature_turn_with_write);
+  bench.hello();
   bench.core.watch({.keys = Keys::all(), .from = Revision(5), .progress_when_caught_up = true}, bench.now);
   bench.pump();
-  CHECK(bench.last("watch").what == (knows ? "watch from 5 with progress" : "watch from 5"));
+  CHECK(bench.last("watch").what == "watch from 5 with progress");
 }

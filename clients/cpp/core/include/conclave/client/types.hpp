@@ -251,7 +251,7 @@ struct ClusterSettings {
 struct MemberList {
   std::vector<Member> members;
   ClusterSettings settings{};
-  std::string cluster_token{};  ///< empty: the member has an older program
+  std::string cluster_token{};
 };
 /// How a member is.
 struct Status {
@@ -297,7 +297,7 @@ struct SnapshotChunk {
   std::uint64_t offset = 0;
   std::string bytes;
   TimelineId timeline{};
-  std::string settings{};  ///< the cluster's settings, encoded; empty from a member of an older version
+  std::string settings{};  ///< the cluster's settings, encoded
 };
 /// When a member reached which revision; it records that about once a second.
 struct RevisionTimePage {
@@ -415,7 +415,7 @@ struct WatchOptions {
   bool no_delete = false;
   bool want_previous = false;
   bool keys_only = false;
-  /// A WatchProgress comes as soon as history is delivered. Without this, or from an older member, it takes up to ten seconds.
+  /// A WatchProgress comes as soon as history is delivered. Without this, it takes up to ten seconds.
   bool progress_when_caught_up = false;
 };
 /// Fires once: when fewer than `places` keys under `prefix` are older than `own_key`, or that key is gone.
