@@ -6,7 +6,7 @@ namespace conclave::recipes::core {
 
 Task<Result<LeaseId>> Receipts::lease_for(Store& store, std::size_t keys, Call call) {
   constexpr std::chrono::minutes use_for{1};
-  constexpr std::size_t keys_max = 10'000;  // what a lease holds before machine version 6
+  constexpr std::size_t keys_max = 10'000;  // so that the receipts of a busy minute do not all expire at once
   if (lease_.is_zero() || store.now() >= use_until_ || keys_ + keys > keys_max) {
     const Instant sent = store.now();
     Result<LeaseId> granted = co_await grant_delay(store, receipt_life + use_for, "receipts of served recipes", std::move(call));

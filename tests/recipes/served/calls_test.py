@@ -339,7 +339,7 @@ class Served(TestCase):
         (self.folder / "password").write_text("secret")
         for words in ("user add root --password-file password", "user grant root root", "user add ann --password-file password", "role add r",
                       "role grant r readwrite --prefix blue//conclave/lock/a", "role grant r readwrite --prefix blue//conclave/gone/conclave/lock/a",
-                      "role grant r readwrite --prefix blue//conclave/service/a",
+                      "role grant r readwrite --prefix blue//conclave/service/a", "role grant r readwrite --prefix blue//conclave/gone/conclave/service/a",
                       "role grant r readwrite blue/k", "user grant ann r", "user home ann blue/", "auth enable"):
             self.cluster.ctl(*words.split(), cwd=self.folder)
         self.assertNotEqual(self.open("lock/show").status, 200)
@@ -350,7 +350,7 @@ class Served(TestCase):
         self.write("delete", session, 1)
         self.write("put", session, 2, 403, key=encode("other"))
         guard = self.ask("lock/acquire")["guard"]
-        self.register(self.lease, 1)  # the role lacks the prefix of the markers
+        self.register(self.lease, 1)
         self.register(self.grant(), 2)
         self.register(self.lease, 1, 409, "DRAINING")
         self.register(self.lease, 1, 403, name="b")

@@ -24,8 +24,7 @@ Served<bool> InstanceWriter::run() {
       step = reply.transform([](const Reply& done) { return core::txn_succeeded(done).value_or(false); });
       if (step && !*step) continue;
     }
-    // In 0.3.0 a role without the marker's prefix could register.
-    if (step || step.error().code != Errc::permission_denied || !std::exchange(uses_marker_, false)) co_return step;
+    co_return step;
   }
   co_return fail(Errc::not_sent, "other callers keep changing this instance");
 }
@@ -33,13 +32,13 @@ Served<bool> InstanceWriter::run() {
 Served<bool> InstanceWriter::read() {
   Txn both;
   both.then(core::row_of(key_));
-  if (uses_marker_) both.then(core::row_of(marker_));
+  both.then(core::row_of(marker_));
   Read request{std::move(both)};
   const auto found = co_await core::execute<TxnResult>(*attempt_.store, std::move(request), attempt_.call);
   if (!found) co_return fail(found.error());
   const std::vector<KeyValue>& rows = std::get<RangeResult>(found->results.front().body).kvs;
   current_ = rows.empty() ? std::nullopt : std::optional(rows.front());
-  has_marker_ = uses_marker_ && !std::get<RangeResult>(found->results.back().body).kvs.empty();
+  has_marker_ = !std::get<RangeResult>(found->results.back().body).kvs.empty();
   co_return true;
 }
 
@@ -77,9 +76,9 @@ bool InstanceWriter::is_unchanged() const {
 Txn InstanceWriter::transaction() const {
   Txn txn;
   txn.when(current_ ? Compare::mod_revision_is(key_, current_->mod_revision) : Compare::missing(key_));
-  if (uses_marker_) txn.then(PutOp{marker_, {}, attempt_.lease});
+  txn.then(PutOp{marker_, {}, attempt_.lease});
   // A caller that only checks its registration must not wake the watchers. The marker's put still proves that its lease lives.
-  if (!uses_marker_ || !resumes_ || !is_unchanged()) txn.then(PutOp{key_, core::to_json(record_), attempt_.lease});
+  if (!resumes_ || !is_unchanged()) txn.then(PutOp{key_, core::to_json(record_), attempt_.lease});
   return txn;
 }
 

@@ -30,7 +30,6 @@ class InstanceWriter {
   std::string marker_;
   core::ServiceRecord record_;
   bool resumes_;
-  bool uses_marker_ = true;
   bool has_marker_ = false;
   std::optional<KeyValue> current_;
 };

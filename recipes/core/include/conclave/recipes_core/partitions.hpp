@@ -14,7 +14,7 @@
 
 namespace conclave::recipes::core {
 
-/// The parts of one member are attached to one lease, which has room for 10,000 keys before machine version 6.
+/// Each part has a key on the lease of its member.
 inline constexpr std::size_t parts_max = 8192;
 
 struct PartitionRequest {
