@@ -181,7 +181,7 @@ Result<Report> Cluster::unconfirmed_members(const std::string& except) {
     if (!reply)
       unconfirmed.push_back(member.name + " does not respond, and accepts them until it has caught up or has its new bundle");
     else if (parse_whole_number<std::size_t>(*reply).value_or(0) < revoked().size())
-      unconfirmed.push_back(member.name + " runs an older version, and accepts them until it has its new bundle");
+      unconfirmed.push_back(member.name + " is behind, and accepts them until it has caught up or has its new bundle");
   }
   return unconfirmed;
 }

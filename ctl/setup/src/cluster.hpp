@@ -22,7 +22,7 @@ class Cluster {
   [[nodiscard]] std::set<std::string> revoked() const;
   struct Revocations {
     std::set<std::string> ids;
-    std::vector<std::string> unread{};  ///< members that do not respond, cannot read their list, or run version 0.4
+    std::vector<std::string> unread{};                      ///< members that do not respond, or cannot read their list
     std::map<std::string, std::set<std::string>> listed{};  ///< by member
   };
   /// Also those in the revocation files of the members, which may be all that is left of a revocation by version 0.4.

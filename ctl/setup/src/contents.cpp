@@ -68,12 +68,4 @@ bool is_near_end(const Inventory& inventory, const Issued& issued) {
   return issued.expires_at < std::time(nullptr) + std::min(inventory.days * day_seconds / 3, 30 * day_seconds);
 }
 
-void add_missing_contents(Inventory& inventory) {
-  if (!std::ranges::all_of(inventory.certificates, [](const auto& entry) { return entry.second.contents.empty(); })) return;
-  const std::map<std::string, std::string> newest = inventory.current_serials();
-  for (const auto& [holder, logins] : logins_of(inventory))
-    for (const auto& [stem, login] : logins)
-      if (newest.contains(stem)) inventory.certificates.at(newest.at(stem)).contents = login.contents;
-}
-
 }  // namespace conclave::setup

@@ -25,7 +25,5 @@ using Logins = std::map<std::string, Login>;
 [[nodiscard]] std::map<std::string, std::int64_t> revoked_serials(const Inventory& inventory);
 /// In its last 30 days, or the last third of a shorter life.
 [[nodiscard]] bool is_near_end(const Inventory& inventory, const Issued& issued);
-/// Versions up to 0.5 recorded no contents, but kept each newest certificate in step with their inventory.
-void add_missing_contents(Inventory& inventory);
 
 }  // namespace conclave::setup

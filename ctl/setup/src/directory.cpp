@@ -9,13 +9,13 @@
 #include "conclave/base/crc32c.hpp"
 #include "conclave/credentials.hpp"
 #include "conclave/posix/read_file.hpp"
+#include "migration.hpp"
 #include "settings.hpp"
 
 namespace conclave::setup {
 namespace {
 
 constexpr const char* inventory_file = "cluster.json";
-constexpr const char* base_file = "ca/last-stored.json";
 constexpr std::int64_t day_seconds = 86400;
 
 bool has_only_secrets(const Path& path) {
@@ -63,8 +63,7 @@ Result<Directory> Directory::open_or_create(const Path& path, const Inventory& i
   if (directory.inventory_.generation == 0)
     if (const auto made = directory.create_secrets(); !made) return fail(made.error());
   directory.base_ = read_file(path / base_file).value_or(to_text(directory.inventory_));
-  if (!is_present(path / base_file)) directory.complete_records();
-  add_missing_contents(directory.inventory_);
+  migrate(directory.inventory_, path);
   directory.unchanged_ = to_text(directory.inventory_);
   auto base = parse_inventory(directory.base_, (path / base_file).string());
   if (!base) return with_remedy(base.error(), "delete it");
@@ -72,35 +71,11 @@ Result<Directory> Directory::open_or_create(const Path& path, const Inventory& i
   return directory;
 }
 
-/// Version 0.4 recorded only serial numbers, but a key must be revoked with all the certificates that it may ever get.
-void Directory::complete_records() {
-  std::map<std::string, std::set<std::int64_t>> revocations;
-  for (const auto& [serial, issued] : inventory_.certificates)
-    if (issued.revoked_at != 0) revocations[issued.holder].insert(issued.revoked_at);
-  for (auto& [serial, issued] : inventory_.certificates) {
-    const auto& times = revocations[issued.holder];
-    issued.epoch = static_cast<int>(std::distance(times.begin(), times.find(issued.revoked_at)));
-  }
-  std::error_code failed;
-  for (std::filesystem::recursive_directory_iterator entry(path_, failed), end; !failed && entry != end; entry.increment(failed)) {
-    if (entry->path().filename() != "client.pem" && entry->path().filename() != "member.pem") continue;
-    const CertificateFacts facts = facts_of(read_file(entry->path()).value_or(""));
-    const auto found = inventory_.certificates.find(facts.serial);
-    if (found == inventory_.certificates.end()) continue;
-    Issued& issued = found->second;
-    const std::string stem = entry->path().lexically_relative(path_).replace_extension();
-    if (stem.starts_with("machines/" + issued.holder + "/") || stem.starts_with("users/" + issued.holder + "/")) issued.file = stem;
-    issued.key = facts.key;
-    issued.expires_at = facts.expires_at;
-    issued.order = std::max(issued.order, facts.valid_from);
-  }
-}
-
 Result<void> Directory::take_over(const std::string& stored, const std::set<std::string>& revoked) {
   if (!stored.empty()) {
     auto theirs = parse_inventory(stored, "the cluster's inventory");
     if (!theirs) return fail(theirs.error());
-    add_missing_contents(*theirs);
+    migrate(*theirs);
     inventory_ = with_offline_changes(*theirs, inventory_, stored_);
     stored_ = std::move(*theirs);
     unchanged_ = to_text(stored_);

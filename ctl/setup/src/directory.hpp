@@ -51,7 +51,6 @@ class Directory {
 
  private:
   explicit Directory(Path path) : path_(std::move(path)) {}
-  void complete_records();
   [[nodiscard]] Result<void> create_secrets() const;
   [[nodiscard]] Result<Authority> signing_authority() const;
   [[nodiscard]] Result<void> plan_shared();

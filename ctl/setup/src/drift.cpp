@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "migration.hpp"
 #include "programs.hpp"
 #include "site.hpp"
 
@@ -99,9 +100,7 @@ class Comparison {
       if (inventory_.machines.contains(name) && std::ranges::any_of(inventory_.certificates, is_unlisted)) outdated.insert(name);
     }
     for (const std::string& name : revocations.unread)
-      drift.old_bundles.push_back(
-          "the revocation list of " + name +
-          " could not be read; upgrade that member if it runs version 0.4, and else install its bundle again");
+      drift.old_bundles.push_back("the revocation list of " + name + " could not be read; install that member's bundle again");
     for (const std::string& name : outdated)
       drift.old_bundles.push_back(name + " lacks its newest bundle; " + (has_folder(wanted[name]) ? "" : run("add", name) + ", ") +
                                   "copy " + path() + "/machines/" + name + " there, and run `conclavectl setup install BUNDLE`");
@@ -150,7 +149,7 @@ Drift find_drift(const ClientOptions& login, const std::string& directory, const
   if (directory.empty()) {
     auto parsed = parse_inventory(cluster->inventory_text(), "the cluster's inventory");
     if (!parsed) return not_compared(parsed.error().context);
-    add_missing_contents(*parsed);
+    migrate(*parsed);
     inventory = stored = std::move(*parsed);
   } else {
     auto copy = Directory::open(directory);

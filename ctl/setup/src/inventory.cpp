@@ -26,7 +26,7 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Manifest, cluster, generation, machine, host,
 
 namespace {
 
-/// For the fields that earlier versions lack. Any other missing field is damage.
+/// For the fields that a release up to 0.6 may have left out. Any other missing field is damage.
 template <class Record>
 void add_defaults(nlohmann::json& json, std::initializer_list<const char*> fields) {
   static const nlohmann::json defaults = Record();
@@ -159,19 +159,13 @@ Result<Inventory> read_inventory(const Path& file) { return read_record<Inventor
 Result<Manifest> read_manifest(const Path& file) { return read_record<Manifest>(file); }
 std::string to_text(const Inventory& inventory) {
   nlohmann::json json = inventory;
-  // Version 0.5 would drop them from a user's entry in silence. It refuses a field at the top.
+  // The format has the reboot groups of all users in one field at the top.
   for (const auto& [user, sharing] : inventory.sharing) {
     json.at("sharing").at(user).erase("reboot_groups");
     if (!sharing.reboot_groups.empty()) json["reboot_groups"][user] = sharing.reboot_groups;
   }
-  for (const char* const field : {"revoked_machines", "former_backups"})
-    if (json.at(field).empty()) json.erase(field);  // so that version 0.5 can read it during an upgrade
   return json.dump(2) + "\n";
 }
-std::string to_text(const Manifest& manifest) {
-  nlohmann::json json = manifest;
-  if (manifest.aliases.empty()) json.erase("aliases");  // so that version 0.4 can install the bundle
-  return json.dump(2) + "\n";
-}
+std::string to_text(const Manifest& manifest) { return nlohmann::json(manifest).dump(2) + "\n"; }
 
 }  // namespace conclave::setup

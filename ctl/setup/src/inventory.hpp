@@ -24,7 +24,7 @@ struct Issued {
   std::string host;  ///< with the aliases, separated by commas
   int authority = 0;
   std::int64_t revoked_at = 0;  ///< Unix time; zero: not revoked
-  // Version 0.4 did not record these. They are filled in for the certificates that the directory still has.
+  // Version 0.4 did not record these. migrate() fills them in for the certificates that the directory still has.
   std::string key{};   ///< its id
   std::string file{};  ///< in the directory, without the extension
   std::int64_t expires_at = 0;
@@ -74,6 +74,8 @@ struct Inventory {
   /// The lowest epoch that is not revoked, by holder; missing: zero.
   [[nodiscard]] std::map<std::string, int> valid_epochs() const;
 };
+/// In the setup directory: the inventory as the cluster last had it from that copy.
+inline constexpr const char* base_file = "ca/last-stored.json";
 
 struct Manifest {
   std::string cluster;  ///< Inventory::id

@@ -97,9 +97,8 @@ Result<Site> Site::open(const Arguments& arguments, bool renews) {
   if (!found.unread.empty())
     site.warnings.push_back(
         "Warning: no revocation list could be read from " + absl::StrJoin(found.unread, ", ") +
-        " (no response, or version 0.4). If this copy of the directory is not the newest, its bundles may admit "
-        "a revoked key again. In that case, run `setup renew` once all members are upgraded and respond, and "
-        "install no bundle before.");
+        " (no response, or an unreadable file). If this copy of the directory is not the newest, its bundles may admit "
+        "a revoked key again. In that case, run `setup renew` once all members respond, and install no bundle before.");
   if (const auto taken = site.directory.take_over(site.cluster->inventory_text(), found.ids); !taken) return fail(taken.error());
   return site;
 }
