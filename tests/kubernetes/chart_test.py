@@ -18,7 +18,7 @@ import unittest
 
 from harness import Certificates, Failure
 from history import History
-from release import BY_CERTIFICATE, CHART, CLIENT_PORT, NAME, PEER_PORT, PODS, Release, released_chart, umbrella_chart
+from release import BY_CERTIFICATE, CHART, CLIENT_PORT, NAME, PEER_PORT, PODS, Release, released_chart
 from standin import bucket, isolation, programs
 from standin.cluster import StandIn
 
@@ -375,19 +375,20 @@ class Refusals(ChartTest):
 
 
 class FromTheLastRelease(ChartTest):
-    values = {**QUICK, "zones": ["zone-a", "zone-b"], "spares": 1, "spareZones": ["zone-c"]}
+    values = {**QUICK, "zones": ["zone-a", "zone-b"], "spares": 1, "spareZones": ["zone-c"], "image.tag": "released"}
 
     @classmethod
     def prepare(cls):
         cls.release.chart = released_chart(cls.cluster.directory)
-        print(f"the programs of 0.2.0: {os.environ.get('RELEASED_PROGRAMS', 'RELEASED_PROGRAMS is not set, so those of this build stand in')}")
+        print(f"the programs of the last release: {os.environ.get('RELEASED_PROGRAMS', 'RELEASED_PROGRAMS is not set, so those of this build stand in')}")
 
-    def test_9_a_release_of_0_2_0_whose_spare_votes_upgrades_in_place(self):
+    def test_9_a_release_whose_spare_votes_upgrades_in_place(self):
         self.cluster.wait("the spare votes", lambda: f"{NAME}-spare-0" in self.release.voters())
         pods, volumes = self.uids(), self.uids("persistentvolumeclaims")
         self.release.chart = CHART
         with self.no_call_fails():
-            self.release.upgrade({})
+            self.release.upgrade({})  # this chart's hooks run the released image
+            self.release.upgrade({"image.tag": ""})
             self.assertEqual((len(self.release.ready_pods()), self.uids() & pods, self.uids("persistentvolumeclaims")), (4, set(), volumes))
             self.release.helm("test", NAME)
 
@@ -399,19 +400,6 @@ class FromTheLastRelease(ChartTest):
             self.cluster.kubectl("drain", self.release.pods()[f"{NAME}-spare-0"]["spec"]["nodeName"])
             with self.assertRaisesRegex(Failure, "disruption budget"):
                 self.cluster.kubectl("drain", self.release.pods()[member]["spec"]["nodeName"], "--dry-run=server", "--timeout=3s")
-
-    def test_9_an_upgrade_follows_a_rollback_that_stalls(self):
-        with self.history() as history:
-            self.cluster.wait("all pods are ready", lambda: len(self.release.ready_pods()) == 4)
-            # Only the programs of 0.2.0 stall by themselves, and those of this build may stand in.
-            self.cluster.kubectl("cordon", "--selector", "topology.kubernetes.io/zone=zone-c")
-            try:
-                with self.assertRaises(Failure):
-                    self.release.helm("rollback", NAME, 1, "--wait", "--timeout=20s")
-            finally:
-                self.cluster.kubectl("uncordon", "--selector", "topology.kubernetes.io/zone=zone-c")
-            self.release.upgrade({})
-        self.assertEqual((len(self.release.ready_pods()), history.lost_writes()), (4, []))
 
 
 class FirstInstalls(ChartTest):
@@ -428,14 +416,11 @@ class FirstInstalls(ChartTest):
         self.release.fetch_credentials()
         self.assertIn('replace-after = "never"', self.release.ctl("cluster", "show"))
 
-    def test_9_two_clusters_of_0_2_0_in_one_release_are_separated(self):
-        old = umbrella_chart(self.cluster.directory, released_chart(self.cluster.directory))
-        one, two = (Release(self.cluster, self.programs, name, old, name) for name in ("one", "two"))
-        one.install({f".{name}.{key}": value for name in ("one", "two") for key, value in {**self.single, "fullnameOverride": name}.items()}, "--no-hooks")
-        one.chart = umbrella_chart(self.cluster.directory)
-        one.upgrade({})
-        for release in (one, two):
-            self.assertEqual({name for _ in range(12) for name in release.members()}, {f"{release.name}-0"})
+    def test_9_a_release_before_0_6_0_is_refused(self):
+        self.release.install(self.single)
+        self.cluster.kubectl("label", "statefulset", NAME, "--overwrite", "app.kubernetes.io/version=0.5.0")
+        with self.assertRaisesRegex(Failure, "upgrade to chart 0.6.0 first"):
+            self.release.upgrade({})
 
     def test_access_control_is_not_reported_as_on_before_it_is(self):
         self.release.install(self.single)

@@ -22,22 +22,23 @@ NAME = "conclave"
 PODS = "app.kubernetes.io/name=conclave"
 CLIENT_PORT, PEER_PORT = 7400, 7401
 HELM_SECONDS = 600
+LAST_RELEASE = "ba5b8c9b"  # 0.6.0
 BY_CERTIFICATE = {"user": None, "password_file": None}  # for `attempt`: a user that is not root, and no password to check
 Values = Mapping[str, object]
 
 
 def released_chart(directory: pathlib.Path) -> pathlib.Path:
-    """The chart of release 0.2.0, from git."""
+    """The chart of the last release, from git."""
     folder = pathlib.Path(tempfile.mkdtemp(dir=directory))
-    run("git", "-C", TREE, "archive", "--output", folder / "deploy.tar", "391333a", "deploy")
+    run("git", "-C", TREE, "archive", "--output", folder / "deploy.tar", LAST_RELEASE, "deploy")
     run("tar", "-xf", folder / "deploy.tar", "-C", folder)
     return folder / "deploy/helm/conclave"
 
 
-def umbrella_chart(directory: pathlib.Path, chart: pathlib.Path = CHART) -> pathlib.Path:
+def umbrella_chart(directory: pathlib.Path) -> pathlib.Path:
     """A chart with two clusters, under the aliases one and two."""
     folder = pathlib.Path(tempfile.mkdtemp(dir=directory))
-    shutil.copytree(chart, folder / "charts/conclave")
+    shutil.copytree(CHART, folder / "charts/conclave")
     dependencies = [{"name": "conclave", "version": "*", "alias": alias} for alias in ("one", "two")]
     (folder / "Chart.yaml").write_text(json.dumps({"apiVersion": "v2", "name": "shop", "version": "1.0.0", "dependencies": dependencies}))
     return folder

@@ -85,7 +85,7 @@ class Templates(TestCase):
                 ({"backup": {"keySecret": "k"}}, "set backup.to"), ({"backup": {"to": "/data/backup"}}, "shared volume"),
                 ({"restoreFrom": "s3://b/p", "auth": {}}, "set auth.existingSecret"), ({"recovery": {"from": "conclave-3"}}, "not a pod of this release"),
                 ({"backup": {"to": "s3://b/p"}, "settings": {"backup-to": "off"}}, "settings.backup-to"),
-                ({"service": {"type": "LoadBalancer"}}, "ipBlock"), ({"cpuLimit": "0.1"}, "below the request"), ({"image": {"tag": "0.2.0"}}, "raise or clear"),
+                ({"service": {"type": "LoadBalancer"}}, "ipBlock"), ({"cpuLimit": "0.1"}, "below the request"),
                 ({"fleetLock": {"enabled": True}}, "fleetLock.tlsSecret"),
                 ({"options": {"initial-cluster": "a=b:1"}}, "options.initial-cluster"), ({"settings": {"voters": 3}}, "settings.voters")]:
             with self.subTest(values=values):

@@ -74,8 +74,6 @@ Result<void> prepare(Resources& resources, const program::ConnectionFlags& login
     responds = check_change(resources, login, release);
   }
   if (!responds) return fail(responds.error().code, "nothing was changed: " + responds.error().context);
-  if (auto cleared = resources.clear_rolling_update(); !cleared) return cleared;
-  if (auto labelled = resources.label_pods(); !labelled) return labelled;
   const seconds timeout(release.at("timeoutSeconds").get<int>());
   if (auto applied = *responds ? apply_declaration(resources, release, timeout) : Result<void>(); !applied) return applied;
   return resources.delete_unwanted(values_of(release));

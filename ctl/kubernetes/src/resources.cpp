@@ -41,9 +41,7 @@ std::vector<std::string> zones_of_set(const Json& set) {
 
 rollout::Pod pod_state(const std::string& name, const Json& pod, const Json& set) {
   rollout::Pod state{name};
-  // After a rollback to chart 0.2.0, Kubernetes replaces the pods.
-  state.outdated = !pod.is_null() && field(set, "/spec/updateStrategy/type") == "OnDelete" &&
-                   label_of(pod, "controller-revision-hash") != field(set, "/status/updateRevision");
+  state.outdated = !pod.is_null() && label_of(pod, "controller-revision-hash") != field(set, "/status/updateRevision");
   state.started = std::ranges::any_of(field<std::vector<Json>>(pod, "/status/containerStatuses"), [](const Json& container) {
     return container["name"] == "conclaved" && field<bool>(container, "/started");
   });
@@ -113,29 +111,6 @@ std::string Resources::endpoints() const {
   return absl::StrJoin(addresses, ",");
 }
 
-Result<void> Resources::label_pods() {
-  for (const auto& [name, pod] : pods_) {
-    if (label_of(pod, cluster_label) == name_) continue;
-    const auto done = call("PATCH", path_of("pods/") + name, {{"metadata", {{"labels", {{cluster_label, name_}}}}}});
-    if (!done) return fail(done.error());
-  }
-  return {};
-}
-
-Result<void> Resources::clear_rolling_update() {
-  const std::string path = apps_path_of("statefulsets");
-  const auto sets = call("GET", path + selector_);
-  if (!sets) return fail(sets.error());
-  for (const Json& set : field<std::vector<Json>>(*sets, "/items")) {
-    if (field(set, "/spec/serviceName") != name_ + "-peers" || field<Json>(set, "/spec/updateStrategy/rollingUpdate").is_null())
-      continue;
-    const auto done =
-        call("PATCH", path + "/" + field(set, "/metadata/name"), {{"spec", {{"updateStrategy", {{"rollingUpdate", nullptr}}}}}});
-    if (!done) return fail(done.error());
-  }
-  return {};
-}
-
 Result<void> Resources::delete_unwanted(const rollout::Values& values) {
   for (const rollout::PodSet& set : values.sets) {
     const std::string path = apps_path_of("statefulsets/") + set.name;
@@ -143,10 +118,7 @@ Result<void> Resources::delete_unwanted(const rollout::Values& values) {
     if (found && set.count == 0 && field(*found, "/spec/serviceName") == name_ + "-peers") found = call("DELETE", path);
     if (!found) return fail(found.error());
   }
-  const std::string path = "/apis/policy/v1/namespaces/" + namespace_ + "/poddisruptionbudgets/" + name_ + "-spare";
-  auto budget = call("GET", path);
-  if (budget && field(*budget, "/spec/selector/matchLabels/app.kubernetes.io~1component") == "spare") budget = call("DELETE", path);
-  return budget.transform([](const Json&) {});
+  return {};
 }
 
 Result<void> Resources::check_fleetlock(bool wanted) {

@@ -22,12 +22,8 @@ class Resources {
   [[nodiscard]] Result<rollout::Observation> read();
   /// The client addresses of the ready pods, comma-separated. They depend on neither DNS nor a Service.
   [[nodiscard]] std::string endpoints() const;
-  /// Gives pods of chart 0.2.0 the label that Services, budgets and policies select.
-  [[nodiscard]] Result<void> label_pods();
-  /// Kubernetes has added this default to the sets of chart 0.2.0. It forbids OnDelete, and a server-side apply cannot remove it.
-  [[nodiscard]] Result<void> clear_rolling_update();
-  /// Helm forgets what a failed revision has created. This deletes the sets without pods, and the spares' budget of chart 0.2.0,
-  /// beside which no spare can be evicted. Their members must have left the cluster.
+  /// Helm forgets what a failed revision has created, so this deletes the sets without pods.
+  /// Their members must have left the cluster.
   [[nodiscard]] Result<void> delete_unwanted(const rollout::Values& values);
   /// Whether FleetLock is up to date and ready, or absent if it is not wanted.
   [[nodiscard]] Result<void> check_fleetlock(bool wanted);

@@ -56,7 +56,6 @@ void update(Resources& resources, const program::ConnectionFlags& login, const J
   const auto round = [&]() -> Result<std::string> {
     auto seen = resources.read();
     if (!seen) return fail(seen.error());
-    if (auto labelled = resources.label_pods(); !labelled) return fail(labelled.error());
     is_updating = std::ranges::any_of(seen->pods, &rollout::Pod::outdated);
     const auto now = std::chrono::steady_clock::now();
     if (!is_updating || seen->any_ready()) outage_since = now;

@@ -34,8 +34,8 @@ class Image:
         self.user: str = config.get("User") or "0"
 
     def layers(self, reference: str) -> str:
-        """For overlayfs. The tag 0.2.0 gets the programs of the directory RELEASED_PROGRAMS, if that variable is set."""
-        return f"{self._released}:{self.root}" if reference.endswith(":0.2.0") and self._released.exists() else str(self.root)
+        """For overlayfs. The tag "released" gets the programs of the directory RELEASED_PROGRAMS, if that variable is set."""
+        return f"{self._released}:{self.root}" if reference.endswith(":released") and self._released.exists() else str(self.root)
 
     @staticmethod
     def check_name(reference: str) -> None:

@@ -27,14 +27,17 @@ metadata: {{ toJson $metadata }}
 rules:
   - {apiGroups: [apps], resources: [statefulsets], verbs: [list]}
   - {apiGroups: [""], resources: [pods], verbs: [list]}
-  - {apiGroups: [""], resources: [pods], verbs: [patch{{ if and $isUpdater .Values.allowDowntime }}, delete{{ end }}], resourceNames: {{ toJson $pods }}}
+  {{- if and $isUpdater .Values.allowDowntime }}
+  - {apiGroups: [""], resources: [pods], verbs: [delete], resourceNames: {{ toJson $pods }}}
+  {{- end }}
   {{- if $isUpdater }}
   - {apiGroups: [apps], resources: [deployments], verbs: [get], resourceNames: [{{ include "conclave.fullname" . }}-fleetlock]}
   - {apiGroups: [""], resources: [pods/eviction], verbs: [create], resourceNames: {{ toJson $pods }}}
   {{- else }}
   - {apiGroups: [""], resources: [persistentvolumeclaims], verbs: [get]}
-  - {apiGroups: [apps], resources: [statefulsets], verbs: [get, patch, delete], resourceNames: {{ toJson $sets }}}
-  - {apiGroups: [policy], resources: [poddisruptionbudgets], verbs: [get, delete], resourceNames: [{{ include "conclave.fullname" . }}-spare]}
+  - {apiGroups: [apps], resources: [statefulsets], verbs: [get, delete], resourceNames: {{ toJson $sets }}}
+  {{- /* The hook of the image 0.6.0, which image.tag may keep, fails unless it can see that this budget does not exist. */}}
+  - {apiGroups: [policy], resources: [poddisruptionbudgets], verbs: [get], resourceNames: [{{ include "conclave.fullname" . }}-spare]}
   {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1

@@ -16,9 +16,6 @@
 {{- end -}}
 {{- $_ := set .Release (print "conclave/" $name) true -}}
 
-{{- if and (not .Values.image.digest) (regexMatch `^0\.[12]\.0$` .Values.image.tag) -}}
-{{- fail (printf "image.tag is %s, but this chart runs conclave-kubernetes, which images have since 0.3.0; raise or clear image.tag" .Values.image.tag) -}}
-{{- end -}}
 {{- if and (ne .Values.service.type "ClusterIP") .Values.networkPolicy.enabled (not (contains `"ipBlock"` (toJson .Values.networkPolicy.clients))) -}}
 {{- fail (printf "service.type is %s, but the network policy admits no client from outside; add {ipBlock: {cidr: ...}} to networkPolicy.clients" .Values.service.type) -}}
 {{- end -}}
@@ -105,6 +102,10 @@
 
 {{/* What a running cluster cannot change. The hook checks the rest, because it can ask the members. */}}
 {{- with $voters -}}
+  {{- $installed := dig "metadata" "labels" "app.kubernetes.io/version" "" . -}}
+  {{- if regexMatch `^0\.[1-5]\.` $installed -}}
+    {{- fail (printf "the release has chart %s, whose members cannot run beside this version's; upgrade to chart 0.6.0 first" $installed) -}}
+  {{- end -}}
   {{- $env := dict -}}
   {{- range (first .spec.template.spec.containers).env }}{{ $_ := set $env .name .value }}{{ end -}}
   {{- if ne (hasKey $env "CONCLAVED_PEER_CERT_FILE") $.Values.tls.enabled -}}
@@ -127,9 +128,6 @@
 {{- end -}}
 
 {{- if not .Values.hook.enabled -}}
-  {{- if dig "spec" "updateStrategy" "rollingUpdate" dict $voters -}}
-    {{- fail "the upgrade from chart 0.2.0 needs the hook, which prepares its pods and StatefulSets; set hook.enabled=true this once" -}}
-  {{- end -}}
   {{- range list $sets.member $sets.spare -}}
     {{- if gt (lookup "apps/v1" "StatefulSet" $.Release.Namespace .name | dig "spec" "replicas" 0 | int) (int .count) -}}
       {{- fail "without the hook, pods would be deleted while they may still vote; set hook.enabled=true to remove members or spares" -}}

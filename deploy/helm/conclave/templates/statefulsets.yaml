@@ -28,7 +28,7 @@ spec:
   # No pod is ready without a majority, so none can wait for the one before it.
   podManagementPolicy: Parallel
   # Kubernetes would update all sets at once, and whether or not another member is down. updater.yaml does it instead.
-  updateStrategy: {type: OnDelete, rollingUpdate: null}
+  updateStrategy: {type: OnDelete}
   minReadySeconds: {{ int .Values.minReadySeconds }}
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   selector:
