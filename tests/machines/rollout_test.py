@@ -28,7 +28,6 @@ ExecStart=/bin/mv {SERVICE_FILE} /root
 [Install]
 WantedBy=multi-user.target
 """
-RELEASE_0_4_0 = "582cdc3f"
 # A user's step that runs after the packaged ones and keeps the machine drained, so that no test races with a reboot.
 STEP_FILE = "/etc/locksmith/steps.d/50-flush"
 STEP = f'#!/bin/sh\n[ "$1" = drain ] || exit 0\n{REPORT} flushing\nexec sleep 3000\n'
@@ -204,14 +203,14 @@ class Rollout(RolloutTest):
 
 
 class MixedReleases(RolloutTest):
-    """g1 and g2 are upgraded, and g3 keeps the packages of 0.4.0. With three machines, the service's minimum holds nobody back."""
+    """g1 and g2 are upgraded, and g3 keeps the packages of the last release. With three machines, the service's minimum holds nobody back."""
 
     guest_count = 3
     locksmith_overrides = {**RolloutTest.locksmith_overrides, "FAILURE_PAUSE": "1m"}
 
     @classmethod
     def packages(cls):
-        return released_packages(RELEASE_0_4_0)
+        return released_packages()
 
     def setUp(self):
         for guest in self.guests[:2]:
@@ -234,14 +233,11 @@ class MixedReleases(RolloutTest):
         self.assertEqual(self.requests.failures, [])
 
         self.locksmith("pause")
-        # A daemon of 0.4.0 asks for no fresh report, so it would go on until the dead machine's lease has ended.
-        self.withdraw_need(old)
         first.run(f"mv /root/web.toml {SERVICE_FILE}")
         self.await_release()
         self.crash(first)
         self.locksmith("resume")
         self.await_machine(new, detail="waiting for a fresh report from g1, which has rebooted recently")
-        self.need_reboot(old)
         self.check_frozen("stopped reporting")
         self.await_event(new, "failure")
 

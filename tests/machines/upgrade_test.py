@@ -9,28 +9,25 @@ from harness import Certificates
 from member_test import served_certificate
 
 RESTARTED = ["locksmithd", "conclave-scheduler", "conclave-scheduler-agent", "conclave-discovery-agent"]
-SHARED_KEYS = "/etc/conclave/tls"
+KEYS = "/etc/conclave/tls"
+MEMBER_KEYS = f"{KEYS}/conclaved"
 TLS_FLAGS = "GLOBAL_FLAGS=--cacert tls_ca.pem --cert tls_own.pem --key tls_own.key\n"
-# The released agent keeps its jobs over a restart only if --restart-within, a minute by default, exceeds its TTL.
-AGENT_FLAGS = f"--ttl {TTL_SECONDS} --restart-within {2 * TTL_SECONDS}s"
 JOB = f"{REPORT} started; until [ -e /run/go-on ]; do sleep 3; done"
 
 
 class Upgrade(MachineTest):
     @classmethod
     def packages(cls):
-        return released_packages("391333a")
+        return released_packages()
 
     def start_release(self, certificates):
-        """The member's keys are where still older packages had them, so the release writes a drop-in."""
         guest = self.guest
-        guest.write({**identity(certificates, "g1", SHARED_KEYS), f"{SHARED_KEYS}/crl.pem": certificates.revocation_list()}, 0o600)
+        guest.write({**identity(certificates, "g1", MEMBER_KEYS), f"{MEMBER_KEYS}/crl.pem": certificates.revocation_list()}, 0o600)
         guest.write({MEMBER_SETTINGS: member_settings(guest, {**member_tls(), "client-crl-file": f"{CREDENTIALS}/tls_crl.pem"})})
-        guest.run("/var/lib/dpkg/info/conclave-server.postinst configure ''; test -e /etc/systemd/system/conclaved.service.d/tls-files.conf")
-        guest.write({path: data for unit in RESTARTED for path, data in identity(certificates, "ann", f"{SHARED_KEYS}/{unit}").items()}, 0o600)
-        own = f"{SHARED_KEYS}/locksmithd"
+        guest.write({path: data for unit in RESTARTED for path, data in identity(certificates, "ann", f"{KEYS}/{unit}").items()}, 0o600)
+        own = f"{KEYS}/locksmithd"
         guest.write({"/etc/default/locksmithd": locksmith_settings(NOTIFY_COMMAND=None, CA_FILE=f"{own}/ca.pem", CERT_FILE=f"{own}/own.pem", KEY_FILE=f"{own}/own.key"),
-                     "/etc/default/conclave-scheduler": f"{TLS_FLAGS}AGENT_FLAGS={AGENT_FLAGS}\nSCHEDULER_FLAGS=--agent-ttl {TTL_SECONDS}\n",
+                     "/etc/default/conclave-scheduler": f"{TLS_FLAGS}AGENT_FLAGS=--ttl {TTL_SECONDS}\nSCHEDULER_FLAGS=--agent-ttl {TTL_SECONDS}\n",
                      "/etc/default/conclave-discovery": f"{TLS_FLAGS}AGENT_FLAGS=--address {guest.address} --ttl {TTL_SECONDS}\n",
                      "/etc/conclave/services.d/web.toml": toml({"name": "web", "port": 80})})
         guest.run(f"systemctl enable --now conclaved {' '.join(RESTARTED)}")
@@ -41,10 +38,11 @@ class Upgrade(MachineTest):
     def pids(self):
         return {unit: self.guest.run(f"systemctl show --value -p MainPID {unit}") for unit in ("conclaved", *RESTARTED)}
 
-    def renew(self, certificates):
+    def check_reload_renews(self, certificates):
         certificates.issue("g1", f"IP:{self.guest.address},IP:127.0.0.1")
-        self.guest.write(identity(certificates, "g1", SHARED_KEYS), 0o600)
-        return pathlib.Path(certificates.certificate("g1")).read_text()
+        self.guest.write(identity(certificates, "g1", MEMBER_KEYS), 0o600)
+        self.guest.run("systemctl reload conclaved")
+        self.assertEqual(served_certificate(self.guest, certificates), pathlib.Path(certificates.certificate("g1")).read_text())
 
     def test_upgrade_keeps_data_settings_and_jobs(self):
         guest, certificates = self.guest, Certificates(self.folder, "ann")
@@ -68,9 +66,7 @@ class Upgrade(MachineTest):
         self.assertEqual(len(self.recorder.reports("started")), 1)
 
         # The old member runs under the new unit.
-        guest.run("systemctl reload conclaved")
-        self.renew(certificates)
-        self.assertNotEqual(guest.attempt("systemctl reload conclaved").code, 0)
+        self.check_reload_renews(certificates)
 
         boot = guest.boot_id()
         guest.run("touch /run/reboot-required")
@@ -78,7 +74,5 @@ class Upgrade(MachineTest):
         self.await_release()
         self.await_service()
         self.assertEqual(self.call("conclavectl", "get", "old", "--print-value-only"), "kept")
-        renewed = self.renew(certificates)
-        guest.run("systemctl reload conclaved")
-        self.assertEqual(served_certificate(guest, certificates), renewed)
+        self.check_reload_renews(certificates)
         self.assertEqual(guest.system_state(), "running")
