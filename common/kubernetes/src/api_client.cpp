@@ -70,7 +70,7 @@ Result<ApiResponse> ApiClient::send(const std::string& method, const std::string
   CURL* const easy = easy_.get();
   ApiResponse response;
   std::array<char, CURL_ERROR_SIZE> error{};
-  const char* const type = method == "PATCH" ? "Content-Type: application/merge-patch+json" : "Content-Type: application/json";
+  const char* const type = "Content-Type: application/json";
   const std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)> headers(curl_slist_append(nullptr, type), curl_slist_free_all);
   if (!body.empty()) {
     curl_easy_setopt(easy, CURLOPT_HTTPHEADER, headers.get());

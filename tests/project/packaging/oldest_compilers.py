@@ -12,8 +12,8 @@ from harness import Cluster, TestCase, main, require
 
 TREE = pathlib.Path(__file__).resolve().parents[3]
 CLANG = "clang++-22"
-# The examples of 0.5.0 use every recipe, end by themselves, and must keep working.
-RELEASE = "c11ee97a"
+# The examples of 0.6.0 use every recipe, end by themselves, and must keep working.
+RELEASE = "ba5b8c9b"
 
 
 def run(*command: str | pathlib.Path, **variables: str) -> str:

@@ -20,7 +20,7 @@ class ApiClient {
   /// `account_dir` has the files token and ca.crt. Errors: invalid_argument outside a pod; io_error without a token.
   [[nodiscard]] static Result<ApiClient> open(const std::string& account_dir);
 
-  /// Returns the response, whatever its status. `body` is JSON; that of a PATCH is a merge patch. Errors: io_error, too_large.
+  /// Returns the response, whatever its status. `body` is JSON. Errors: io_error, too_large.
   [[nodiscard]] Result<ApiResponse> send(const std::string& method, const std::string& path, const std::string& body = {});
   [[nodiscard]] const std::string& url() const { return url_; }
 

@@ -40,7 +40,7 @@ struct ServerHello {
   MachineVersion machine_version;
   TimelineId timeline{};  ///< zero: none yet
   Ancestry ancestry{};
-  std::uint32_t election_timeout_millis = 0;  ///< zero: not known
+  std::uint32_t election_timeout_millis = 0;
   bool operator==(const ServerHello&) const = default;
 };
 struct PeerHello {
