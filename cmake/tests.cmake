@@ -4,6 +4,8 @@
 # A plain ./dev test runs the tests with one of these two options. They bound no time, and need no server, no privileges and no git history:
 #   UNIT              tests one layer, without members
 #   SMOKE             is a short test on three real members
+# ./dev test --all, which is what CI runs, adds all others except those with this option:
+#   RELEASE           is built and run only by ./dev release, or by name; a shorter test must cover its subject, unless that is packaging or ./dev
 # tests/needs.txt lists the packages and programs that a test needs. All functions also take these options:
 #   TIMEOUT SECONDS   300 unless given, and 900 for UNIT; at least four times its line in tests/durations.txt
 #   ALONE             bounds time tightly, so it runs at the end, beside nothing but IDLE tests
@@ -22,13 +24,13 @@ execute_process(COMMAND findmnt --noheadings --bytes --output SIZE,OPTIONS --dir
   OUTPUT_VARIABLE shm ERROR_QUIET)
 string(REGEX MATCH "[0-9]+" shm_bytes "${shm}")
 set(files_in_memory OFF)
-if(shm_bytes GREATER 10000000000 AND NOT shm MATCHES "noexec")  # each member reserves 256 MiB, and tests write scripts
+if(shm_bytes GREATER 10000000000 AND NOT shm MATCHES "noexec")  # a member reserves up to 256 MiB, and tests write scripts
   set(files_in_memory ON)
 endif()
 
 string(COMPARE EQUAL "${CONCLAVE_SANITIZE}" thread thread_sanitizer)
 string(COMPARE NOTEQUAL "${CMAKE_BUILD_TYPE}" Release not_release)
-set(only_in_release SKIP_IF not_release "its result does not depend on the preset, and the preset release runs it")
+set(in_one_preset SKIP_IF not_release "its result does not depend on the preset, and the preset release runs it")
 
 # Python cannot load an instrumented library by itself. With sanitizers it loads that of the preset release, which ./dev builds first, and
 # the sanitizer watches the members.
@@ -51,11 +53,6 @@ endif()
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS durations.txt)
 file(STRINGS durations.txt durations REGEX "^[^#]")
 
-set(idle_properties LABELS idle TIMEOUT 7200)
-if(CONCLAVE_SANITIZE)
-  set(idle_properties LABELS idle TIMEOUT 14400)  # each half of the simulation takes up to an hour of a processor there
-endif()
-
 # conclave_test_needs(NAME TARGET...): ./dev builds the targets before it runs the test (dev.d/needs.py).
 file(WRITE "${conclave_BINARY_DIR}/needs.txt" "[targets]\n")
 function(conclave_test_needs name)
@@ -72,11 +69,13 @@ endfunction()
 # conclave_command_test(NAME [OPTION...] COMMAND WORD...). Exit status 77 shows as skipped: it is only for what the system forbids
 # or Debian lacks. A line of output that begins with "skipped: " gives the reason, which ./dev test lists at its end.
 function(conclave_command_test name)
-  cmake_parse_arguments(T "UNIT;SMOKE;ALONE;BUSY;MEMORY;IDLE;DISK;PYTHON_PACKAGE" "TIMEOUT;AFTER" "IMPORTS;SKIP_IF;COMMAND" ${ARGN})
+  cmake_parse_arguments(T "UNIT;SMOKE;RELEASE;ALONE;BUSY;MEMORY;IDLE;DISK;PYTHON_PACKAGE" "TIMEOUT;AFTER" "IMPORTS;SKIP_IF;COMMAND" ${ARGN})
   if(T_UNPARSED_ARGUMENTS)
     message(FATAL_ERROR "test '${name}' has unknown options: ${T_UNPARSED_ARGUMENTS}")
   elseif((T_UNIT OR T_SMOKE) AND (T_ALONE OR T_MEMORY OR T_IDLE))
     message(FATAL_ERROR "test '${name}' cannot be UNIT or SMOKE: ALONE, MEMORY and IDLE tests need a quiet machine")
+  elseif((T_UNIT OR T_SMOKE) AND T_RELEASE)
+    message(FATAL_ERROR "test '${name}' cannot be both in the quick suite and only in a release")
   endif()
   list(POP_FRONT T_SKIP_IF condition reason)
   if(${condition})
@@ -100,6 +99,11 @@ function(conclave_command_test name)
   if(archive_wiredtiger AND NOT (T_UNIT OR T_SMOKE OR T_IDLE OR name MATCHES "^(packaging|dev)_|^upgrade_.*programs$|^lint"))
     list(APPEND environment "LD_LIBRARY_PATH=${archive_wiredtiger}")
     set(libraries archive_wiredtiger)
+  endif()
+  # Reserving the default size costs each new member 0.2 s. These subjects do not depend on the size, and a flag takes precedence.
+  if(name MATCHES "^(client_c|ctl|dashboard|discovery|examples|gateway|locksmith|members|pages|python|recipe|scenarios|scheduler|served)"
+      AND NOT (T_UNIT OR T_DISK OR T_MEMORY))
+    list(APPEND environment CONCLAVED_PREALLOCATE_BYTES=4MiB)
   endif()
   if(files_in_memory AND NOT (T_DISK OR T_ALONE))
     list(APPEND environment TMPDIR=/dev/shm)
@@ -140,24 +144,25 @@ function(conclave_command_test name)
   if(T_BUSY)
     set_tests_properties(${name} PROPERTIES RESOURCE_LOCK processor)
   endif()
-  foreach(label unit smoke alone)
+  foreach(label unit smoke alone idle release)
     string(TOUPPER ${label} option)
     if(T_${option})
-      set_tests_properties(${name} PROPERTIES LABELS ${label})
+      set_property(TEST ${name} APPEND PROPERTY LABELS ${label})
     endif()
   endforeach()
   if(T_IDLE)
-    set_tests_properties(${name} PROPERTIES ${idle_properties})
+    set_tests_properties(${name} PROPERTIES TIMEOUT 7200)  # it may get no processor until the other tests have ended
   endif()
 endfunction()
 
 # conclave_script_test(NAME SCRIPT [OPTION...] [ARGS WORD...]): a Python or shell script, relative to the current folder.
 # Python is Debian's, because the clients that tests try are modules of it.
-# Two options divide the cases of a script that calls harness.main. The script divides them itself, so a new case is always in one test.
+# Three options divide the cases of a script that calls harness.main. The script divides them itself, so a new case is always in one test.
 #   ALONE_CASES REGEX   the cases whose CLASS.METHOD matches are the test <NAME>.alone, which is ALONE
+#   RELEASE_CASES REGEX the cases that match are the test <NAME>.release, which is RELEASE; they must not match ALONE_CASES
 #   SHARDS N            the other cases are dealt out to the tests <NAME>.1 to <NAME>.<N>, which can run at the same time
 function(conclave_script_test name script)
-  cmake_parse_arguments(T "" "ALONE_CASES;SHARDS" "ARGS" ${ARGN})
+  cmake_parse_arguments(T "" "ALONE_CASES;RELEASE_CASES;SHARDS" "ARGS" ${ARGN})
   cmake_path(ABSOLUTE_PATH script NORMALIZE OUTPUT_VARIABLE command)
   if(NOT EXISTS "${command}")
     message(FATAL_ERROR "test '${name}' has no script ${command}")
@@ -169,6 +174,10 @@ function(conclave_script_test name script)
   if(T_ALONE_CASES)
     conclave_command_test(${name}.alone ALONE ${test} --only ${T_ALONE_CASES})
     list(APPEND test --without ${T_ALONE_CASES})
+  endif()
+  if(T_RELEASE_CASES)
+    conclave_command_test(${name}.release RELEASE ${test} --only ${T_RELEASE_CASES})
+    list(APPEND test --without ${T_RELEASE_CASES})
   endif()
   if(T_SHARDS)
     foreach(shard RANGE 1 ${T_SHARDS})

@@ -5,7 +5,8 @@ DEBIAN_ARCHITECTURE=$(! has_apt || dpkg --print-architecture)  # empty on other 
 WIREDTIGER_PACKAGE=libwiredtiger-dev
 [ "$DEBIAN_ARCHITECTURE" != arm64 ] || WIREDTIGER_PACKAGE=dpkg-dev
 readonly DEBIAN_ARCHITECTURE WIREDTIGER_PACKAGE
-readonly BUILD_PACKAGES=(g++ cmake ninja-build ccache pkg-config openssl python3
+# With the quick suite's tzdata and micromamba's ca-certificates, so that a user without sudo has to ask root only once.
+readonly BUILD_PACKAGES=(g++ cmake ninja-build ccache pkg-config openssl python3 tzdata ca-certificates
   libasio-dev libssl-dev libflatbuffers-dev flatbuffers-compiler "$WIREDTIGER_PACKAGE" libhttp-parser-dev libnghttp2-dev libprotobuf-dev
   protobuf-compiler prometheus-cpp-dev libabsl-dev libjemalloc-dev libcli11-dev libtomlplusplus-dev nlohmann-json3-dev
   catch2 libsystemd-dev libcurl4-openssl-dev libpugixml-dev libldns-dev libkainjow-mustache-dev libcrypt-dev libyaml-cpp-dev

@@ -27,6 +27,7 @@ conclave_script_test(doxygen "${conclave_SOURCE_DIR}/docs/doxygen/check.sh" ARGS
 # The Python package, as it is in the tree. NAME_test.py is the test python_NAME, with the options in the variable python_NAME_options.
 set(python_cancellation_options TIMEOUT 600)
 set(python_interpreter_lock_options ALONE)
+set(python_wheel_options RELEASE)
 file(GLOB scripts CONFIGURE_DEPENDS python/*_test.py)
 foreach(script IN LISTS scripts)
   string(REGEX REPLACE ".*/(.*)_test\\.py$" "python_\\1" name "${script}")
@@ -39,25 +40,26 @@ foreach(script IN LISTS scripts)
   endif()
 endforeach()
 
-conclave_script_test(packaging_python_from_git python/from_git.py TIMEOUT 3600 ${only_in_release} ARGS "${bin}")
+conclave_script_test(packaging_python_from_git python/from_git.py RELEASE TIMEOUT 3600 ${in_one_preset} ARGS "${bin}")
 
 # The thin clients. They need Go or Node, so even their unit tests are not in the quick suite.
 conclave_script_test(go_unit go/unit_test.py TIMEOUT 900 ARGS "${conclave_BINARY_DIR}")
-conclave_script_test(go_install go/install_test.py TIMEOUT 900 ARGS "${bin}")
+conclave_script_test(go_install go/install_test.py RELEASE TIMEOUT 900 ARGS "${bin}")
 conclave_command_test(js_unit COMMAND node "${CMAKE_CURRENT_SOURCE_DIR}/js/client_test.mjs")
 conclave_command_test(js_service COMMAND node "${CMAKE_CURRENT_SOURCE_DIR}/js/service_test.mjs")
 conclave_command_test(js_timelines COMMAND node "${CMAKE_CURRENT_SOURCE_DIR}/js/timelines_test.mjs")
-conclave_script_test(js_install js/install_test.py ARGS "${bin}")
+conclave_script_test(js_install js/install_test.py RELEASE ARGS "${bin}")
 # go_unit compiles Go's standard library for the race detector, which all of these would otherwise do at once.
-foreach(name workload moments operations recovery)
+foreach(name workload moments operations)
   conclave_script_test(scenarios_${name} scenarios/${name}_test.py TIMEOUT 900 PYTHON_PACKAGE SHARDS 2 AFTER go_unit ARGS "${bin}")
 endforeach()
+conclave_script_test(scenarios_recovery scenarios/recovery_test.py RELEASE TIMEOUT 900 PYTHON_PACKAGE SHARDS 2 AFTER go_unit ARGS "${bin}")
 # Hundreds of TLS handshakes, or megabytes of JSON under the race detector, must fit into one call's timeout.
-conclave_script_test(scenarios_service scenarios/service_test.py TIMEOUT 900 PYTHON_PACKAGE SHARDS 2 AFTER go_unit
+conclave_script_test(scenarios_service scenarios/service_test.py RELEASE TIMEOUT 900 PYTHON_PACKAGE SHARDS 2 AFTER go_unit
   ALONE_CASES burst_through_a_proxy ARGS "${bin}")
 conclave_script_test(scenarios_keys scenarios/keys_test.py TIMEOUT 900 PYTHON_PACKAGE SHARDS 2 AFTER go_unit
   ALONE_CASES large_prefix ARGS "${bin}")
 conclave_test_program(cpp_driver scenarios/cpp_driver.cpp LIBS conclave_recipes nlohmann_json::nlohmann_json)
 # A member must load its snapshot within the seven seconds that etcd's client waits there.
-conclave_script_test(scenarios_drill scenarios/drill_test.py TIMEOUT 900 PYTHON_PACKAGE BUSY AFTER go_unit ALONE_CASES snapshot_that_loads
+conclave_script_test(scenarios_drill scenarios/drill_test.py RELEASE TIMEOUT 900 PYTHON_PACKAGE BUSY AFTER go_unit ALONE_CASES snapshot_that_loads
   ARGS "${bin}")

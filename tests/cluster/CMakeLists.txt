@@ -18,24 +18,30 @@ foreach(part grow heal calm settings meet replace)
   conclave_script_test(members_${part} members/members.py TIMEOUT 600 ARGS "${bin}" ${part})
   set_property(TEST members_${part} APPEND PROPERTY ENVIRONMENT "CONCLAVE_SERVICE_RECORDS=$<TARGET_FILE:service_records>")
 endforeach()
-conclave_script_test(members_listed members/listed.py TIMEOUT 900 SHARDS 2 ARGS "${bin}")
+conclave_script_test(members_listed members/listed.py TIMEOUT 900 RELEASE_CASES "is_a_warning|under_load|longer_list|access_control|moved_away|valid_name"
+  ARGS "${bin}")
 foreach(part node_zone process_one readiness root_user stale_member zones)
   conclave_script_test(members_${part} members/${part}_test.py TIMEOUT 600 ARGS "${bin}")
 endforeach()
 
 # Lost quorums and lost data.
 conclave_script_test(recovery recovery/recovery_test.py TIMEOUT 600 ARGS "${bin}")
-conclave_script_test(recovery_doctor recovery/doctor_test.py TIMEOUT 900 SHARDS 4 ARGS "${bin}")
-foreach(part partial_failures start_modes succession who_serves)
+# CI keeps one case for each kind of loss, and the one in which two clusters could serve.
+conclave_script_test(recovery_doctor recovery/doctor_test.py TIMEOUT 900 SHARDS 2
+  RELEASE_CASES "drill|mount|only_root|recover_after|doctor_reads|doctor_waits|log_in|rehearsal|a_file_of|recover_from|later_writes|is_stopped"
+  ARGS "${bin}")
+conclave_script_test(recovery_partial_failures recovery/partial_failures_test.py TIMEOUT 600 RELEASE_CASES ^Advice ARGS "${bin}")
+foreach(part start_modes succession who_serves)
   conclave_script_test(recovery_${part} recovery/${part}_test.py TIMEOUT 600 ARGS "${bin}")
 endforeach()
-conclave_script_test(recovery_drill recovery/drill/drill_test.py TIMEOUT 900 PYTHON_PACKAGE AFTER go_unit
+conclave_script_test(recovery_drill recovery/drill/drill_test.py RELEASE TIMEOUT 900 PYTHON_PACKAGE AFTER go_unit
   IMPORTS . chaos clients/scenarios examples/locksmith/fleet ARGS "${bin}")
 # Two rounds of each disaster; by hand with more (docs/internals/testing.md).
-conclave_script_test(recovery_disaster recovery/disaster/disaster.py TIMEOUT 900 DISK ARGS "${bin}" --seed 0 --rounds 14)
+conclave_script_test(recovery_disaster recovery/disaster/disaster.py RELEASE TIMEOUT 900 DISK ARGS "${bin}" --seed 0 --rounds 14)
 
 # Disks that fill, hang, damage files or lose power.
-conclave_script_test(disks_small_volume disks/small_volume_test.py TIMEOUT 600 BUSY ARGS "${bin}")
+conclave_script_test(disks_small_volume disks/small_volume_test.py TIMEOUT 600 BUSY RELEASE_CASES "random_walk|overwrites|restored_values|unreachable_backup"
+  ARGS "${bin}")
 conclave_script_test(disks_full disks/full_disk_test.py MEMORY ARGS "${bin}")
 conclave_script_test(disks_damage disks/damage_test.py TIMEOUT 900 DISK ARGS "${bin}")
 conclave_script_test(disks_hung disks/hung_disks_test.py TIMEOUT 600 PYTHON_PACKAGE ARGS "${bin}")
@@ -52,14 +58,14 @@ foreach(part clients http_waiters renewals)
 endforeach()
 conclave_script_test(overload_blocked_output overload/blocked_output_test.py ARGS "${bin}")
 conclave_test_needs(overload_blocked_output conclave-scheduler)
-conclave_script_test(overload_small_machine overload/small_machine_test.py TIMEOUT 600 BUSY MEMORY PYTHON_PACKAGE ARGS "${bin}")
+conclave_script_test(overload_small_machine overload/small_machine_test.py RELEASE TIMEOUT 600 BUSY MEMORY PYTHON_PACKAGE ARGS "${bin}")
 foreach(part quota memory)
   conclave_script_test(overload_${part} overload/room.py BUSY MEMORY ARGS "${bin}" ${part})
 endforeach()
 foreach(part transfers slow_readers)
-  conclave_script_test(overload_${part} overload/${part}_test.py BUSY MEMORY ARGS "${bin}")
+  conclave_script_test(overload_${part} overload/${part}_test.py RELEASE BUSY MEMORY ARGS "${bin}")
 endforeach()
 # DISK, because files in memory would count against the members' limit.
-conclave_script_test(overload_crowds overload/crowds_test.py TIMEOUT 900 BUSY MEMORY DISK PYTHON_PACKAGE IMPORTS . ARGS "${bin}")
+conclave_script_test(overload_crowds overload/crowds_test.py RELEASE TIMEOUT 900 BUSY MEMORY DISK PYTHON_PACKAGE IMPORTS . ARGS "${bin}")
 
 add_subdirectory(upgrade)

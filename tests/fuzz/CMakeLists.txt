@@ -1,6 +1,8 @@
 # Fuzz targets. In the tests each is a plain program that runs its corpus and some mutations of it. Configured with clang and
 # -DCONCLAVE_FUZZ=ON (see `./dev fuzz`) they are libFuzzer programs with sanitizers: bin/fuzz/NAME tests/fuzz/corpus/NAME.
 add_custom_target(fuzz)
+add_library(fuzz_driver OBJECT driver.cpp)
+conclave_warnings(fuzz_driver)
 
 # conclave_fuzz(NAME http_request LAYERS http_core [RUNS 20000] [SOURCES ...] [INCLUDES ...])
 function(conclave_fuzz)
@@ -21,7 +23,7 @@ function(conclave_fuzz)
   if(CONCLAVE_FUZZ)
     target_link_options(${target} PRIVATE -fsanitize=fuzzer)
   else()
-    target_sources(${target} PRIVATE driver.cpp)
+    target_link_libraries(${target} PRIVATE fuzz_driver)
   endif()
   conclave_command_test(${target} IDLE SKIP_IF CONCLAVE_FUZZ "./dev fuzz runs the programs of this build"
     COMMAND $<TARGET_FILE:${target}> "${CMAKE_CURRENT_SOURCE_DIR}/corpus/${F_NAME}" ${F_RUNS})

@@ -34,10 +34,10 @@ target_link_libraries(simulation_test PRIVATE conclave_simulation conclave_test_
 conclave_warnings(simulation_test)
 conclave_use_precompiled(simulation_test tests)
 set(one_thread SKIP_IF thread_sanitizer "the simulation has one thread")
-conclave_command_test(simulation_short UNIT ${one_thread} COMMAND $<TARGET_FILE:simulation_test> "~[long]~[later]~[year]")
-# The many seeds are in two halves, so that two processors can share them.
-conclave_script_test(simulation unless_passed.sh IDLE ${one_thread} ARGS $<TARGET_FILE:simulation_test> "[long]")
-conclave_script_test(simulation_later unless_passed.sh IDLE ${one_thread} ARGS $<TARGET_FILE:simulation_test> "[later]")
+conclave_command_test(simulation_short IDLE ${one_thread} COMMAND $<TARGET_FILE:simulation_test> "~[long]~[later]~[year]")
+# CI has about two minutes for fixed seeds. The cases that need many seeds to meet each rare event have the tag [later].
+conclave_command_test(simulation IDLE ${one_thread} COMMAND $<TARGET_FILE:simulation_test> "[long]")
+conclave_command_test(simulation_later RELEASE TIMEOUT 3600 ${one_thread} COMMAND $<TARGET_FILE:simulation_test> "[later]")
 
 # Every order of a few events. It is a program of its own, because it forks.
 file(GLOB orders_sources CONFIGURE_DEPENDS orders/*.cpp)
@@ -45,11 +45,10 @@ add_executable(conclave-sim-orders ${orders_sources})
 target_link_libraries(conclave-sim-orders PRIVATE conclave_simulation)
 conclave_warnings(conclave-sim-orders)
 conclave_optimise(conclave-sim-orders -O1)
-conclave_script_test(simulation_orders unless_passed.sh IDLE ${one_thread} ARGS $<TARGET_FILE:conclave-sim-orders> --depth 2)
+conclave_command_test(simulation_orders IDLE ${one_thread} COMMAND $<TARGET_FILE:conclave-sim-orders> --depth 2)
 
 # The simulator with the layers that have planted bugs compiled once more, so that it can switch each bug on (find_mutants.sh).
-# The switch is part of every build, because clang-tidy checks only what was compiled.
-add_library(conclave_planted_bugs OBJECT planted_bugs.cpp)
+add_library(conclave_planted_bugs OBJECT EXCLUDE_FROM_ALL planted_bugs.cpp)
 target_link_libraries(conclave_planted_bugs PRIVATE conclave_base)
 conclave_warnings(conclave_planted_bugs)
 add_executable(conclave-sim-mutants EXCLUDE_FROM_ALL main.cpp)

@@ -56,9 +56,9 @@ TEST_CASE("a few seeds of every world keep its rules") {
   }
 }
 
-TEST_CASE("every world keeps its rules under faults, recovers from them, and runs the same way twice", "[long]") { check_every_world(1, 28); }
+TEST_CASE("every world keeps its rules under faults, recovers from them, and runs the same way twice", "[long]") { check_every_world(1, 12); }
 
-TEST_CASE("every world keeps its rules with later seeds", "[later]") { check_every_world(29, 60); }
+TEST_CASE("every world keeps its rules with later seeds", "[later]") { check_every_world(13, 60); }
 
 TEST_CASE("the founding world really founds, loses directories, rejoins and restores", "[later]") {
   SiteReport report;
@@ -84,7 +84,7 @@ TEST_CASE("the founding world really founds, loses directories, rejoins and rest
   CHECK(report.moves_within_id >= 5);
 }
 
-TEST_CASE("the schedules world keeps its rules, and really replaces, pauses, resumes and misses", "[long]") {
+TEST_CASE("the schedules world keeps its rules, and really replaces, pauses, resumes and misses", "[later]") {
   ScheduleReport report;
   const Scenario counted = [&](World& world, const RunOptions& options) { run_schedules(world, options, report); };
   RunOptions options;
@@ -97,7 +97,7 @@ TEST_CASE("the schedules world keeps its rules, and really replaces, pauses, res
   check_schedules_were_changed(report);
 }
 
-TEST_CASE("in the reboots world voters go down one at a time, and a member that does not start stops the rollout", "[long]") {
+TEST_CASE("in the reboots world voters go down one at a time, and a member that does not start stops the rollout", "[later]") {
   LocksmithWorld report;
   const Scenario counted = [&](World& world, const RunOptions& options) { run_reboots(world, options, report); };
   for (std::uint64_t seed = 1; seed <= 30; ++seed) {
@@ -172,7 +172,7 @@ TEST_CASE("in a simulated year each due time has a run or a true reason", "[.yea
   check_schedules_were_changed(report);
 }
 
-TEST_CASE("the zones world keeps its rules, and really removes, replaces, rejoins and raises the alarm", "[long]") {
+TEST_CASE("the zones world keeps its rules, and really removes, replaces, rejoins and raises the alarm", "[later]") {
   ZonesReport report;
   const Scenario counted = [&](World& world, const RunOptions& options) { run_zones(world, options, report); };
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
@@ -190,7 +190,7 @@ TEST_CASE("the zones world keeps its rules, and really removes, replaces, rejoin
   CHECK(report.alarms_quiet >= 500);
 }
 
-TEST_CASE("the disasters world keeps its rules, and really recovers, refuses, yields and evicts", "[long]") {
+TEST_CASE("the disasters world keeps its rules, and really recovers, refuses, yields and evicts", "[later]") {
   SiteReport report;
   const Scenario counted = [&](World& world, const RunOptions& options) { run_disasters(world, options, report); };
   const auto rarest = [&] {

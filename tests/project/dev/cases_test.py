@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""cases_test.py BIN_DIR: the tests into which ALONE_CASES and SHARDS divide a script run each of its cases once."""
+"""cases_test.py BIN_DIR: the tests into which ALONE_CASES, RELEASE_CASES and SHARDS divide a script run each of its cases once."""
 import subprocess
 import sys
 
@@ -25,7 +25,7 @@ class Cases(TestCase):
         return subprocess.run([sys.executable, "-c", SCRIPT, ".", *words], capture_output=True, text=True, timeout=TIMEOUT, check=False)
 
     def test_each_case_is_in_one_test(self):
-        selections = [["--only", "timed"], *(["--without", "timed", "--shard", number, "3"] for number in "123")]
+        selections = [["--only", "timed"], ["--only", "_b"], *(["--without", "timed", "--without", "_b", "--shard", number, "2"] for number in "12")]
         parts = [self.run_script(*words).stdout.split() for words in selections]
         self.assertEqual([len(part) for part in parts], [2, 2, 2, 1])
         self.assertCountEqual(sum(parts, []), self.run_script().stdout.split())

@@ -19,8 +19,9 @@ touch build/build.ninja build/needs.txt tests/needs.txt
 
 # One test of each kind. It notes that it ran, and fails if there is a file NAME.fails.
 cat >build/CTestTestfile.cmake <<CMAKE
-foreach(name alone slow idle smoke unit)
+foreach(name alone slow idle smoke unit release long)
   add_test(\${name} /bin/sh -c "echo \${name} >>$PWD/ran; ! test -e $PWD/\${name}.fails")
   set_tests_properties(\${name} PROPERTIES LABELS \${name})
 endforeach()
+set_tests_properties(long PROPERTIES LABELS "alone;idle;release" DEPENDS release)
 CMAKE

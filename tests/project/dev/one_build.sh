@@ -1,5 +1,5 @@
 #!/bin/bash
-# one_build.sh TREE: ./dev test waits for apt and for the one build that runs beside it, and a failure of either ends ./dev.
+# one_build.sh TREE: ./dev test waits for apt and for the build that runs beside it, and a failure of either ends ./dev.
 set -euo pipefail
 # shellcheck source=/dev/null
 . "$1/tests/project/dev/fakes.sh"

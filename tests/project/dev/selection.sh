@@ -5,7 +5,7 @@ set -euo pipefail
 . "$1/tests/project/dev/fakes.sh"
 cp -r "$1/.ci" .
 
-printf '%s\n' '[packages]' 'small: unit' 'server: slow' '[targets]' 'daemon: smoke' '  sl*' >tests/needs.txt
+printf '%s\n' '[packages]' 'small: unit' 'server: slow' 'packer: release' '[targets]' 'archive: release' 'daemon: smoke' '  sl*' >tests/needs.txt
 printf '%s\n' '[targets]' 'unit_test: unit' 'checker: idle' >build/needs.txt
 fake ninja 'echo "$*" | sed "s/.*-C [^ ]*//; s/build.ninja//" >>built'
 
@@ -18,7 +18,7 @@ expect() {
 }
 
 dev_test || fail "it fails though builds and tests pass"
-[ "$(head -n 1 ran)" = unit ] || fail "the unit tests do not come first"
+[ "$(head -n 1 ran)" = smoke ] || fail "the smoke tests do not come first"
 grep -qx 'installing with apt: small' said || fail "it does not say what it installs"
 [[ $(tail -n 2 said) == $'2 passed, 0 failed, 0 skipped\n./dev test --all adds 3 '* ]] || fail "it does not end with the count and --all"
 expect small 'daemon unit_test' 'smoke unit'
@@ -32,6 +32,10 @@ PATH=$PWD/bin:$PATH .ci/run >said 2>&1 || fail "CI fails"
 expect 'small server' 'checker daemon unit_test' 'alone idle slow smoke unit'
 dev_test idl || fail "a pattern fails"
 expect '' checker idle
+dev_test --release || fail "--release fails"
+expect packer archive 'long release'
+dev_test releas || fail "a pattern does not select a test of a release"
+expect packer archive release
 
 for verb in asan tsan; do
   mkdir "build/$verb"

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """operations.py BIN_DIRECTORY: every command that the manual has for running a cluster, as it stands there, in a network of
 its own whose loopback has the addresses of the page. Only folders differ, and the address that every interface stands for. Lost
-members have a test of their own (tests/server/backup/night_test.py).
+members have a test of their own (tests/cluster/recovery/doctor_test.py).
 """
 import os
 import pathlib

@@ -218,10 +218,10 @@ def check_namespaces():
         sys.exit(77)
 
 
-def main(directory, page):
-    programs, text = pathlib.Path(directory).resolve(), pathlib.Path(page).read_text(encoding="utf-8")
+def main(known, page):
+    programs, text = known.directory, pathlib.Path(page).read_text(encoding="utf-8")
     name = os.path.relpath(page, TREE)
-    check_options(Programs(programs), name, text)
+    check_options(known, name, text)
     check_excerpts(name, text)
     here = [(start, mark, lines) for start, mark, lines in blocks(text) if mark != "options" or name not in RUN_BY_FLEET]
     steps = [step for block in here for step in steps_of(*block)]
@@ -247,4 +247,5 @@ def main(directory, page):
 
 
 if __name__ == "__main__":
-    sys.exit(max(main(sys.argv[1], page) for page in sys.argv[2:]))
+    built = Programs(pathlib.Path(sys.argv[1]).resolve())
+    sys.exit(max(main(built, page) for page in sys.argv[2:]))

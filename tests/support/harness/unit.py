@@ -45,20 +45,20 @@ def _cases_in(test: unittest.TestSuite | unittest.TestCase) -> Iterator[unittest
 
 def _select(test: unittest.TestSuite | unittest.TestCase, options: argparse.Namespace) -> unittest.TestSuite:
     named = [(case.id().partition(".")[2], case) for case in _cases_in(test)]
-    cases = [case for name, case in named if re.search(options.only, name) and not (options.without and re.search(options.without, name))]
+    cases = [case for name, case in named if re.search(options.only, name) and not any(re.search(without, name) for without in options.without)]
     number, count = options.shard
     return unittest.TestSuite(cases[number - 1::count])
 
 
 def main() -> None:
-    """Runs the cases of a script whose command line is BIN_DIR [TEST...] [--only REGEX] [--without REGEX] [--shard NUMBER COUNT].
+    """Runs the cases of a script whose command line is BIN_DIR [TEST...] [--only REGEX] [--without REGEX]... [--shard NUMBER COUNT].
 
     The expressions are searched for in CLASS.METHOD. An empty selection fails. If a case is skipped and none fails, ctest shows a skip.
     """
     TestCase.programs = pathlib.Path(sys.argv[1]).resolve()
     parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
     parser.add_argument("--only", default="")
-    parser.add_argument("--without")
+    parser.add_argument("--without", action="append", default=[])
     parser.add_argument("--shard", nargs=2, type=int, default=(1, 1))
     options, words = parser.parse_known_args(sys.argv[2:])
 
