@@ -2,7 +2,7 @@
 
 verb_chaos() {
   local commit
-  commit=$(sed -nE 's/^set\(latest_commit ([0-9a-f]+)\)$/\1/p' tests/cluster/upgrade/CMakeLists.txt)
+  commit=$(last_release)
   local release=$PWD/build/releases/$commit
   # The archive's WiredTiger, which the slow tests load, saves a second at each start of a member. OLDPWD is where ./dev was called.
   local chaos=(env -C "$OLDPWD" "PYTHONPATH=$PWD/clients/python/src:$PWD/tests/support:$PWD/tests/clients/scenarios:$PWD/tests" PYTHONDONTWRITEBYTECODE=1

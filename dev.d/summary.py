@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""summary.py [--verb VERB] [--step SECONDS NAME]... RESULTS...: prints where the time went, lists the skipped and failed tests in these JUnit files of ctest,
+"""summary.py [--verb VERB] [--passed FILE] [--step SECONDS NAME]... RESULTS...: prints where the time went, lists the skipped and failed tests in these JUnit files of ctest,
 and counts all. Fails unless all passed or were skipped.
 
 A test gives each reason for a skip in a line of output that begins with "skipped: ", also if it skips only a part and passes.
@@ -37,8 +37,11 @@ def print_times(steps: list[tuple[float, str]], tests: list[ElementTree.Element]
         print(title, *(f"{seconds:6.0f} s  {name}" for seconds, name in sorted(parts, reverse=True)[:10] if seconds >= 1), sep="\n")
 
 
-def main(steps: list[tuple[float, str]], files: list[pathlib.Path], verb: str) -> int:
+def main(steps: list[tuple[float, str]], files: list[pathlib.Path], verb: str, passed: pathlib.Path | None) -> int:
     tests = [test for file in files if file.exists() for test in ElementTree.parse(file).iter("testcase")]
+    if passed:
+        with passed.open("a", encoding="utf-8") as names:
+            names.writelines(f"{test.get('name')}\n" for test in tests if outcome_of(test) == "passed")
     skips = [f"  {test.get('name')}: {reason}" for test in tests for reason in reasons_of(test)]
     failures = [f"  ./dev {verb} '^{test.get('name')}$'" for test in tests if outcome_of(test) == "failed"]
     unfinished = [file.stem for file in files if not file.exists()]
@@ -59,6 +62,7 @@ if __name__ == "__main__":
     parser = argparse.ArgumentParser()
     parser.add_argument("--step", nargs=2, action="append", default=[])
     parser.add_argument("--verb", default="test", help="the verb of ./dev that ran the tests")
+    parser.add_argument("--passed", type=pathlib.Path, help="a file to which the names of the tests that passed are added")
     parser.add_argument("results", nargs="+", type=pathlib.Path)
     options = parser.parse_args()
-    sys.exit(main([(float(seconds), name) for seconds, name in options.step], options.results, options.verb))
+    sys.exit(main([(float(seconds), name) for seconds, name in options.step], options.results, options.verb, options.passed))

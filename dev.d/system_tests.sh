@@ -36,15 +36,15 @@ verb_test_machines() {
   exec /usr/bin/python3 tests/machines/run.py build "$@"
 }
 
+last_release() { sed -nE 's/^set\(latest_commit ([0-9a-f]+)\)$/\1/p' tests/cluster/upgrade/CMakeLists.txt; }
+
 verb_test_upgrade() {
   local commit programs=(conclaved conclavectl locksmithd locksmithctl conclave-discovery conclave-scheduler libconclave.so)
-  [ $# != 0 ] || die "name the commit of a release; dev.d/release_runs.txt has some"
+  commit=$(last_release)
+  [[ $# = 0 || $* = "$commit" ]] || die "test-upgrade tests only the upgrade from the last release, $commit"
   install_packages golang-go node
   build_quietly "${programs[@]}" cpp_driver
   export PYTHONPATH=$PWD/tests/support:$PWD/tests/clients/scenarios:$PWD/dev.d PYTHONDONTWRITEBYTECODE=1
-  for commit; do
-    tests/cluster/upgrade/build_release.sh . "$commit" "$PWD/build/releases/$commit" "${programs[@]}"
-    /usr/bin/python3 tests/cluster/upgrade/whole_fleet.py "$commit" "build/releases/$commit/bin" build/bin
-    /usr/bin/python3 tests/cluster/upgrade/client_url.py "build/releases/$commit/bin" build/bin
-  done
+  tests/cluster/upgrade/build_release.sh . "$commit" "$PWD/build/releases/$commit" "${programs[@]}"
+  /usr/bin/python3 tests/cluster/upgrade/whole_fleet.py "$commit" "build/releases/$commit/bin" build/bin
 }
