@@ -27,6 +27,7 @@ conclave_script_test(doxygen "${conclave_SOURCE_DIR}/docs/doxygen/check.sh" ARGS
 # The Python package, as it is in the tree. NAME_test.py is the test python_NAME, with the options in the variable python_NAME_options.
 set(python_cancellation_options TIMEOUT 600)
 set(python_interpreter_lock_options ALONE)
+set(python_frameworks_options RELEASE)
 set(python_wheel_options RELEASE)
 file(GLOB scripts CONFIGURE_DEPENDS python/*_test.py)
 foreach(script IN LISTS scripts)
@@ -50,10 +51,12 @@ conclave_command_test(js_service COMMAND node "${CMAKE_CURRENT_SOURCE_DIR}/js/se
 conclave_command_test(js_timelines COMMAND node "${CMAKE_CURRENT_SOURCE_DIR}/js/timelines_test.mjs")
 conclave_script_test(js_install js/install_test.py RELEASE ARGS "${bin}")
 # go_unit compiles Go's standard library for the race detector, which all of these would otherwise do at once.
-foreach(name workload moments operations)
+foreach(name workload moments)
   conclave_script_test(scenarios_${name} scenarios/${name}_test.py TIMEOUT 900 PYTHON_PACKAGE SHARDS 2 AFTER go_unit ARGS "${bin}")
 endforeach()
-conclave_script_test(scenarios_recovery scenarios/recovery_test.py RELEASE TIMEOUT 900 PYTHON_PACKAGE SHARDS 2 AFTER go_unit ARGS "${bin}")
+foreach(name operations recovery)
+  conclave_script_test(scenarios_${name} scenarios/${name}_test.py RELEASE TIMEOUT 900 PYTHON_PACKAGE SHARDS 2 AFTER go_unit ARGS "${bin}")
+endforeach()
 # Hundreds of TLS handshakes, or megabytes of JSON under the race detector, must fit into one call's timeout.
 conclave_script_test(scenarios_service scenarios/service_test.py RELEASE TIMEOUT 900 PYTHON_PACKAGE SHARDS 2 AFTER go_unit
   ALONE_CASES burst_through_a_proxy ARGS "${bin}")

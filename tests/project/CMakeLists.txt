@@ -82,7 +82,7 @@ conclave_script_test(presets dev/presets_test.py RELEASE ${in_one_preset} ARGS "
 
 set(empty_environment SKIP_IF CONCLAVE_SANITIZE "it gives the programs an empty environment, without the sanitizer's settings")
 conclave_script_test(dev_demo dev/demo_test.py RELEASE ALONE_CASES Story ${empty_environment} ARGS "${bin}")
-conclave_script_test(docs_use_fleet_commands docs/fleet.py TIMEOUT 600 ${empty_environment} ARGS "${bin}")
+conclave_script_test(docs_use_fleet_commands docs/fleet.py RELEASE TIMEOUT 600 ${empty_environment} ARGS "${bin}")
 conclave_script_test(docs_two_admins docs/two_admins.py RELEASE TIMEOUT 600 ${empty_environment} ARGS "${bin}")
 conclave_script_test(docs_safe_copy docs/safe_copy.py RELEASE TIMEOUT 600 ${empty_environment} ARGS "${bin}")
 conclave_script_test(docs_second_year docs/second_year.py RELEASE TIMEOUT 600 ${empty_environment} ARGS "${bin}")

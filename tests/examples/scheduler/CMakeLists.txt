@@ -5,7 +5,7 @@ conclave_test(scheduler program TIMEOUT 600 ALONE_TAG LIBS nlohmann_json::nlohma
 foreach(part calls commits refused schedules secure logins page troubles)
   conclave_script_test(scheduler_http_${part} api/${part}.py ARGS "${bin}")
 endforeach()
-conclave_script_test(scheduler_http_page_schedules api/page_schedules.py MEMORY ARGS "${bin}")
+conclave_script_test(scheduler_http_page_schedules api/page_schedules.py RELEASE MEMORY ARGS "${bin}")
 conclave_script_test(scheduler_http_streams api/streams.py RELEASE ALONE MEMORY ARGS "${bin}")
 conclave_script_test(scheduler_schedule_verbs program/schedule_verbs.py ARGS "${bin}")
 conclave_script_test(scheduler_interruptions program/interruptions.py ARGS "${bin}")
