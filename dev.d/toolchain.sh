@@ -2,8 +2,8 @@
 # micromamba installs conda-forge's into the user's cache, and only ./dev puts them in its PATH.
 
 readonly GCC_VERSION=16 CMAKE_VERSION=4.4 NODE_VERSION=26
-# Debian has this one. It builds the fuzz targets and for arm64, and the test `tidy` keeps the sources valid for it.
-# shellcheck disable=SC2034  # fuzz.sh and arm64.sh use it
+# Debian has this one. It formats the sources, and builds the fuzz targets and for arm64. The test `tidy` keeps the sources valid for it.
+# shellcheck disable=SC2034  # other parts of ./dev use it
 readonly CLANG_VERSION=22
 readonly TOOLCHAIN=${XDG_CACHE_HOME:-${HOME:-}/.cache}/conclave/toolchain/gcc$GCC_VERSION-cmake$CMAKE_VERSION-node$NODE_VERSION
 PATH=$TOOLCHAIN/bin:$PATH

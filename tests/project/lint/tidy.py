@@ -1,15 +1,18 @@
 #!/usr/bin/env python3
-"""Runs clang-tidy over some sources and headers of a tree that is built. Exit status 1 if it finds something.
+"""Runs clang-tidy over the sources and headers that standard input names, one in each line. Exit status 1 if it finds something.
 
-    tidy.py BUILD_DIRECTORY FILE...
+The build directory needs only its compile commands and the generated headers; nothing has to be compiled.
 
-Most of its time goes into headers, so files that are compiled together are checked together. A batch that has passed is noted in the user's cache,
+Most of the time goes into headers, so files that are compiled together are checked together. A batch that has passed is noted in the user's cache,
 and checked again when a file of the tree that it reads has changed.
 """
+import argparse
+import functools
 import hashlib
 import json
 import os
 import pathlib
+import re
 import shlex
 import subprocess
 import sys
@@ -23,6 +26,8 @@ FLAGS = ["-w", "-DASIO_HAS_CO_AWAIT", "-DASIO_HAS_STD_COROUTINE"]
 # The standard library of the default compiler, which need not be where clang looks.
 FLAGS.append(f"--gcc-install-dir={os.path.dirname(subprocess.check_output(['c++', '-print-libgcc-file-name'], text=True))}")
 TREE = pathlib.Path(__file__).resolve().parents[3]
+# Tests compile some programs in C themselves, so the build has no commands for those.
+C_FLAGS = ["-std=gnu23", f"-I{TREE}/clients/c/include"]
 PASSED = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "conclave/tidy"
 
 
@@ -32,26 +37,53 @@ class Batch(NamedTuple):
     flags: list[str]
 
 
-def files_read(build: pathlib.Path) -> dict[str, list[pathlib.Path]]:
-    """The files of the tree that went into each object, in the order in which the compiler read them."""
-    found = {}
-    for part in subprocess.check_output(["ninja", "-C", build, "-t", "deps"], text=True).strip().split("\n\n"):
-        head, *lines = part.splitlines()
-        paths = (pathlib.Path(os.path.normpath(build / line.strip())) for line in lines if "/usr/include/" not in line)
-        found[head.split(": #deps")[0]] = [path for path in paths if TREE in path.parents and build not in path.parents]
-    return found
+@functools.cache
+def includes(path: pathlib.Path) -> list[str]:
+    """A generated source may not exist yet."""
+    return re.findall(r'^ *# *include *["<]([^">]+)', path.read_text(encoding="utf-8"), re.MULTILINE) if path.exists() else []
+
+
+@functools.cache
+def find(name: str, folder: str) -> pathlib.Path | None:
+    path = os.path.normpath(os.path.join(folder, name))
+    return pathlib.Path(path) if os.path.isfile(path) else None
+
+
+def files_read(source: pathlib.Path, flags: list[str], build: pathlib.Path) -> list[pathlib.Path]:
+    """The files of the tree that the compiler would read, in its order. Conditions are ignored, so the list can be too long."""
+    folders = [flag.removeprefix("-I") for flag in flags if flag.startswith("-I")]
+    read: dict[pathlib.Path, None] = {}
+
+    def visit(path: pathlib.Path) -> None:
+        read[path] = None
+        for name in includes(path):
+            found = next(filter(None, (find(name, folder) for folder in (str(path.parent), *folders))), None)
+            if found and found not in read:
+                visit(found)
+
+    visit(source)
+    return [path for path in read if path.is_relative_to(TREE) and not path.is_relative_to(build)]
+
+
+def units(build: pathlib.Path, files: list[pathlib.Path]) -> Iterator[tuple[pathlib.Path, list[str]]]:
+    """Each translation unit with its flags."""
+    entries = json.loads((build / "compile_commands.json").read_text(encoding="utf-8"))
+    # A unit that only compiles one header alone would make a batch of it, so such units come last.
+    for entry in sorted(entries, key=lambda entry: "_verify_interface_header_sets" in entry["file"]):
+        if not entry["file"].endswith(".c"):
+            words = shlex.split(entry["command"])
+            yield pathlib.Path(entry["file"]), [
+                word for before, word in zip(words, words[1:]) if word.startswith(("-D", "-I", "-isystem", "-std")) or before == "-isystem"]
+    yield from ((path, C_FLAGS) for path in sorted(files) if path.suffix == ".c")
 
 
 def batches(build: pathlib.Path, left: set[pathlib.Path]) -> Iterator[Batch]:
     """Takes from `left` what it gives."""
-    read = files_read(build)
-    for entry in json.loads((build / "compile_commands.json").read_text(encoding="utf-8")):
-        words = shlex.split(entry["command"])
-        reads = read.get(words[words.index("-o") + 1], [])
-        files = [path for path in dict.fromkeys(reads) if path in left]
+    for source, flags in units(build, list(left)):
+        reads = files_read(source, flags, build)
+        files = [path for path in reads if path in left]
         if files:
             left.difference_update(files)
-            flags = [word for before, word in zip(words, words[1:]) if word.startswith(("-D", "-I", "-isystem", "-std")) or before == "-isystem"]
             yield Batch(files, reads, flags)
 
 
@@ -64,7 +96,7 @@ def note_of(batch: Batch) -> pathlib.Path:
 
 def passes(batch: Batch) -> bool:
     note = note_of(batch)
-    with tempfile.NamedTemporaryFile("w", suffix=".cpp", encoding="utf-8") as source:
+    with tempfile.NamedTemporaryFile("w", suffix=".c" if batch.flags is C_FLAGS else ".cpp", encoding="utf-8") as source:
         source.writelines(f'#include "{path}"\n' for path in batch.files)
         source.flush()
         only = json.dumps([{"name": str(path)} for path in batch.files])
@@ -78,18 +110,27 @@ def passes(batch: Batch) -> bool:
     return True
 
 
-def main(build: str, *files: str) -> int:
-    left = {pathlib.Path(file).resolve() for file in files}
-    found = list(batches(pathlib.Path(build).resolve(), left))
-    changed = [batch for batch in found if not note_of(batch).exists()]
-    if len(changed) < len(found):
-        print(f"skipped: {len(found) - len(changed)} of {len(found)} batches of sources, which have passed and not changed since", flush=True)
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--first", type=int, metavar="N", help="check only the N batches whose files come first in the input")
+    parser.add_argument("build", type=pathlib.Path, metavar="BUILD_DIRECTORY")
+    arguments = parser.parse_args()
+    place = {pathlib.Path(file).resolve(): i for i, file in enumerate(sys.stdin.read().splitlines())}
+    left = set(place)
+    found = sorted(batches(arguments.build.resolve(), left), key=lambda batch: min(place[path] for path in batch.files))
+    # The choice ignores the cache, so that a commit gets the same result on every machine.
+    chosen = found[:arguments.first]
+    if len(chosen) < len(found):
+        print(f"skipped: {len(found) - len(chosen)} of {len(found)} batches of sources, which only `lint.sh --tidy-all` checks", flush=True)
+    changed = [batch for batch in chosen if not note_of(batch).exists()]
+    if len(changed) < len(chosen):
+        print(f"skipped: {len(chosen) - len(changed)} of {len(found)} batches of sources, which have passed and not changed since", flush=True)
     with ThreadPoolExecutor(os.cpu_count()) as pool:
         results = list(pool.map(passes, changed))
     for path in sorted(left):
-        print(f"{path}: {build} has not compiled it, so it cannot be checked")
+        print(f"{path}: no compile command of {arguments.build} reads it, so it cannot be checked")
     return 0 if all(results) and not left else 1
 
 
 if __name__ == "__main__":
-    sys.exit(main(*sys.argv[1:]))
+    sys.exit(main())
