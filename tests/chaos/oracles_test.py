@@ -116,6 +116,12 @@ class Excuses(TestCase):
         self.assertEqual(verdicts.judge(finding._replace(facts={"after:replacing"}))[0], "failed")
         self.assertEqual(verdicts.judge(finding._replace(text="another error"))[0], "failed")
 
+    def test_a_known_fault_is_neither_excused_nor_a_failure(self):
+        finding = verdicts.Finding("lost-write", "cpp", "k", 0, frozenset({"release=mixed"}))
+        with mock.patch.object(verdicts, "EXPECTED", [verdicts.Entry("known", "lost-write", when=["release=mixed"])]):
+            self.assertEqual(verdicts.judge(finding), ("expected", "known"))
+            self.assertEqual(verdicts.judge(finding._replace(facts={"release=new"})), ("failed", "lost-write"))
+
     def test_a_finding_is_judged_with_what_the_observer_learns_later_about_its_time(self):
         for began, verdict in (-1, "excused"), (1, "failed"):
             journal = Journal(Script.parse("site members=1\n").site)
