@@ -6,6 +6,7 @@ another process, is told everything anew; who listens while the store changes it
 """
 import http.client
 import json
+import os
 import random
 import resource
 import socket
@@ -110,7 +111,7 @@ def a_burst(park, prefix):
 
 
 def cut_within_a_burst(park):
-    seed = random.randrange(1 << 32)
+    seed = int(os.environ.get("CONCLAVE_SEED", random.randrange(1 << 32)))
     print(f"seed {seed}")
     whole, *readers = (Reader(park.port) for _ in range(1 + READERS_WHO_CUT))
     for reader in (whole, *readers):
