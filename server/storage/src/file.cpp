@@ -98,7 +98,7 @@ Result<std::size_t> File::read_into(char* to, std::uint64_t offset, std::size_t 
   while (have < count) {
     const ::ssize_t got = ::pread(fd_, to + have, count - have, static_cast<::off_t>(offset + have));
     if (got < 0 && errno == EINTR) continue;
-    if (got < 0 && is_unreadable(errno)) return fail(Errc::corruption, failed("cannot read", path_, errno).value().context);
+    if (got < 0 && is_unreadable(errno)) return fail(Errc::corruption, failed("cannot read", path_, errno).error().context);
     if (got < 0) return failed("cannot read", path_, errno);
     if (got == 0) break;
     have += static_cast<std::size_t>(got);

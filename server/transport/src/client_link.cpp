@@ -187,7 +187,7 @@ void ClientLink::request(const protocol::Frame& frame) {
   }
   engine::RequestLimits limits = request_limits();
   if (frame.payload.size() > limits.command_bytes())
-    return answer_refused(id, too_large("a request", frame.payload.size(), "bytes", limits.command_bytes()).value());
+    return answer_refused(id, too_large("a request", frame.payload.size(), "bytes", limits.command_bytes()).error());
   limits.bytes = std::max(limits.bytes, mvcc::default_value_bytes);  // a lower limit bounds only the frame
   auto body = codec::decode_request(frame.kind, frame.payload, limits.for_decoding());
   if (!body.has_value() && body.error().code == Errc::malformed)
