@@ -135,8 +135,8 @@ TEST_CASE("an empty batch carries a stamp") {
 TEST_CASE("the stamp of a batch is read from its header alone") {
   const Bytes payload = encoded();
   CHECK(codec::stamp_of(payload) == cluster_time_from_millis(5'000));
-  CHECK(codec::stamp_of(payload.slice(0, 24)) == cluster_time_from_millis(5'000));
-  CHECK_FALSE(codec::stamp_of(payload.slice(0, 23)).has_value());
+  CHECK(codec::stamp_of(payload.slice(0, 32)) == cluster_time_from_millis(5'000));
+  CHECK_FALSE(codec::stamp_of(payload.slice(0, 31)).has_value());
   std::string future(payload.view());
   future[0] = 3;
   CHECK_FALSE(codec::stamp_of(Bytes(future)).has_value());

@@ -27,7 +27,7 @@ struct AdmissionBench {
     recovered.raft.membership = std::move(bootstrap);
     recovered.raft.hard_state.term = Term(entries.empty() ? 0 : 1);
     recovered.raft.entries = std::move(entries);
-    recovered.machine = std::make_unique<mvcc::Machine>(bench[node].config.machine);
+    recovered.machine = empty_machine(bench[node].config.machine);
     bench.restart(node, std::move(recovered));
   }
   void connect(std::size_t one, std::size_t other) {
@@ -138,7 +138,7 @@ TEST_CASE_METHOD(AdmissionBench, "an initial member of a restored cluster serves
   bench.run(milliseconds(50));
   REQUIRE(bench[2].engine->core().membership() == meta.membership);
   check_only_status(2, "is joining");
-  auto machine = std::make_unique<mvcc::Machine>(bench[2].config.machine);
+  auto machine = empty_machine(bench[2].config.machine);
   const WordCodec codec;
   Arena arena;
   const Bytes payload = codec.encode({machine->meta().machine_version, machine->stamp()}, {});

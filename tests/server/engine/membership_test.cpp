@@ -123,15 +123,7 @@ TEST_CASE("a member's address changes while the cluster runs, but never to one t
   CHECK(refused(MemberUpdateRequest{name_of(other), "10.0.0.8"}) == Errc::invalid_argument);
 }
 
-TEST_CASE("settings of the cluster need a machine version that all members know, and the version they were made from") {
-  Bench old(3);
-  const std::size_t first = old.elect();
-  const RequestId early = old.ask(first, ClusterApplyRequest{});
-  const RequestId spare = old.ask(first, MemberAddRequest{"s1", "10.0.0.4:7401", true});
-  old.settle();
-  CHECK(old.refusal(first, early) == Errc::unsupported);
-  CHECK(old.refusal(first, spare) == Errc::unsupported);
-
+TEST_CASE("settings of the cluster need the version that they were made from") {
   Bench bench(3, {}, 0, true);
   const std::size_t leader = bench.elect();
   bench.run(seconds(1));

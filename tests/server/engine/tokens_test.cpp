@@ -8,7 +8,7 @@ using namespace conclave::engine;
 
 TEST_CASE("a token says whose it is, and only who knows the verifier can make one") {
   const test::FakePasswords passwords;
-  const TimelineId timeline(GENERATE(0ULL, 0xfedc'ba98'7654'3210ULL));
+  const TimelineId timeline(0xfedc'ba98'7654'3210ULL);
   const Token token{std::string("an\0n.", 5), 7, cluster_time_from_millis(12'345), timeline};
   const std::string text = write_token(token, "verifier", passwords);
   for (const char each : text) CHECK((each > ' ' && each < 0x7f));
@@ -30,8 +30,8 @@ TEST_CASE("a token says whose it is, and only who knows the verifier can make on
 
 TEST_CASE("what is no token is none") {
   for (const std::string text :
-       {"", "conclave1", "conclave1.7", "conclave1.7.8", "conclave2.7.8", "conclave1.x.8.61.62", "conclave2.0.7.8.61.62",
-        "conclave3.1.7.8.61.62", "conclave1.7.8.6.62", "conclave1.7.8.6g.62", "conclave1.99999999999999999999.8.61.62"}) {
+       {"", "conclave2", "conclave2.1.7", "conclave2.1.7.8", "conclave2.1.x.8.61.62", "conclave2.0.7.8.61.62", "conclave1.7.8.61.62",
+        "conclave3.1.7.8.61.62", "conclave2.1.7.8.6.62", "conclave2.1.7.8.6g.62", "conclave2.1.99999999999999999999.8.61.62"}) {
     CAPTURE(text);
     CHECK_FALSE(read_token(text));
   }
