@@ -1,16 +1,19 @@
-"""The files that releases have written, in testdata/KIND-VERSION.tar.xz. KIND is `directory` or `backup`."""
+"""The files that releases have written, in testdata/KIND-VERSION.tar.xz. KIND is `directory`, `backup`, `cluster` or `setup`."""
 import json
 import pathlib
+import re
 import tarfile
 from typing import Any
 
 TESTDATA = pathlib.Path(__file__).resolve().parent / "testdata"
 EXPECTED = "expected.json"  # what clients of the release read
 MADE_AGAIN = ("BALLAST", "spare")  # large, and without content
+SECOND_BUILD = "0.1.0, second build"  # commit d3e0663
 
 
 def path_of(kind: str, version: str) -> pathlib.Path:
-    return TESTDATA / f"{kind}-{version}.tar.xz"
+    """`version` is the release's heading in the changelog."""
+    return TESTDATA / f"{kind}-{re.sub(',? ', '-', version)}.tar.xz"
 
 
 def all_of(kind: str) -> list[pathlib.Path]:

@@ -16,8 +16,9 @@ build() {
   trap 'rm -rf "$source"' EXIT
   git -C "$tree" archive "$commit" | tar -C "$source" -x
   # With the release's own preset and layout, so that ccache finds what was compiled for it in any other tree.
-  # With the system's compiler, for which the release was written: a newer one has warnings that are errors there.
-  (cd "$source" && CC=/usr/bin/cc CXX=/usr/bin/c++ cmake --preset release && cmake --build build --target "$@") >"$log" 2>&1 9>&- ||
+  # Optimisation would take most of the time, and a compiler that is newer than the release has further warnings.
+  local options=(-DCMAKE_BUILD_TYPE=None -DCMAKE_CXX_FLAGS="-Og -DNDEBUG" -DCONCLAVE_WERROR=OFF)
+  (cd "$source" && cmake --preset release "${options[@]}" && cmake --build build --target "$@") >"$log" 2>&1 9>&- ||
     { tail -n 40 "$log" >&2; fail "$release does not build; the whole output is in $log"; }
   for program; do
     [[ $program = *.so ]] && folder=lib || folder=bin

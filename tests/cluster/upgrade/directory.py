@@ -9,7 +9,7 @@ from state import LoginCluster, compare, put, read_history, read_state
 
 def check(programs: str, archive: pathlib.Path) -> None:
     print(archive.name, flush=True)
-    has_members_option = archive != archives.path_of("directory", "0.1.0")
+    has_members_option = "0.1.0" not in archive.name
     cluster = LoginCluster(programs, members=1, list_option="--members" if has_members_option else "--initial-cluster")
     expected = archives.unpack(archive, cluster.directory)
 

@@ -1,23 +1,19 @@
 #!/usr/bin/env python3
-"""record.py BIN: records a data directory and the backups of a release in testdata. Run it once for each release.
+"""record.py BIN: records a release's data directory, backups, stopped cluster and peer messages in testdata. Run it once for each release.
 
-BIN has the release's conclaved, conclavectl and conclave-restore.
+BIN has the release's conclaved, conclavectl, conclave-restore and conclave-scheduler.
 """
 import pathlib
 import re
 import secrets
-import subprocess
 import sys
 
 import archives
-from harness import TIMEOUT, processes, wait_for
-from state import LoginCluster, change, fill, read_history, read_state
+from harness import processes
+from record_cluster import record_cluster, record_messages
+from state import LoginCluster, await_backup, change, fill, read_history, read_state
 
 KEY = "backup.key"
-
-
-def output_of(cluster: LoginCluster, program: str, *words: str) -> str:
-    return subprocess.run([cluster.program(program), *words], cwd=cluster.directory, capture_output=True, text=True, timeout=TIMEOUT).stdout
 
 
 def record_backups(cluster: LoginCluster, step: int, encrypted: bool) -> list[dict[str, object]]:
@@ -31,8 +27,7 @@ def record_backups(cluster: LoginCluster, step: int, encrypted: bool) -> list[di
 
     def backed_up_state() -> dict[str, object]:
         state = read_state(cluster)
-        wait_for(f"{backup} is up to date",
-                 lambda: f"that of revision {state['revision']}." in output_of(cluster, "conclave-restore", "--from", backup, *key_flags))
+        await_backup(cluster, state["revision"], backup, *key_flags)
         return state
 
     assert cluster[0].stop() == 0
@@ -41,12 +36,13 @@ def record_backups(cluster: LoginCluster, step: int, encrypted: bool) -> list[di
     cluster.flags = ["--backup-to", f"/proc/self/cwd/{backup}", *(["--backup-key-file", f"/proc/self/cwd/{KEY}"] if encrypted else [])]
     cluster.start()
     cluster.await_ready()
-    backed_up_state()
+    first = backed_up_state()
     change(cluster, step)
     cluster.ctl("snapshot", "save", snapshot, *key_flags, cwd=cluster.directory)
     saved = backed_up_state()
     change(cluster, step + 1)
-    return [{"source": snapshot, "key": key, "state": saved}, {"source": backup, "key": key, "state": backed_up_state(), "earlier": saved}]
+    return [{"source": snapshot, "key": key, "state": saved},
+            {"source": backup, "key": key, "state": backed_up_state(), "earlier": saved, "first": first}]
 
 
 def record(programs: str, directory: pathlib.Path, backup: pathlib.Path, may_checkpoint: bool = False) -> None:
@@ -68,7 +64,8 @@ def main(programs: str) -> None:
     directory, backup = archives.path_of("directory", version), archives.path_of("backup", version)
     assert not directory.exists() and not backup.exists(), f"{version} is already recorded in {archives.TESTDATA}"
     record(programs, directory, backup)
-    print(directory, backup, sep="\n")
+    record_cluster(programs, archives.path_of("cluster", version))
+    record_messages(programs, archives.TESTDATA / f"messages-{version}.txt")
 
 
 if __name__ == "__main__":

@@ -1,14 +1,15 @@
 #!/usr/bin/env python3
 """Three members of one build become members of another, one at a time and under load: once with the leader first, once with it last.
-Programs of both builds are served all the time, nothing that was acknowledged is lost, and all members hold the same state.
+The first of them also goes back once. Programs of both builds are served all the time, nothing that was acknowledged is lost, all members
+hold the same state, and the leaders of both builds keep one backup.
 
-    rolling.py OLD_BIN NEW_BIN --members|--initial-cluster
+    rolling.py OLD_BIN NEW_BIN
 """
 import pathlib
 import sys
 
-from harness import Cluster, Writer
-from state import await_equal_hashes
+from harness import Cluster, Writer, wait_for
+from state import await_backup, await_equal_hashes, check_backup_continues, put
 
 STEP_WRITES = 100  # acknowledged by each member between two steps
 
@@ -36,13 +37,20 @@ def replace(cluster: Cluster, member: int, build: str) -> None:
     cluster.await_ready()
 
 
-def upgrade(old: str, new: str, list_option: str, leader_first: bool) -> None:
-    with Cluster(old, flags=["--snapshot-entries", "500"], list_option=list_option) as cluster:
+def upgrade(old: str, new: str, leader_first: bool) -> None:
+    cluster = Cluster(old, flags=["--snapshot-entries", "500"])
+    backup = cluster.directory / "backup"
+    cluster.flags += ["--backup-to", backup]
+    with cluster:
+        wait_for("the first snapshot of the backup", lambda: any(backup.glob("copy-*")))
+        first = put(cluster, "first", "x")
         with Writer(cluster, choose=lambda thread, number: (f"load/{thread}/{number:06}", "v" * (1 + number % 3000))) as writer:
             leader = cluster.await_leader()
             order = sorted(range(3), key=lambda member: (member == leader) != leader_first)
             for step, member in enumerate(order):
-                replace(cluster, member, new)
+                for build in (new, old, new) if step == 0 else (new,):
+                    replace(cluster, member, build)
+                    writer.await_writes(STEP_WRITES, through=cluster.members)
                 for at in (member, order[-1]):
                     cluster.move_leader(at)
                     use(old, cluster, f"old{step}{at}")
@@ -53,14 +61,16 @@ def upgrade(old: str, new: str, list_option: str, leader_first: bool) -> None:
                     cluster.move_leader(order[-1] if not leader_first else order[step + 1])
         await_equal_hashes(cluster)
         writer.check()
+        check_backup_continues(cluster, first)
+        last = put(cluster, "last", "x")
+        await_backup(cluster, last, backup)
 
 
-def main(arguments: list[str]) -> None:
-    old, new, list_option = arguments
+def main(old: str, new: str) -> None:
     for leader_first in (True, False):
         print("the leader first:" if leader_first else "the leader last:", flush=True)
-        upgrade(old, new, list_option, leader_first)
+        upgrade(old, new, leader_first)
 
 
 if __name__ == "__main__":
-    main(sys.argv[1:])
+    main(*sys.argv[1:])

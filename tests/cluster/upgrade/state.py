@@ -3,11 +3,12 @@
 Recorded archives hold readings of `read_state` and `read_history`. Add parts to a reading freely, but keep the form of the existing parts.
 """
 import json
+import re
 import subprocess
 import urllib.error
 from typing import Any
 
-from harness import Cluster, encode, processes, wait_for
+from harness import TIMEOUT, Cluster, Member, encode, processes, wait_for
 
 ALL_KEYS = {"key": "AA==", "range_end": "AA=="}
 LEASE_SECONDS = 86000  # of cluster time, which stands still in an archive
@@ -143,15 +144,18 @@ def read_changes(cluster: LoginCluster, first: int, member: int) -> list[object]
     return [[event["kv"]["mod_revision"], event["type"], event.get("user"), event["kv"]["key"], event["kv"].get("value")] for event in events]
 
 
+def is_compacted(cluster: LoginCluster, revision: int, member: int = 0) -> bool:
+    try:
+        cluster.call(member, "/v3/kv/range", {**ALL_KEYS, "revision": revision})
+        return False
+    except urllib.error.HTTPError as error:
+        return "compacted" in error.read().decode()
+
+
 def read_history(cluster: LoginCluster, old_revision: int, member: int = 0) -> Reading:
     """The keys at `old_revision`, whether the revision before is compacted, and each later change."""
-    try:
-        cluster.call(member, "/v3/kv/range", {**ALL_KEYS, "revision": old_revision - 1})
-        compacted = False
-    except urllib.error.HTTPError as error:
-        compacted = "compacted" in error.read().decode()
     return {"old_revision": old_revision, "then": cluster.call(member, "/v3/kv/range", {**ALL_KEYS, "revision": old_revision})["kvs"],
-            "compacted": compacted, "changes": read_changes(cluster, old_revision + 1, member)}
+            "compacted": is_compacted(cluster, old_revision - 1, member), "changes": read_changes(cluster, old_revision + 1, member)}
 
 
 def compare(found: Reading, expected: Reading, what: str) -> None:
@@ -161,6 +165,34 @@ def compare(found: Reading, expected: Reading, what: str) -> None:
         if actual != wanted and isinstance(wanted, list):  # show only the rows that differ
             actual, wanted = [row for row in actual if row not in wanted], [row for row in wanted if row not in actual]
         assert found[part] == expected[part], f"{what}: '{part}' has {actual!s:.1000} instead of {wanted!s:.1000}"
+
+
+def check_sessions(member: Member, end: float) -> None:
+    """The session that `abandon_lock` has left lasts until the cluster time `end` at least. Call it before conclavectl opens another."""
+    metrics = member.metrics()
+    assert metrics["conclave_sessions"] > 0 or metrics["conclave_cluster_time_seconds"] >= end, f"{member.name} has lost its sessions"
+
+
+def await_backup(cluster: Cluster, revision: object, source: object, *flags: object) -> None:
+    """Waits until conclave-restore finds this revision at the end of a backup. Relative paths begin at the cluster's folder."""
+    def summary() -> str:
+        command = [cluster.program("conclave-restore"), "--from", str(source), *map(str, flags)]
+        ran = subprocess.run(command, cwd=cluster.directory, capture_output=True, text=True, timeout=TIMEOUT)
+        return ran.stdout + ran.stderr
+
+    wait_for(f"{source} has revision {revision}", lambda: f"that of revision {revision}." in summary(), details=summary)
+
+
+def check_backup_continues(cluster: Cluster, revision: int) -> None:
+    """The backup is healthy, and reaches back to this revision without a gap."""
+    def status() -> subprocess.CompletedProcess[str]:
+        return cluster.ctl("-w", "json", "backup", "status", code=None)
+
+    found = json.loads(wait_for("a healthy backup", lambda: ran if (ran := status()).returncode == 0 else None, details=status).stdout)
+    assert found["first_revision"] <= revision and not found["warning"], found
+    wait_for("no alarms", lambda: [row["alarms"] for row in cluster.statuses()] == [[]] * len(cluster.members), details=cluster.statuses)
+    for member in cluster.members:
+        assert not re.search("backup fails|backup begins anew", member.log()), member.log()
 
 
 def await_equal_hashes(cluster: Cluster) -> None:

@@ -12,7 +12,7 @@ import sys
 from demo.fleet import Fleet
 from demo.machine import Machine
 from demo.story import Story
-from drivers import UNKNOWN, Driver
+from drivers import Driver
 from harness import TIMEOUT, Group, Load
 from harness.golang import module_environment
 from stage import driver_command
@@ -32,13 +32,6 @@ class UpgradedMachine(Machine):
     def _environment(self):
         return super()._environment() | {"PATH": f"{self.folder}/bin:/usr/bin:/bin"}
 
-    def _commands(self):
-        commands = super()._commands()
-        agent = commands["scheduler-agent"]
-        if (self.folder / "steps.d/40-scheduler").exists():  # 0.3.0
-            del agent[agent.index("--host"):agent.index("--host") + 2]
-        return commands
-
     def restart(self, *names):
         for name in names:
             self._running[name].terminate()
@@ -54,18 +47,15 @@ def client_commands(old_tree, old, new):
     commands = {f"new {language}": (language, driver_command(language, new.parent, False)) for language in ("cpp", "go", "js")}
     commands |= {"new python": python(TREE, new.parent / "lib"), "old python": python(old_tree, old),
                  "old python on the new C library": python(old_tree, new.parent / "lib")}
-    if (old_tree / "clients/go").exists():
-        subprocess.run(["go", "build", "-o", old_tree / "driver"], cwd=old_tree / "tests/clients/go/driver", env=module_environment(new.parent), check=True)
-        commands |= {"old go": ("go", [old_tree / "driver"]), "old js": ("js", ["node", old_tree / "tests/clients/js/driver.mjs"])}
-    return commands
+    subprocess.run(["go", "build", "-o", old_tree / "driver"], cwd=old_tree / "tests/clients/go/driver", env=module_environment(new.parent), check=True)
+    return commands | {"old go": ("go", [old_tree / "driver"]), "old js": ("js", ["node", old_tree / "tests/clients/js/driver.mjs"])}
 
 
 def count_one(driver):
-    """Returns the number that it wrote. Go and JavaScript do not repeat a write if they or the member are old, so this does."""
+    """Returns the number that it wrote."""
     hold = driver.send("lock", name="count").wait()
     number = int(driver.send("get", key="count")["value"] or 0) + 1
-    if hold.send("put", key="count", value=str(number)).wait(*(() if driver.is_native else (UNKNOWN,))).error:
-        hold.write("put", key="count", value=str(number))
+    hold.send("put", key="count", value=str(number)).wait()
     hold.send("release").wait()
     return number
 
