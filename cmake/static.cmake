@@ -28,6 +28,12 @@ foreach(function getaddrinfo getgrnam getpwuid getpwuid_r X509_get_default_cert_
   target_link_options(static_runtime INTERFACE LINKER:--wrap=${function})
 endforeach()
 
+# A libstdc++.a that was built for an older glibc, as conda-forge's is, refers to these only weakly, and takes their absence for no threads.
+foreach(function key_create key_delete getspecific setspecific once create detach join mutex_lock mutex_unlock
+    cond_wait cond_signal cond_broadcast cond_destroy rwlock_rdlock rwlock_wrlock rwlock_unlock)
+  target_link_options(static_runtime INTERFACE LINKER:--undefined=pthread_${function})
+endforeach()
+
 add_custom_target(static_programs)
 foreach(program IN LISTS static_programs)
   add_executable(${program}_static EXCLUDE_FROM_ALL $<TARGET_OBJECTS:${program}>)

@@ -92,7 +92,7 @@ conclave_script_test(docs_lock_snippets docs/lock_snippets_test.py TIMEOUT 600 $
 set(alone_headers $<IF:$<BOOL:${CONCLAVE_UNITY}>,conclave_package,all>_verify_interface_header_sets)
 conclave_command_test(headers RELEASE IDLE SKIP_IF CONCLAVE_SANITIZE "it only compiles"
   COMMAND "${CMAKE_COMMAND}" --build "${conclave_BINARY_DIR}" --target ${alone_headers})
-conclave_script_test(tidy lint/lint.sh IDLE ${in_one_preset} ARGS --tidy-all "${conclave_BINARY_DIR}")
+conclave_script_test(tidy lint/lint.sh IDLE ${in_one_preset} ARGS --tidy "${conclave_BINARY_DIR}")
 
 conclave_script_test(search_path packaging/search_path.py ARGS "${bin}" "${CMAKE_CXX_COMPILER}")
 

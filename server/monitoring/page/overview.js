@@ -174,7 +174,6 @@ function zones(rebooting) {
 function backup() {
   const state = leaderState();
   if (state === null) return note("Unknown: only the leader knows, and this browser reaches no leader.");
-  if (state.backup === undefined) return note(withCode("Unknown: the leader runs an earlier release. Run `conclavectl backup status`."));
   if (state.backup === null) {
     return el("p", {}, caution("The leader keeps no continuous backup. "), withCode("`--backup-to LOCATION` turns it on."));
   }

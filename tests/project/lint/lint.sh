@@ -1,8 +1,7 @@
 #!/bin/bash
 # lint.sh: checks the files that came after the released commit: clang-format for C and C++, flake8 for Python and mypy for what of it is not
 # under tests/, shellcheck for scripts. Files that the release had are left as they are. Prints every complaint; exit status 1 if there is any.
-# lint.sh --tidy BUILD_DIRECTORY: clang-tidy instead, on the sources that changed last.
-# lint.sh --tidy-all BUILD_DIRECTORY: clang-tidy on all sources, which takes ten minutes the first time.
+# lint.sh --tidy BUILD_DIRECTORY: clang-tidy instead, which takes minutes the first time.
 # lint.sh --go: gofmt and go vet instead.
 # lint.sh --javascript BUILD_DIRECTORY: the checkers of javascript.sh instead.
 # lint.sh --format: formats the C and C++ files among them.
@@ -10,7 +9,7 @@ set -euo pipefail
 shopt -s lastpipe  # so that what `check` notes at the end of a pipe is not lost
 cd "$(dirname "${BASH_SOURCE[0]}")/../../.."
 readonly RELEASED=a13455f
-readonly CLANG_FORMAT=clang-format-22 TIDY_BATCHES=15
+readonly CLANG_FORMAT=clang-format-22
 readonly C_FILES=('*.cpp' '*.hpp' '*.c' '*.h')
 readonly MYPY=(/usr/bin/python3 -m mypy --disallow-untyped-defs --check-untyped-defs --ignore-missing-imports --follow-imports=silent --scripts-are-modules --explicit-package-bases)
 
@@ -36,11 +35,6 @@ run_by() { git grep -InE "^#!.*[/ ]($1)( |$)" | awk -F : '$2 == 1 { print $1 }';
 # scripts EXTENSION INTERPRETER: the added scripts in a language, whatever their names are.
 scripts() { { added "*.$1"; run_by "$2" | grep -xFf <(added); } | sort -u; }
 
-# The added sources in C and C++, the one that changed last first.
-sources_by_age() {
-  { git diff --name-only HEAD; git log --format= --name-only "$RELEASED..HEAD"; added; } | grep -xFf <(added "${C_FILES[@]}") | awk '!seen[$0]++'
-}
-
 # vet FOLDER: a folder outside the modules is a program that takes etcd's client from Debian, and the stubs of the recipes from $stubs.
 vet() {
   local -x GOFLAGS=-buildvcs=false GOPROXY=off
@@ -56,9 +50,7 @@ case ${1:-} in
   --format)
     added "${C_FILES[@]}" | check "$CLANG_FORMAT" -i ;;
   --tidy)
-    sources_by_age | tests/project/lint/tidy.py --first "$TIDY_BATCHES" "$2" || failed=1 ;;
-  --tidy-all)
-    sources_by_age | tests/project/lint/tidy.py "$2" || failed=1 ;;
+    added "${C_FILES[@]}" | tests/project/lint/tidy.py "$2" || failed=1 ;;
   --go)
     # gofmt exits with 0 also if it finds differences.
     differences=$(added '*.go' | xargs -d '\n' gofmt -d) || failed=1

@@ -112,19 +112,13 @@ def passes(batch: Batch) -> bool:
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--first", type=int, metavar="N", help="check only the N batches whose files come first in the input")
     parser.add_argument("build", type=pathlib.Path, metavar="BUILD_DIRECTORY")
     arguments = parser.parse_args()
-    place = {pathlib.Path(file).resolve(): i for i, file in enumerate(sys.stdin.read().splitlines())}
-    left = set(place)
-    found = sorted(batches(arguments.build.resolve(), left), key=lambda batch: min(place[path] for path in batch.files))
-    # The choice ignores the cache, so that a commit gets the same result on every machine.
-    chosen = found[:arguments.first]
-    if len(chosen) < len(found):
-        print(f"skipped: {len(found) - len(chosen)} of {len(found)} batches of sources, which only `lint.sh --tidy-all` checks", flush=True)
-    changed = [batch for batch in chosen if not note_of(batch).exists()]
-    if len(changed) < len(chosen):
-        print(f"skipped: {len(chosen) - len(changed)} of {len(found)} batches of sources, which have passed and not changed since", flush=True)
+    left = {pathlib.Path(file).resolve() for file in sys.stdin.read().splitlines()}
+    found = list(batches(arguments.build.resolve(), left))
+    changed = [batch for batch in found if not note_of(batch).exists()]
+    if len(changed) < len(found):
+        print(f"skipped: {len(found) - len(changed)} of {len(found)} batches of sources, which have passed and not changed since", flush=True)
     with ThreadPoolExecutor(os.cpu_count()) as pool:
         results = list(pool.map(passes, changed))
     for path in sorted(left):

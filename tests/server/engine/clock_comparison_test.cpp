@@ -57,7 +57,7 @@ TEST_CASE("no delay raises or ends the clock alarm") {
   CHECK(member.clocks.is_skewed());
 }
 
-TEST_CASE("an echo of version 0.3, or with an absurd time, is no clock sample") {
+TEST_CASE("an echo with no time, or an absurd one, is no clock sample") {
   using Range = std::numeric_limits<std::int64_t>;
   const std::int64_t millis = GENERATE(std::int64_t{0}, Range::min(), Range::max());
   ComparedClocks member;

@@ -120,7 +120,7 @@ def check_queues_and_reboot(page, store):
 
 
 def check_keys(page, store):
-    page.go("#keys")  # the anchor of earlier releases
+    page.go("#keys")  # the slash is optional
     page.until("only the user's keys", lambda: [row[:2] for row in page.rows("key-list")] == [["app/", "folder, 17 keys"]])
     page.set_filter(own=True)
     page.lists("key-list", ["/", "app/"])
