@@ -22,7 +22,8 @@ std::vector<std::string> recorded_frames() {
 
 std::string frame_of_hex(const std::string& line) {
   std::string bytes;
-  for (std::size_t at = 0; at < line.size(); at += 2) bytes.push_back(static_cast<char>(std::stoi(line.substr(at, 2), nullptr, 16)));
+  for (std::size_t at = 0; at < line.size(); at += 2)
+    bytes.push_back(static_cast<char>(std::stoi(line.substr(at, 2), nullptr, 16)));
   return bytes;
 }
 

@@ -29,9 +29,9 @@ TEST_CASE("a token says whose it is, and only who knows the verifier can make on
 }
 
 TEST_CASE("what is no token is none") {
-  for (const std::string text :
-       {"", "conclave2", "conclave2.1.7", "conclave2.1.7.8", "conclave2.1.x.8.61.62", "conclave2.0.7.8.61.62", "conclave1.7.8.61.62",
-        "conclave3.1.7.8.61.62", "conclave2.1.7.8.6.62", "conclave2.1.7.8.6g.62", "conclave2.1.99999999999999999999.8.61.62"}) {
+  for (const std::string text : {"", "conclave2", "conclave2.1.7", "conclave2.1.7.8", "conclave2.1.x.8.61.62",
+                                 "conclave2.0.7.8.61.62", "conclave1.7.8.61.62", "conclave3.1.7.8.61.62", "conclave2.1.7.8.6.62",
+                                 "conclave2.1.7.8.6g.62", "conclave2.1.99999999999999999999.8.61.62"}) {
     CAPTURE(text);
     CHECK_FALSE(read_token(text));
   }

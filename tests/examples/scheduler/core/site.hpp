@@ -115,9 +115,7 @@ class Site {
                    made.put(made.keys.assign(seat.agent, stop.job), to_json(AssignRecord{seat.record.job, stop.stop, stop.reason}));
                  },
                  [&](const ForgetReboot& forget) { made.erase(made.keys.reboot(forget.agent)); },
-                 [&](const MarkGone& gone) {
-                   made.put(made.keys.gone(gone.agent), to_json(GoneRecord{gone.given_up, now_ms}));
-                 },
+                 [&](const MarkGone& gone) { made.put(made.keys.gone(gone.agent), to_json(GoneRecord{gone.given_up, now_ms})); },
                  [&](const ForgetSpec& forget) {
                    made.erase(made.keys.job(forget.spec));
                    made.erase(made.keys.spec(forget.spec));

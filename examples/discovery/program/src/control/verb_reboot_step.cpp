@@ -166,9 +166,8 @@ class RebootStep {
     if (!client) return fail(client.error());
     const auto loop = client->loop();
     const auto work = [&](Call call) { return forget_if_known(*loop, machine, std::move(call)); };
-    auto forgotten = recipes::blocking<std::string>(*loop, [&](auto done) {
-      recipes::run<std::string>(loop, {flags.connection.timeout, {}}, work, std::move(done));
-    });
+    auto forgotten = recipes::blocking<std::string>(
+        *loop, [&](auto done) { recipes::run<std::string>(loop, {flags.connection.timeout, {}}, work, std::move(done)); });
     if (!forgotten) return fail(forgotten.error().code, forgotten.error().message());
     return forgotten;
   }

@@ -72,7 +72,7 @@ struct Report {
   std::string lost{};  ///< the text of the alarm data-lost
   std::string plan{};  ///< identifies the step in the order to carry it out
   std::vector<Choice> choices{};
-  std::string refusal{};         ///< why the last recovery at `seen_by` did not take place
+  std::string refusal{};  ///< why the last recovery at `seen_by` did not take place
 
   /// Not zero: all members serve, but the cluster had this many more voters before its recovery. The step is `start` if their names
   /// are known, and otherwise `none`.
