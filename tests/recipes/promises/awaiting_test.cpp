@@ -24,7 +24,7 @@ asio::awaitable<void> stand_by(Election& election, std::string& outcome) {
 
 asio::awaitable<void> get_or_give_up(Client& client, std::size_t& winner) {
   asio::steady_timer timer(co_await asio::this_coro::executor, 50ms);
-  winner = (co_await async_get(client, "a", asio::use_awaitable) || timer.async_wait(asio::use_awaitable)).index();
+  winner = (co_await (async_get(client, "a", asio::use_awaitable) || timer.async_wait(asio::use_awaitable))).index();
 }
 
 }  // namespace
