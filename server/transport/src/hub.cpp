@@ -9,6 +9,8 @@ namespace conclave::transport {
 namespace {
 
 constexpr std::uint64_t refusals_logged_per_second_max = 50;
+/// A refused peer dials again several times a second, for as long as the cause lasts.
+constexpr Duration peer_refusal_log_interval = seconds(10);
 
 }  // namespace
 
@@ -50,6 +52,12 @@ std::vector<std::shared_ptr<Link>> Hub::open_links() const {
 void Hub::refused(Refusal why, const std::string& port, const std::string& remote, const std::string& detail) {
   const std::uint64_t counted = count(why);
   const Instant at = now();
+  if (at - peer_refusals_since_ >= peer_refusal_log_interval) {
+    peer_refusals_since_ = at;
+    logged_peer_refusals_.clear();
+  }
+  const bool is_peer = port == "peer";
+  if (is_peer && logged_peer_refusals_.contains(detail)) return;
   if (at - log_second_ >= seconds(1)) {
     if (log_suppressed_ != 0) log.warning("links refused without a line", {{"count", log_suppressed_}});
     log_second_ = at;
@@ -60,6 +68,7 @@ void Hub::refused(Refusal why, const std::string& port, const std::string& remot
     ++log_suppressed_;
     return;
   }
+  if (is_peer) logged_peer_refusals_.insert(detail);
   log.warning("link refused",
               {{"reason", name_of(why)}, {"port", port}, {"remote", remote}, {"detail", detail}, {"count", counted}});
 }

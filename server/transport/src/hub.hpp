@@ -4,6 +4,7 @@
 #include <asio/io_context.hpp>
 #include <cstdint>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -90,6 +91,8 @@ class Hub {
   Instant log_second_{};
   std::uint64_t logged_in_second_ = 0;
   std::uint64_t log_suppressed_ = 0;
+  Instant peer_refusals_since_{};
+  std::set<std::string> logged_peer_refusals_;  // their details
 };
 
 /// Which refusal an error of the protocol counts as.

@@ -171,6 +171,23 @@ TEST_CASE("frames beyond the queue of a peer are dropped and reported, and the l
   CHECK(std::holds_alternative<engine::ReadIndexAsk>(two.next<engine::PeerSaid>()->message));
 }
 
+TEST_CASE("a peer that is refused again and again is logged once, and another cause at once") {
+  Node one(config_of(1));
+  one.set_members(membership_of({record_of(1, one.peer_port()), record_of(2, 1, 1002)}));
+  auto old = hello_of(2, 1002);
+  old.machine_version_max = MachineVersion(6);
+  for (const protocol::PeerHello& hello : {old, old, old, hello_of(2, 999)}) {
+    RawClient peer(one.peer_port());
+    peer.send(protocol::encode(hello));
+    REQUIRE(peer.receive()->kind == protocol::FrameKind::farewell);
+  }
+  REQUIRE(one.refuses(Refusal::wrong_member));
+  const std::string log = one.log().text();
+  CHECK(log.contains("reason=wrong_member"));
+  REQUIRE(log.contains("older than 0.6.0"));
+  CHECK(log.find("older than 0.6.0") == log.rfind("older than 0.6.0"));
+}
+
 TEST_CASE("strangers, other clusters and other data directories are refused") {
   Node one(config_of(1));
   one.set_members(membership_of({record_of(1, one.peer_port()), record_of(2, 1, 1002)}));
