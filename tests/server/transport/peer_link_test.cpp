@@ -176,7 +176,7 @@ TEST_CASE("a peer that is refused again and again is logged once, and another ca
   one.set_members(membership_of({record_of(1, one.peer_port()), record_of(2, 1, 1002)}));
   auto old = hello_of(2, 1002);
   old.machine_version_max = MachineVersion(6);
-  for (const protocol::PeerHello& hello : {old, old, old, hello_of(2, 999)}) {
+  for (const protocol::PeerHello& hello : {old, old, old, hello_of(9, 1009)}) {
     RawClient peer(one.peer_port());
     peer.send(protocol::encode(hello));
     REQUIRE(peer.receive()->kind == protocol::FrameKind::farewell);

@@ -32,7 +32,7 @@ TEST_CASE("a schedule stores the zone that `date` would use, or is refused") {
     CHECK(refused.err.find("TZ='" + std::string(variable) + "'") != std::string::npos);
   }
   CHECK(add("UTC", "UTC+3").code == 2);
-  CHECK(park.look({"schedule", "list"})["schedules"][0]["cron"] == "10 4 * * 4-7");
+  CHECK(park.look({"schedule", "list"})["schedules"][0]["cron"] == "10 4 * * thu-sun");
   CHECK(park.verb({"schedule", "add", "never", "--cron", "0 0 31 11 *", "--", "true"}).code == 2);
 }
 
