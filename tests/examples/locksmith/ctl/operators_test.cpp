@@ -119,6 +119,7 @@ TEST_CASE("a regressed machine is never shown as ok, and only it may take a slot
   CHECK(desk.run({"lock", "b"}).code == 3);
   CHECK(desk.run({"lock", "a"}).code == 0);
   sick.detail = "waiting for jobs to end: backup";
+  sick.needed_since = 1;
   add_daemon(desk, "a", "draining", sick);
   for (const char* const verb : {"status", "machines"}) CHECK(has(desk.run({verb}).out, sick.detail));
 }
@@ -143,9 +144,9 @@ TEST_CASE("one accept covers several machines or the group, and goes on past one
     add_daemon(desk, host, "");
     REQUIRE(cluster().client().put("/conclave/reboot/accept-all//unhealthy/id-" + host, R"({"regressed": true})"));
   }
-  Presence too_old;
-  too_old.regressed = true;
-  add_daemon(desk, "a", "idle", too_old);
+  Presence drained;
+  drained.regressed = true;
+  add_daemon(desk, "a", "draining", drained);
   const auto before = revision();
   CHECK(desk.run({"accept"}).code == 2);
   CHECK(desk.run({"accept", "--all", "c"}).code == 2);
