@@ -43,7 +43,7 @@ endif()
 # In the place of Debian's library they load the archive's, which has none. The quick suite, and the tests of the packages and of ./dev,
 # load Debian's.
 set(archive_wiredtiger "")
-if(WIREDTIGER MATCHES "^/usr/lib/x86_64-linux-gnu/" AND EXISTS /usr/bin/apt-get)
+if(WIREDTIGER MATCHES "^(/usr)?/lib/x86_64-linux-gnu/" AND EXISTS /usr/bin/apt-get)
   set(archive_wiredtiger "${conclave_BINARY_DIR}/test-libraries/wiredtiger/shared")
   add_custom_target(archive_wiredtiger VERBATIM COMMENT "Providing archive_wiredtiger"
     COMMAND "${static_tools}/build_libraries.py" "${conclave_BINARY_DIR}/test-libraries" wiredtiger)
