@@ -14,6 +14,8 @@ if(IS_ABSOLUTE "${CONCLAVE_LIBSTDCXX}" AND NOT CMAKE_CROSSCOMPILING)  # a compil
   list(FILTER CONCLAVE_LIBSTDCXX_DIR EXCLUDE REGEX "^(/usr)?/lib(64|/${CMAKE_LIBRARY_ARCHITECTURE})?$")
 endif()
 list(APPEND CMAKE_BUILD_RPATH ${CONCLAVE_LIBSTDCXX_DIR})
+# std::format converts 16-bit floats with functions that Debian 12's libgcc_s lacks. The static libgcc has them, and no unwinder.
+string(APPEND CMAKE_CXX_STANDARD_LIBRARIES " -lgcc")
 
 # conclave_search_path(TARGET FOLDER...): for every target that is installed. If its path changed at the installation, CMake would
 # reserve room for that with empty entries, and the loader takes an empty entry for the current folder.

@@ -35,6 +35,11 @@ class SearchPath(unittest.TestCase):
             for program in ("conclaved", "conclavectl"):
                 self.assertIn(program, output_of(BIN / program, "--version", cwd=folder))
 
+    def test_no_file_needs_a_newer_libgcc_than_debian_12_has(self):
+        for file in (BIN / "conclaved", BIN / "conclavectl", BIN.parent / "lib/libconclave.so"):
+            versions = re.findall(r"Name: GCC_(\d+)", output_of("readelf", "--version-info", file))
+            self.assertLessEqual(max(map(int, versions)), 12, file)
+
     def test_programs_find_the_compilers_library_without_the_loaders_cache(self):
         wanted = os.path.realpath(output_of(CXX, "-print-file-name=libstdc++.so.6").strip())
         for program in (BIN / "conclaved", BIN / "conclavectl"):
