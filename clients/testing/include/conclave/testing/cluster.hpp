@@ -21,7 +21,7 @@ struct ClusterOptions {
 ///     auto cluster = conclave::testing::Cluster::start({.members = 3});
 ///     if (!cluster) return cluster.error();
 ///     auto client = cluster->client();
-///     cluster->kill_leader();
+///     if (auto killed = cluster->kill_leader(); !killed) return killed.error();
 ///
 /// A member takes about 4 MiB of the temporary directory, and a new leader is elected within a second. The destructor kills the
 /// members and removes their data. They also die with the process, whose data then stays. Members are numbered from zero. One
