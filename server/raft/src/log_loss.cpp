@@ -11,8 +11,7 @@ namespace {
 /// A leader gives up one election timeout after it last heard a quorum, and the reports may count as that for half a timeout.
 constexpr std::uint64_t replaceable_after_timeouts = 2;
 
-/// No append is refused at index zero, and the answer to an old term has no hint. Leaders before version 0.3 take the report for an
-/// outdated refusal.
+/// No append is refused at index zero, and the answer to an old term has no hint.
 void report_log_loss(Parts& p, MemberId leader) {
   send_when_durable(p, leader,
                     AppendReply{.term = p.hard.term, .accepted = false, .last = Index(), .hint = {Term(), p.loss->acknowledged}});

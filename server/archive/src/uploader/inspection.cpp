@@ -18,7 +18,7 @@ constexpr Duration stale_after = seconds(3);
 /// For a term of which the backup has nothing at all.
 constexpr Duration stale_term_after = seconds(1);
 
-/// Backups hold no login secret, and older programs drop the whole timeline and what members say of their zones.
+/// Backups hold no login secret, and entries that early releases stored lack the timeline and what members say of their zones.
 bool is_same_entry(const raft::Entry& ours, const raft::Entry& theirs) {
   if (!std::holds_alternative<raft::Membership>(ours.body) || !std::holds_alternative<raft::Membership>(theirs.body))
     return ours == theirs;

@@ -74,13 +74,11 @@ struct Timeline {
   std::string login_secret{};  ///< signs login tokens; must reach neither a backup nor a client
   ClusterId parent_cluster{};  ///< the cluster that conclaved restored this one from and that it replaces; zero: none
   TimelineId parent{};         ///< the timeline of that cluster
-  // Programs before version 0.3 drop these three. That loses an alarm, or leaves a decision to the operator.
   bool recovered = false;      ///< a recovery found the parent without a quorum, and gave its silent members up
   std::string backup_place{};  ///< where the cluster has had a continuous backup; empty: nowhere, or it was turned off
   std::string loss{};          ///< what an unattended recovery lost, until an operator clears it
-  BranchPoint branch{};        ///< programs before version 0.4 drop it; then only revisions are compared
-  /// How many voters the cluster had before its recovery; zero once it has had as many again. Only the doctor's advice depends on
-  /// it. Programs before version 0.5 drop it.
+  BranchPoint branch{};        ///< zero if 0.3.0 or earlier stored it; then only revisions are compared
+  /// How many voters the cluster had before its recovery; zero once it has had as many again.
   std::uint32_t former_voters = 0;
   bool operator==(const Timeline&) const = default;
 };
