@@ -184,8 +184,8 @@ TEST_CASE("a peer that is refused again and again is logged once, and another ca
   REQUIRE(one.refuses(Refusal::wrong_member));
   const std::string log = one.log().text();
   CHECK(log.contains("reason=wrong_member"));
-  REQUIRE(log.contains("older than 0.6.0"));
-  CHECK(log.find("older than 0.6.0") == log.rfind("older than 0.6.0"));
+  REQUIRE(log.contains("reason=version_mismatch"));
+  CHECK(log.find("reason=version_mismatch") == log.rfind("reason=version_mismatch"));
 }
 
 TEST_CASE("strangers, other clusters and other data directories are refused") {
