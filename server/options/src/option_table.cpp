@@ -392,7 +392,7 @@ std::vector<OptionSpec> tuning_options() {
                    "half the processors, at most 8"),
       with_default(duration("history-retention", "Age at which old revisions are compacted", &Options::history_retention,
                             limits::retention_min, limits::retention_max),
-                   "no limit, or 1h if the cluster began with 0.5.0 or earlier"),
+                   "7d, or 1h if the cluster began with 0.5.0 or earlier"),
       duration("scrub-interval", "Time between the passes in which this member rereads its files (0s: none)", &Options::scrub_interval, Duration(0),
                std::chrono::days(365)),
       with_default(bytes("preallocate-bytes", "Size of each file of the Raft log, four times which is reserved on disk",
