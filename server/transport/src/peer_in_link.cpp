@@ -38,6 +38,11 @@ void PeerInLink::greet(const protocol::Frame& frame) {
   const peering::Greeting greeting = table_.greet(*hello, std::bind_front(&PeerInLink::is_certified_for, this));
   if (greeting.welcome) send(protocol::encode(*greeting.welcome));
   if (greeting.shows_cluster) hub_.waiting->on_called(hello->name.empty() ? remote() : hello->name, hello->address, hello->cluster);
+  // A removed member calls to learn of its removal, which is no reason for a warning.
+  if (greeting.kind == peering::Greeting::Kind::refuse && greeting.welcome && greeting.welcome->removed) {
+    hub_.count(Refusal::wrong_member);
+    return close(greeting.refusal);
+  }
   switch (greeting.kind) {
     case peering::Greeting::Kind::refuse: return refuse(refusal_of(greeting.refusal.code), greeting.refusal.context, greeting.refusal);
     case peering::Greeting::Kind::wait: return close(greeting.refusal);

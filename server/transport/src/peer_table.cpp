@@ -145,8 +145,8 @@ void PeerTable::remove_strangers() {
   const auto accepted = accepted_;
   for (const auto& link : accepted) {
     if (!link->is_established() || link->member().is_zero()) continue;
-    if (const auto stays = rules_.check_link(link->member(), link->incarnation()); !stays)
-      link->refuse(Refusal::wrong_member, stays.error().context, stays.error());
+    // A change of the membership is no reason for a warning.
+    if (const auto stays = rules_.check_link(link->member(), link->incarnation()); !stays) link->close(stays.error());
   }
 }
 
