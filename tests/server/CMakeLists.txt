@@ -19,6 +19,7 @@ conclave_test(options options UNIT LAYERS options INTERNALS options)
 conclave_test(app app UNIT LAYERS app INTERNALS app)
 conclave_script_test(conclaved_certificates app/certificates_test.py ARGS "${bin}")
 conclave_script_test(conclaved_service app/service_test.py ARGS "${bin}")
+conclave_script_test(conclaved_routine app/routine_test.py ARGS "${bin}")
 conclave_man_test(conclaved_man server/app/man)
 
 conclave_test(grpc grpc UNIT LAYERS grpc LIBS ${NGHTTP2})

@@ -85,6 +85,9 @@ void Engine::Parts::on_applied(const raft::Entry& entry, const mvcc::Batch& batc
     on_membership_applied(*membership);
     context.ports.snapshots.set_membership(entry.id.index, *membership);
   }
+  if (!only_renews(batch)) last_change = entry.id.index;
+  if (const MachineVersion in_force = context.machine->meta().machine_version; std::exchange(known_version, in_force) != in_force)
+    context.log.info("machine version raised", {{"version", in_force.value()}});
   leases.on_applied_stamp(context.machine->stamp());
   proposals.on_entry_applied(entry.id.index);
   on_access_changed();

@@ -1,6 +1,7 @@
 #include "conclave/engine/engine.hpp"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "conclave/base/assert.hpp"
@@ -28,6 +29,16 @@ raft::Membership membership_at_applied(const raft::Recovered& recovered) {
   return membership;
 }
 
+Index last_change_in(const raft::Recovered& recovered, const BatchCodec& batches) {
+  Index last = recovered.applied;
+  for (const raft::EntryPtr& entry : recovered.entries | std::views::reverse) {
+    if (entry->id.index > last) continue;
+    if (!only_renews(*entry, batches)) break;
+    last = last.prev();
+  }
+  return last;
+}
+
 bool attaches_lease(const mvcc::Op& op) {
   if (const auto* put = std::get_if<mvcc::PutOp>(&op.body)) return !put->lease.is_zero();
   const auto* txn = std::get_if<mvcc::TxnOp>(&op.body);
@@ -38,6 +49,7 @@ bool attaches_lease(const mvcc::Op& op) {
 
 Engine::Parts::Parts(const Config& config, Recovered recovered, const Ports& ports, LogSink& log, Prng prng, Instant now)
     : applied_membership(membership_at_applied(recovered.raft)),
+      last_change(last_change_in(recovered.raft, ports.batches)),
       context(config, std::move(recovered.raft), std::move(recovered.machine), ports, log, prng, now),
       proposals(context),
       reads(context),
@@ -230,7 +242,7 @@ void Engine::Parts::leader_changed() {
   if (!changed) return;
   if (leader && (leader != known_leader || context.core.term() != known_term)) {
     ++context.counters.leader_changes;
-    context.log.info("leader", {{"leader", leader->value()},
+    context.log.info("leader", {{"leader", to_string(*leader)},
                                 {"name", member_name(context.core.membership(), *leader)},
                                 {"term", context.core.term().value()},
                                 {"self", leads ? "yes" : "no"}});
@@ -412,6 +424,7 @@ std::pair<std::uint64_t, std::uint64_t> Engine::reader_memory() const {
 const raft::Core& Engine::core() const { return parts_->context.core; }
 const mvcc::Machine& Engine::machine() const { return *parts_->context.machine; }
 bool Engine::is_applying_long() const { return parts_->long_apply != nullptr; }
+Index Engine::last_change() const { return parts_->last_change; }
 const raft::Timeline& Engine::timeline() const { return parts_->context.timeline; }
 
 }  // namespace conclave::engine

@@ -1,5 +1,7 @@
 #include "conclave/engine/entry_batch.hpp"
 
+#include <algorithm>
+
 namespace conclave::engine {
 
 Result<mvcc::Batch> batch_of(const raft::Entry& entry, const mvcc::Machine& machine, const BatchCodec& batches, Arena& arena) {
@@ -15,6 +17,19 @@ Result<mvcc::Batch> batch_of(const raft::Entry& entry, const mvcc::Machine& mach
                                             to_string(mvcc::machine_version_max) + "; upgrade conclaved");
   }
   return batch;
+}
+
+bool only_renews(const mvcc::Batch& batch) {
+  const auto renews = [](const mvcc::Command& command) { return std::holds_alternative<mvcc::LeaseRenew>(command.body); };
+  return !batch.commands.empty() && std::ranges::all_of(batch.commands, renews);
+}
+
+bool only_renews(const raft::Entry& entry, const BatchCodec& batches) {
+  const auto* const payload = std::get_if<Bytes>(&entry.body);
+  if (payload == nullptr) return false;
+  Arena arena;
+  const auto batch = batches.decode(*payload, arena);
+  return batch && only_renews(*batch);
 }
 
 }  // namespace conclave::engine

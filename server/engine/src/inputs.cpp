@@ -363,6 +363,7 @@ void Engine::Parts::handle_machine(MachineLoaded& loaded) {
   const Revision before = context.machine->revision();
   context.machine = std::move(loaded.machine);
   context.db_size = loaded.db_size;
+  last_change = loaded.meta.last.index;
   context.ports.snapshots.set_membership(loaded.meta.last.index, loaded.meta.membership);
   on_membership_applied(loaded.meta.membership);
   installing.reset();

@@ -95,6 +95,7 @@ struct Engine::Parts {
   void handle_deferred();
 
   raft::Membership applied_membership;  ///< of the start
+  Index last_change;                    ///< see Engine::last_change()
   Context context;
   Proposals proposals;
   Reads reads;
@@ -148,6 +149,7 @@ struct Engine::Parts {
   std::set<MemberId> known_to_clients;  ///< the members under the first leader, and the leaders that were announced since
   bool was_leader = false;
   Term known_term;
+  MachineVersion known_version = context.machine->meta().machine_version;
 };
 
 }  // namespace conclave::engine

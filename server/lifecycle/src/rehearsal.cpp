@@ -44,7 +44,7 @@ Result<void> await_backup(const OwnView& view, const uploader::Plan& plan, const
     const auto copies = restore::copies_in_backup(plan.to, plan.endpoint, key);
     if (!copies) return fail(copies.error());
     const bool is_own = !copies->empty() && is_same_history(copies->back(), view.report.copies.front());
-    if (is_own && copies->back().index >= view.status->applied) return {};
+    if (is_own && copies->back().index >= view.last_change) return {};
     if (transport::Transport::clock() >= until) {
       if (copies->empty()) return fail(Errc::timeout, plan.to + " holds no backup; check that all members share it");
       if (is_own) return fail(Errc::timeout, describe(copies->back()) + " lacks revision " + to_string(view.status->revision));

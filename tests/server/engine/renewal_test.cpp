@@ -196,6 +196,19 @@ TEST_CASE_METHOD(RenewalBench,
   CHECK(age_of(follower, LeaseId(12345)) == std::nullopt);
 }
 
+TEST_CASE_METHOD(RenewalBench, "a renewal is no change that a backup must have at once, and a write is") {
+  const LeaseId lease = grant(10);
+  bench.run(milliseconds(20));
+  const Engine& engine = *bench[leader].engine;
+  const Index before = engine.machine().applied();
+  renew(leader, lease, 1);
+  REQUIRE(engine.machine().applied() > before);
+  CHECK(engine.last_change() == before);
+  bench.write(leader, "put a 1");
+  bench.settle();
+  CHECK(engine.last_change() == engine.machine().applied());
+}
+
 TEST_CASE_METHOD(RenewalBench, "a leader that is elected during a long entry gives the ages of leases") {
   const LeaseId lease = grant(10);
   const LeaseId revoked = grant(30);

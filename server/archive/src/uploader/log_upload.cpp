@@ -4,6 +4,7 @@
 
 #include "conclave/base/assert.hpp"
 #include "conclave/codec/batch_codec.hpp"
+#include "conclave/engine/entry_batch.hpp"
 
 namespace conclave::uploader {
 namespace {
@@ -12,14 +13,7 @@ constexpr std::size_t upload_bytes_max = std::size_t{4} << 20;
 
 }  // namespace
 
-bool only_renews(const raft::EntryPtr& entry) {
-  const auto* const payload = std::get_if<Bytes>(&entry->body);
-  if (payload == nullptr) return false;
-  Arena arena;
-  const auto batch = codec::BatchCodec().decode(*payload, arena);
-  const auto renews = [](const mvcc::Command& command) { return std::holds_alternative<mvcc::LeaseRenew>(command.body); };
-  return batch && !batch->commands.empty() && std::ranges::all_of(batch->commands, renews);
-}
+bool only_renews(const raft::EntryPtr& entry) { return engine::only_renews(*entry, codec::BatchCodec()); }
 
 LogUpload::LogUpload(const backup::History& history, Member& member, const Target& target, const std::optional<backup::LogEnd>& end,
                      const Member::Now& now)

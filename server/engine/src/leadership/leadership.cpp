@@ -77,11 +77,11 @@ Result<void> Leadership::transfer(const Transfer& decision) {
   if (decision.is_trouble) {
     context_.log.warning(
         "handing over leadership",
-        {{"to", decision.to.value()}, {"name", member_name(context_.core.membership(), decision.to)}, {"why", decision.why}});
+        {{"to", to_string(decision.to)}, {"name", member_name(context_.core.membership(), decision.to)}, {"why", decision.why}});
   } else {
     context_.log.info(
         "handing over leadership",
-        {{"to", decision.to.value()}, {"name", member_name(context_.core.membership(), decision.to)}, {"why", decision.why}});
+        {{"to", to_string(decision.to)}, {"name", member_name(context_.core.membership(), decision.to)}, {"why", decision.why}});
   }
   return begun;
 }

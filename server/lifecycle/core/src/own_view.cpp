@@ -45,6 +45,7 @@ OwnView view_of(const Identity& self, const engine::Engine& engine) {
   describe_engine(engine, view.report);
   view.status = engine.status();
   view.scrub = engine.scrub();
+  view.last_change = engine.last_change();
   view.membership_index = core.membership_index();
   const auto loss = raft::log_loss(core);
   view.must_replace_log = loss && loss->replaceable;

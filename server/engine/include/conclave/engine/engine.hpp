@@ -62,6 +62,8 @@ class Engine {
   /// The revision of this member's copy of the state. Without a leader it cannot tell which entries of its log were acknowledged,
   /// so every command there that may change a key counts. It is zero then while a snapshot is being loaded.
   [[nodiscard]] Revision revision_with_log() const;
+  /// The last applied entry that did more than renew leases, or a later one.
+  [[nodiscard]] Index last_change() const;
   /// As applied, and so committed.
   [[nodiscard]] const raft::Timeline& timeline() const;
 

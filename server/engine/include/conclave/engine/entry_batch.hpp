@@ -14,4 +14,8 @@ namespace conclave::engine {
 [[nodiscard]] Result<mvcc::Batch> batch_of(const raft::Entry& entry, const mvcc::Machine& machine, const BatchCodec& batches,
                                            Arena& arena);
 
+/// A backup uploads such entries late, because a restore loses nothing without them.
+[[nodiscard]] bool only_renews(const mvcc::Batch& batch);
+[[nodiscard]] bool only_renews(const raft::Entry& entry, const BatchCodec& batches);
+
 }  // namespace conclave::engine

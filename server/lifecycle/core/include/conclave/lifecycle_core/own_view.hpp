@@ -29,6 +29,7 @@ struct OwnView {
   std::optional<engine::StatusReply> status{};
   engine::ScrubStatus scrub{};
   Index membership_index{};
+  Index last_change{};            ///< as in Engine
   bool must_replace_log = false;  ///< it lacks entries that it had acknowledged, and the others go on without it
   bool http_at_limit = false;     ///< all of its HTTP connections are taken
 };
