@@ -37,7 +37,7 @@ def command_line() -> argparse.ArgumentParser:
     parser.add_argument("--only", default="", metavar="REGEX", help="Measure only the rows whose names match, such as 'put x64 .* leader'")
     parser.add_argument("--etcd", type=absolute, default=shutil.which("etcd"), metavar="PATH", help="The etcd program (default: the one on PATH)")
     parser.add_argument("--programs", type=absolute, action="append", metavar="DIR",
-                        help="Folder of conclaved and conclavectl; repeat it to compare builds (default: build/bin)")
+                        help="Folder of conclaved, conclavectl and conclave-slow-disk; repeat it to compare builds (default: build/bin)")
     parser.add_argument("--work", type=absolute, default=TREE / "build/bench-cloud", metavar="DIR", help="Folder for logs (default: build/bench-cloud)")
     parser.add_argument("--inside", choices=SYSTEMS, help=argparse.SUPPRESS)
     parser.add_argument("--bin", type=absolute, default=TREE / "build/bin", help=argparse.SUPPRESS)
@@ -78,8 +78,9 @@ def clusters_of(parser: argparse.ArgumentParser, options: argparse.Namespace) ->
     clusters = {}
     folders = (options.programs or [TREE / "build/bin"]) if "conclave" in systems else []
     for folder in folders:
-        if not (folder / "conclaved").is_file():
-            parser.error(f"cannot find conclaved in {folder}; set --programs")
+        for program in ("conclaved", "conclavectl", "conclave-slow-disk"):
+            if not (folder / program).is_file():
+                parser.error(f"cannot find {program} in {folder}; copy it there, or set --programs")
         clusters[str(folder) if len(folders) > 1 else "conclave"] = ["--inside=conclave", f"--bin={folder}"]
     if "etcd" in systems:
         if not (options.etcd and options.etcd.is_file()):
