@@ -215,7 +215,7 @@ void Connection::begin_exchange() {
   }
   if (reply_ended_) return;
   try {
-    shared_->handler(exchange);
+    shared_->dispatch(exchange);
   } catch (const std::exception& thrown) {
     shared_->log.error("an HTTP handler failed", {{"path", exchange->request().head.path}, {"why", thrown.what()}});
     exchange->refuse({500, "internal", "internal error: the request handler failed"});

@@ -53,7 +53,7 @@ void Http2Stream::begin_exchange(Http2Connection& connection) {
   const auto exchange = std::make_shared<Exchange>(weak_from_this(), std::move(request));
   exchange_ = exchange;
   try {
-    connection.shared().handler(exchange);
+    connection.shared().dispatch(exchange);
   } catch (const std::exception& thrown) {
     connection.shared().log.error("an HTTP handler failed", {{"path", exchange->request().head.path}, {"why", thrown.what()}});
     exchange->refuse({500, "internal", "internal error: the request handler failed"});

@@ -238,6 +238,8 @@ Result<std::unique_ptr<Server>> Server::open(asio::io_context& io, Options optio
   // A write to a connection that is gone is to be an error and not a signal.
   std::signal(SIGPIPE, SIG_IGN);
   if (!options.error_body) options.error_body = json_error;
+  options.hosts.names.push_back(options.host);
+  for (const ListenAddress& address : options.more) options.hosts.names.push_back(address.host);
   const auto parts = std::make_shared<Parts>(io, std::move(options), std::move(handler), log);
   if (parts->shared->options.tls.enabled()) {
     auto certificates = open_certificates(parts->shared->options, log, parts->shared->counters);

@@ -50,6 +50,13 @@ struct Shared {
   std::string date;  // for replies, made once a sweep
 
   void refused(const std::string& kind) { ++counters.refused[kind]; }
+  /// Passes a request to the handler, unless a browser sends it for a foreign name.
+  void dispatch(const ExchangePtr& exchange) {
+    const Request& request = exchange->request();
+    const bool checks_host = !request.remote.tls && may_be_from_browser(request.head);
+    const auto refusal = checks_host ? refuse_unknown_host(request.head, options.hosts) : std::nullopt;
+    refusal ? exchange->refuse(*refusal) : handler(exchange);
+  }
   /// Counts and logs a client whose certificate was revoked after its handshake. The caller closes the connection.
   [[nodiscard]] bool refuses_revoked(Channel& channel, const Remote& remote) {
     const auto why = channel.revocation();

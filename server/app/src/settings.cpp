@@ -138,6 +138,8 @@ gateway::Config http_settings(const Options& options, const std::string& version
   config.version = version;
   config.peer_tls = !options.peer_tls.cert_file.empty();
   config.cors = options.cors;
+  config.http.hosts = {{options.advertise_http, options.advertise_client, options.advertise_peer}, "add the page's origin to --cors"};
+  config.http.hosts.names.append_range(options.cors);
   config.election_timeout = options.election_timeout;
   // The other processors are for the loop, the disk's threads and the kernel's network work.
   config.threads = options.http_threads != 0 ? options.http_threads : std::clamp<std::size_t>(usable_processors() / 2, 1, 8);

@@ -9,6 +9,7 @@
 
 #include "conclave/base/time.hpp"
 #include "conclave/base/tls_rules.hpp"
+#include "conclave/http_core/allowed_hosts.hpp"
 #include "conclave/http_core/http2_session.hpp"
 #include "conclave/http_core/message.hpp"
 #include "conclave/http_core/request_parser.hpp"
@@ -71,6 +72,9 @@ struct Options {
   std::uint16_t port = 0;  ///< 0: the system chooses
   std::vector<ListenAddress> more{};  ///< they share the handler and the limits
   TlsFiles tls;
+  /// Without TLS, the server refuses a browser that uses another name than these or those that it listens on. With TLS, the browser
+  /// has checked the name against the certificate. Programs may use any name.
+  AllowedHosts hosts{};
   Limits limits;
   net::ClientMemory* memory = nullptr;  ///< limits connections and buffers further, and outlives the server; may be null
   /// Speak HTTP/2, too: with clients that ask for it in the TLS handshake, and with those that begin with its preface.
