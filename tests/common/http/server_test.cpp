@@ -26,6 +26,16 @@ TEST_CASE("one connection carries one request after the other") {
   CHECK(site.counters().open_replies == 0);
 }
 
+TEST_CASE("every server refuses a browser that uses a foreign host name, and serves a program that does") {
+  Site site;
+  RawHttp client(site.port());
+  CHECK(client.ask(http_request("GET", "/hello", "", "Accept-Language: en\r\n")).status == 403);
+  CHECK(client.ask(http_request("GET", "/hello", "", "Accept-Language:\r\n")).status == 403);
+  CHECK(client.ask(http_request("POST", "/echo", "body", "Origin: http://test\r\n")).status == 403);
+  CHECK(client.ask(http_request("GET", "/hello")).status == 200);
+  CHECK(site.has_refused("unknown_host", 3));
+}
+
 TEST_CASE("pipelined requests are answered in their order") {
   Site site;
   RawHttp client(site.port());

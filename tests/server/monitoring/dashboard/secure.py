@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """The dashboard over TLS, and what pages of strangers can do to it, in a real browser. Over TLS the page shows every member, a key as it appears, and
-the leader being replaced, as it does without. A stranger's page may not frame it, reads nothing through its reader's browser and changes nothing.
+the leader being replaced, as it does without. A stranger's page may not frame it, reads nothing through its reader's browser and changes nothing,
+even if its site points its own name at the member.
 
     secure.py CONCLAVED
 """
@@ -23,6 +24,14 @@ STRANGER = """<!doctype html><title>stranger</title><iframe id="frame" src="%(ow
     fetch("%(own)s" + path, how).then((answer) => answer.text()).then((text) => (came[name] = text), () => (came[name] = "refused"));
   }
 </script>"""
+# What a page can send to its own origin. It returns each status.
+OWN_ORIGIN_REQUESTS = """
+  const disguised = (language) => ({ referrerPolicy: "no-referrer", cache: "no-store",
+    headers: { "User-Agent": "curl/8", "Accept-Language": language, "Sec-Fetch-Mode": "cors" } });
+  const put = { method: "POST", body: '{"key":"cmVib3VuZA==","value":"eA=="}' };
+  const tries = [["/v2/keys/", {}], ["/v2/keys/", disguised("")], ["/v2/keys/", disguised("*")], ["/ui/state", {}], ["/metrics", {}],
+    ["/v3/kv/range", { method: "POST", body: '{"key":"YQ=="}' }], ["/v3/kv/put", put], ["/v3/kv/put", { ...put, ...disguised("") }]];
+  return Promise.all(tries.map(([path, how]) => fetch(path, how).then((response) => response.status)));"""
 
 
 def see_over_tls(conclaved):
@@ -85,9 +94,27 @@ def keep_strangers_out(conclaved):
             assert "kvs" not in kept, f"a stranger's page wrote {kept['kvs']}"
 
 
+def check_host_names(conclaved):
+    cluster = Cluster(conclaved, members=1, flags=["--cors", "https://proxy.example"])
+    port = cluster.http_ports[0]
+    cluster.flags += ["--advertise-http", f"member.example:{port}"]
+    with cluster, Page(flags=["--host-resolver-rules=MAP *.example 127.0.0.1"]) as browser:
+        cluster.await_leader()
+        put(cluster, 0, "a", "secret")
+        # Any document of this origin stands for the page that the site served before it changed its address.
+        browser.open(f"http://other.example:{port}/version")
+        statuses = browser.run(OWN_ORIGIN_REQUESTS)
+        assert set(statuses) == {403}, statuses
+        assert "kvs" not in cluster.call(0, "/v3/kv/range", {"key": encode("rebound")})
+        for host in ("localhost", "member.example", "proxy.example"):
+            browser.open(f"http://{host}:{port}/ui#/keys")
+            browser.until(f"the dashboard at {host} lists the key", lambda: "a" in browser.column("key-list"))
+
+
 def main(arguments):
     see_over_tls(arguments[0])
     keep_strangers_out(arguments[0])
+    check_host_names(arguments[0])
     print("the page works over TLS, and strangers' pages are kept out")
     return 0
 
