@@ -7,6 +7,7 @@ import http.client
 import json
 import signal
 import socket
+import subprocess
 import threading
 
 from harness import Cluster, TestCase, free_ports, main, require, wait_for
@@ -43,6 +44,17 @@ class RenderingTest(TestCase):
         self.cluster.ctl("put", "/app/log.level", "info")
         self.await_text(self.output, "2 info")
         self.assertEqual(render.stop(), 0)
+
+    def test_a_new_file_obeys_the_umask_and_an_existing_one_keeps_its_mode(self):
+        def mode_after_render(output, umask):
+            self.template.write_text(f"{umask}")
+            subprocess.run([*self.world.command, "--timeout", "30s", "render", "--template", self.template, "--output", output, "--once"],
+                           umask=umask, timeout=60, check=True)
+            return output.stat().st_mode & 0o777
+
+        self.assertEqual(mode_after_render(self.folder / "private", 0o077), 0o600)
+        self.assertEqual(mode_after_render(self.output, 0o022), 0o644)
+        self.assertEqual(mode_after_render(self.output, 0o077), 0o644)
 
     def test_a_mistake_is_a_warning_and_with_strict_an_error(self):
         self.template.write_text("{{set.size}}\n{{set.colour}}")

@@ -13,7 +13,12 @@
 namespace conclave::discovery {
 namespace {
 
-constexpr mode_t default_mode = 0644;
+/// The draft was created with mode 0600, so the kernel has not applied the umask for us.
+mode_t new_file_mode() {
+  const mode_t mask = umask(0077);  // the only way to read it; a file that another thread creates meanwhile is private
+  umask(mask);
+  return 0644 & ~mask;
+}
 
 Unexpected system_error(const std::string& what) { return fail(Errc::io_error, what + ": " + std::strerror(errno)); }
 
@@ -29,7 +34,7 @@ Result<void> copy_owner_and_mode(const std::string& target, int descriptor) {
   struct stat there{};
   const bool exists = stat(target.c_str(), &there) == 0;
   if (exists && fchown(descriptor, there.st_uid, there.st_gid) != 0) return system_error("cannot keep the owner of " + target);
-  if (fchmod(descriptor, exists ? there.st_mode & 07777 : default_mode) != 0)
+  if (fchmod(descriptor, exists ? there.st_mode & 07777 : new_file_mode()) != 0)
     return system_error("cannot set the mode of " + target);
   return {};
 }

@@ -17,7 +17,8 @@ struct OutputFile {
 
 enum class Written : std::uint8_t { changed, same };
 
-/// Replaces the file atomically and keeps its owner and mode. After an error the previous file is still in place.
+/// Replaces the file atomically and keeps its owner and mode; a new file obeys the umask. After an error the previous file is
+/// still in place.
 [[nodiscard]] Result<Written> write_output_file(const OutputFile& file, const std::string& text);
 /// Runs the reload command, if there is one.
 [[nodiscard]] Result<void> reload(const OutputFile& file);
