@@ -10,6 +10,7 @@ namespace conclave::locksmith::fleetlock {
 struct Texts {
   std::string config;
   std::string listen = "127.0.0.1:7430";
+  std::string metrics;
   program::ConnectionFlags connection{.timeout = std::chrono::seconds(10)};
 };
 

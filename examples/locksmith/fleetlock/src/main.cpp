@@ -70,6 +70,11 @@ int run(const Options& options) {
       io, options.http, [&router](const http::ExchangePtr& exchange) { router(exchange); }, log);
   if (!server) return complain(server.error());
   service->show_server(**server);
+  http::Router metrics_router;
+  service->add_metrics_route(metrics_router);
+  Result<std::unique_ptr<http::Server>> metrics_server;
+  if (options.metrics) metrics_server = http::Server::open(io, *options.metrics, metrics_router, log);
+  if (!metrics_server) return complain(metrics_server.error());
 
   asio::signal_set signals(io, SIGTERM, SIGINT);
   signals.async_wait([&](std::error_code failed, int) {

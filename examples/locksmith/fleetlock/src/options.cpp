@@ -12,6 +12,7 @@ namespace conclave::locksmith::fleetlock {
 namespace {
 
 constexpr int exit_usage = 2;
+constexpr std::size_t metrics_connections_max = 64;
 constexpr std::chrono::milliseconds queue_time_max = std::chrono::minutes(25);
 constexpr std::chrono::milliseconds store_timeout_max = std::chrono::minutes(5);
 constexpr const char* variable_prefix = "LOCKSMITH_FLEETLOCK_";
@@ -27,6 +28,7 @@ void describe(CLI::App& app, Options& options, Texts& texts) {
   app.set_version_flag("--version", std::string(CONCLAVE_VERSION));
   add("--config", "FILE", texts.config, "Settings file: TOML with flag names as keys");
   add("--listen", "HOST:PORT", texts.listen, "Address to listen on for FleetLock clients")->capture_default_str();
+  add("--metrics", "HOST:PORT", texts.metrics, "Serve Prometheus metrics, which have the machines' ids, on this address");
   add("--groups", "NAME,...", options.groups, "Serve only these groups (default: all)")->delimiter(',');
   finish(command_line::add_duration(app, "--queue-time", options.queue_time,
                                     "Maximum time that a request waits for a slot, up to 25m"))
@@ -48,9 +50,9 @@ void describe(CLI::App& app, Options& options, Texts& texts) {
   app.get_option("--endpoints")->allow_extra_args();  // also "--endpoints a:1 b:2"
 }
 
-Result<void> set_listen(const std::string& text, http::Options& http) {
+Result<void> set_listen(const std::string& flag, const std::string& text, http::Options& http) {
   const auto address = parse_address(text, true);
-  if (!address) return fail(Errc::invalid_argument, "--listen: '" + text + "' is not HOST:PORT: " + address.error().context);
+  if (!address) return fail(Errc::invalid_argument, flag + ": '" + text + "' is not HOST:PORT: " + address.error().context);
   http.host = address->host;
   http.port = address->port;
   return {};
@@ -69,7 +71,13 @@ Result<void> check_tls(const Options& options) {
 }
 
 Result<void> finish(const Texts& texts, Options& options) {
-  if (auto set = set_listen(texts.listen, options.http); !set) return set;
+  if (auto set = set_listen("--listen", texts.listen, options.http); !set) return set;
+  if (!texts.metrics.empty()) {
+    http::Options& metrics = options.metrics.emplace();
+    metrics.limits.connections_max = metrics_connections_max;
+    metrics.limits.evicts_idle = true;
+    if (auto set = set_listen("--metrics", texts.metrics, metrics); !set) return set;
+  }
   if (auto checked = check_tls(options); !checked) return checked;
   for (const std::string& group : options.groups) {
     if (!is_group(group))
@@ -93,7 +101,7 @@ Result<void> finish(const Texts& texts, Options& options) {
 CommandLine::CommandLine() : app("Serve locksmith's reboot slots to FleetLock clients, such as zincati.", "locksmith-fleetlock") {
   app.footer(
       "Each flag can also be set in the environment (LOCKSMITH_FLEETLOCK_QUEUE_TIME for --queue-time) or in the --config file.\n"
-      "Paths: POST /v1/pre-reboot, POST /v1/steady-state, GET /metrics, /livez, /readyz.\n\n"
+      "Paths: POST /v1/pre-reboot, POST /v1/steady-state, GET /livez, /readyz.\n\n"
       "Examples:\n  locksmith-fleetlock --listen 0.0.0.0:7430 --endpoints 10.0.0.1:7400 --groups default,workers");
   describe(app, options, texts);
 }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -12,6 +13,7 @@ namespace conclave::locksmith::fleetlock {
 struct Options {
   ClientOptions client;
   http::Options http;
+  std::optional<http::Options> metrics;
   std::vector<std::string> groups;          ///< that are served; none: any
   bool match_common_name = false;           ///< a machine's id must be the common name in its certificate
   bool members_anywhere = false;            ///< the address of a machine does not tell which member it runs

@@ -19,6 +19,10 @@ constexpr std::size_t group_bytes_max = 128;
 
 Refusal bad(std::string kind, std::string value) { return {400, std::move(kind), std::move(value)}; }
 
+Refusal locked(std::string kind, const std::string& why) {
+  return {423, std::move(kind), why + "; retry later. The server's log has the details"};
+}
+
 const Json* member(const Json& object, const char* name) {
   const auto found = object.find(name);
   return found == object.end() ? nullptr : &*found;
@@ -45,6 +49,24 @@ std::variant<ClientParams, Refusal> parse_request(std::string_view body) {
   if (!is_group(parsed.group)) return bad("invalid_group", "client_params.group must be 1 to 128 letters, digits, dots and dashes");
   return parsed;
 }
+
+Refusal no_slot(GroupState state) {
+  if (state == GroupState::full) return locked("failed_lock_semaphore_full", "all slots of the group are taken");
+  if (state == GroupState::open) return locked("failed_lock_queue", "other machines are ahead in the queue");
+  const std::string name(name_of(state));
+  return locked("failed_lock_group_" + name, "the group grants no slot while it is " + name);
+}
+
+Refusal no_slot(Cause cause) {
+  // With Cause::queue, another voter has its turn.
+  if (cause == Cause::queue || cause == Cause::cluster)
+    return locked("failed_lock_cluster", "conclave cannot spare this machine's member now");
+  if (cause == Cause::window) return locked("failed_lock_window_closed", "the reboot window is closed");
+  const std::string name(name_of(cause));
+  return locked("failed_lock_" + name, "the reboot is blocked by the cause '" + name + "'");
+}
+
+Refusal slot_kept_for_member() { return locked("failed_unlock_cluster", "the slot stays until conclave's members have caught up"); }
 
 std::string error_body(const Refusal& refusal) {
   return "{\"kind\":" + http::json_quote(refusal.kind) + ",\"value\":" + http::json_quote(refusal.text) + "}\n";

@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "conclave/http_core/message.hpp"
+#include "conclave/locksmith_core/clearance.hpp"
 
 /// The FleetLock protocol as values: requests read, answers put into words.
 namespace conclave::locksmith::fleetlock {
@@ -21,6 +22,11 @@ struct ClientParams {
 
 /// ^[a-zA-Z0-9.-]+$, and at most 128 of them.
 [[nodiscard]] bool is_group(std::string_view text);
+
+/// The refusals with status 423. Their texts are fixed, so that they name no other machine.
+[[nodiscard]] http::Refusal no_slot(GroupState state);
+[[nodiscard]] http::Refusal no_slot(Cause cause);
+[[nodiscard]] http::Refusal slot_kept_for_member();
 
 /// {"kind": ..., "value": ...}
 [[nodiscard]] std::string error_body(const http::Refusal& refusal);

@@ -15,24 +15,11 @@ namespace {
 constexpr std::size_t groups_shown_max = 256;
 /// Whoever comes with new ids all the time does not fill the store.
 constexpr std::size_t machines_met_max = 10'000;
-constexpr int status_locked = 423;
 
 Instant steady_now() { return Instant(std::chrono::duration_cast<Duration>(std::chrono::steady_clock::now().time_since_epoch())); }
 
 WallMillis wall_now() {
   return std::chrono::duration_cast<std::chrono::milliseconds>(std::chrono::system_clock::now().time_since_epoch()).count();
-}
-
-/// Why a group gives no slot, as a kind.
-std::string kind_of(GroupState state) {
-  if (state == GroupState::full) return "failed_lock_semaphore_full";
-  if (state == GroupState::open) return "failed_lock_queue";
-  return "failed_lock_group_" + std::string(name_of(state));
-}
-
-std::string kind_of(Cause cause) {
-  if (cause == Cause::queue) return "failed_lock_cluster";  // another voter has its turn; clients know that by this kind
-  return cause == Cause::window ? "failed_lock_window_closed" : "failed_lock_" + std::string(name_of(cause));
 }
 
 }  // namespace
@@ -62,7 +49,10 @@ void Service::add_routes(http::Router& router) {
     exchange->reply({.status = 200, .body = "ok\n", .content_type = "text/plain"});
   });
   router.add("GET", "/readyz", [self](const http::ExchangePtr& exchange) { self->ready(exchange); });
-  router.add("GET", "/metrics", [self](const http::ExchangePtr& exchange) { self->metrics(exchange); });
+}
+
+void Service::add_metrics_route(http::Router& router) {
+  router.add("GET", "/metrics", [self = shared_from_this()](const http::ExchangePtr& exchange) { self->metrics(exchange); });
 }
 
 void Service::begin(const std::string& verb, const http::ExchangePtr& exchange, void (Service::*act)(const CallPtr&)) {
@@ -129,7 +119,7 @@ void Service::check(const CallPtr& call, std::optional<SlotView> slot, void (Ser
     const std::optional<Obstacle>& obstacle = clearance->obstacle;
     if (obstacle && obstacle->cause == Cause::connection) return self.refuse(call, Error{Errc::not_sent, obstacle->detail});
     if (obstacle && !is_enforced_by_queue(obstacle->cause))
-      return self.refuse(call, {status_locked, kind_of(obstacle->cause), obstacle->detail});
+      return self.refuse(call, no_slot(obstacle->cause), obstacle->detail);
     call->members = clearance->members;
     call->warning = clearance->warning;
     (self.*then)(call);
@@ -175,7 +165,7 @@ void Service::taken(const CallPtr& call, Result<Attempt> attempt) {
 void Service::explain_refusal(const CallPtr& call, const std::string& why_not) {
   auto seen = here<Result<GroupView>>([call, why_not](Service& self, Result<GroupView> view) {
     if (!view) return self.refuse(call, view.error());
-    self.refuse(call, {status_locked, kind_of(state_of(*view, wall_now(), call->params.id)), why_not});
+    self.refuse(call, no_slot(state_of(*view, wall_now(), call->params.id)), why_not);
   });
   group(call->params.group).status(std::move(seen), {options_.store_timeout, {}});
 }
@@ -187,7 +177,7 @@ void Service::give_back(const CallPtr& call, const GroupView& view) {
   if (slot == nullptr) return done(call);
   if (slot->claim.members.empty()) return unlock(call, slot->token);
   auto checked = here<std::string>([call, token = slot->token](Service& self, const std::string& why_not) {
-    why_not.empty() ? self.unlock(call, token) : self.refuse(call, {status_locked, "failed_unlock_cluster", why_not});
+    why_not.empty() ? self.unlock(call, token) : self.refuse(call, slot_kept_for_member(), why_not);
   });
   asio::post(workers_, [this, checked, members = slot->claim.members] {
     const MemberQuery query{[](const Member&) { return false; }, members, options_.store_timeout};
@@ -219,10 +209,16 @@ void Service::refuse(const CallPtr& call, http::Refusal refusal) {
   call->exchange->refuse(refusal);
 }
 
+void Service::refuse(const CallPtr& call, http::Refusal refusal, const std::string& detail) {
+  log_.info("request refused",
+            {{"verb", call->verb}, {"group", call->params.group}, {"machine", call->params.id}, {"why", detail}});
+  refuse(call, std::move(refusal));
+}
+
 void Service::refuse(const CallPtr& call, const Error& error) {
   if (call->exchange->gone()) return count(*call, "client_gone");
   log_.warning("request not served", {{"verb", call->verb}, {"group", call->params.group}, {"why", error.message()}});
-  refuse(call, {503, "failed_store", "the cluster did not respond; retry the request: " + error.message()});
+  refuse(call, {503, "failed_store", "the cluster did not serve the request; retry it, and see the server's log"});
 }
 
 void Service::count(const Call& call, const std::string& outcome) {

@@ -30,12 +30,15 @@ namespace conclave::locksmith::fleetlock {
 ///
 /// Both calls may be repeated: who has a slot is told so again, and who has none is told that it has given it back; neither writes.
 /// A slot that was taken by somebody with a certificate is given back to nobody with another name or none.
+/// Without certificates, a machine's id is all that a caller needs to release its slot, so no response has another machine's id.
 class Service : public std::enable_shared_from_this<Service> {
  public:
   /// `workers` run the checks that block, and must be joined before `client` is destroyed.
   Service(asio::io_context& io, asio::thread_pool& workers, Client& client, const Options& options, LogSink& log);
 
   void add_routes(http::Router& router);
+  /// For another port than the callers', because the metrics name the machines.
+  void add_metrics_route(http::Router& router);
   /// Whose counters are on /metrics; may be set once the server is there.
   void show_server(const http::Server& server) { server_ = &server; }
 
@@ -69,6 +72,8 @@ class Service : public std::enable_shared_from_this<Service> {
 
   void done(const CallPtr& call);
   void refuse(const CallPtr& call, http::Refusal refusal);
+  /// `detail` may name other machines, so only the log gets it.
+  void refuse(const CallPtr& call, http::Refusal refusal, const std::string& detail);
   void refuse(const CallPtr& call, const Error& error);
   void count(const Call& call, const std::string& outcome);
 

@@ -24,9 +24,12 @@ class FleetLockMembersTest(TestCase):
     def request(self, verb, address):
         """Each machine has a group of its own. Returns the kind of the refusal, or ok."""
         with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.port, timeout=60, source_address=(address, 0))) as connection:
-            connection.request("POST", f"/v1/{verb}", json.dumps({"client_params": {"id": address, "group": "g" + address[-1]}}), {"fleet-lock-protocol": "true"})
+            connection.request("POST", f"/v1/{verb}", json.dumps({"client_params": {"id": f"machine-{address}", "group": "g" + address[-1]}}),
+                               {"fleet-lock-protocol": "true"})
             response = connection.getresponse()
-            return "ok" if response.status == 200 else json.load(response)["kind"]
+            body = response.read().decode()
+            self.assertNotIn("machine-", body.replace(f"machine-{address}", ""), "it names another machine")
+            return "ok" if response.status == 200 else json.loads(body)["kind"]
 
     def await_answer(self, verb, address, expected):
         wait_for(f"{verb} of {address} gets {expected}", lambda: self.request(verb, address) == expected, ignore=OSError,

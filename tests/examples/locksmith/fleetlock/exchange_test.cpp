@@ -42,7 +42,8 @@ TEST_CASE("FleetLock: a group whose slots are all taken says so, with its kind")
   const HttpReply full = server.post("pre-reboot", "m3", "full");
   CHECK(full.status == 423);
   CHECK(is_error(full, "failed_lock_semaphore_full"));
-  CHECK(full.body.find("m1") != std::string::npos);
+  CHECK_FALSE(full.body.contains("m1"));  // with that id, m3 could release the slot
+  CHECK(server.ask(http_request("GET", "/metrics")).status == 404);
   CHECK(server.post("pre-reboot", "m2", "full").status == 200);
   CHECK(server.post("steady-state", "m1", "full").status == 200);
   CHECK(server.post("pre-reboot", "m3", "full").status == 200);
@@ -82,6 +83,13 @@ TEST_CASE("FleetLock: requests that are none get a 400 that says why, and write 
   refused("GET /v1/pre-reboot\r\n\r\n", 400, "http_0_9");
   CHECK(server.ask(fleet_request("GET", "/v1/pre-reboot", "")).header("Allow") == "POST");
   CHECK(revision() == before);
+}
+
+TEST_CASE("FleetLock: a web site that has pointed its name at the server gets no slot") {
+  const FleetLock server;
+  const std::string headers = "fleet-lock-protocol: true\r\nOrigin: http://test\r\n";
+  CHECK(is_error(server.ask(fleet_request("POST", "/v1/pre-reboot", params("m1", "rebound"), headers)), "unknown_host"));
+  CHECK(holders("rebound").empty());
 }
 
 TEST_CASE("FleetLock: a group that is not named is the default one, and other fields are passed over") {

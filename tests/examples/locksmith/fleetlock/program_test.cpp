@@ -12,13 +12,15 @@ using namespace conclave::locksmith;
 using namespace conclave::locksmith::test;
 using conclave::test::http_request;
 using conclave::test::program;
+using conclave::test::RawHttp;
 using conclave::test::run;
 
 TEST_CASE("FleetLock: metrics tell outcomes, latencies and the state of groups") {
-  const FleetLock server;
+  const std::uint16_t metrics = conclave::test::free_port();
+  const FleetLock server({"--metrics", "127.0.0.1:" + std::to_string(metrics)});
   REQUIRE(server.post("pre-reboot", "m1", "metered").status == 200);
   REQUIRE(server.post("pre-reboot", "m2", "metered").status == 423);
-  const HttpReply reply = server.ask(http_request("GET", "/metrics"));
+  const HttpReply reply = RawHttp(metrics).ask(http_request("GET", "/metrics"));
   CHECK(reply.status == 200);
   CHECK(reply.header("Content-Type") == "text/plain; version=0.0.4; charset=utf-8");
   for (const std::string line :
@@ -56,6 +58,7 @@ TEST_CASE("FleetLock: flags, environment and file, in this order") {
     CHECK(ran.err.find(text) != std::string::npos);
   };
   refuses({"--listen", "nowhere"}, "--listen: 'nowhere' is not HOST:PORT");
+  refuses({"--metrics", "nowhere"}, "--metrics: 'nowhere' is not HOST:PORT");
   refuses({"--queue-time", "soon"}, "--queue-time");
   refuses({"--queue-time", "2h"}, "at most 25m");
   refuses({"--groups", "a b"}, "'a b'");
@@ -122,10 +125,11 @@ TEST_CASE("FleetLock: metrics include groups and machines that never sent it a r
   Claim claim;
   claim.machine = "mq-1";
   REQUIRE(Group(store(), "unasked").lock(claim));
-  const FleetLock server({"--groups", "other"});
+  const std::uint16_t metrics = conclave::test::free_port();
+  const FleetLock server({"--groups", "other", "--metrics", "127.0.0.1:" + std::to_string(metrics)});
   std::string page;
   CHECK(conclave::test::await(std::chrono::seconds(20), [&] {
-    page = server.ask(http_request("GET", "/metrics")).body;
+    page = RawHttp(metrics).ask(http_request("GET", "/metrics")).body;
     return page.find("locksmith_machine_holds_slot{group=\"unasked\",machine=\"mq-1\",host=\"mq-1\"} 1\n") != std::string::npos;
   }));
   CHECK(page.find("locksmith_group_holders{group=\"unasked\"} 1\n") != std::string::npos);
