@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -10,6 +11,7 @@
 #include <cstring>
 #include <thread>
 
+#include "conclave/posix/read_file.hpp"
 #include "conclave/posix/signals.hpp"
 #include "conclave/program/process.hpp"
 #include "conclave/scheduler_core/lost_runs.hpp"
@@ -37,14 +39,23 @@ bool take_lock(int lock) {
   return false;
 }
 
+/// One closed directory hides the files of all runs, also of earlier ones. The directories below it keep the umask's modes, so a
+/// job that changes to another user can still use the working directory that it has inherited.
+Result<void> make_private_directory(const std::filesystem::path& path) {
+  if (::mkdir(path.c_str(), S_IRWXU) != 0 && errno != EEXIST) return posix::file_error("create", path);
+  if (::chmod(path.c_str(), S_IRWXU) != 0) return posix::file_error("set the mode of", path);
+  return {};
+}
+
 }  // namespace
 
 Result<std::unique_ptr<ProcessExecutor>> ProcessExecutor::open(recipes::core::Store& store, std::filesystem::path state,
                                                                ExecutorOptions options) {
   std::error_code failed;
   state = std::filesystem::absolute(state, failed);
-  std::filesystem::create_directories(state / "runs", failed);
+  std::filesystem::create_directories(state, failed);
   if (failed) return fail(Errc::io_error, state.string() + ": " + failed.message());
+  if (const auto made = make_private_directory(state / "runs"); !made) return fail(made.error());
   const int lock = ::open((state / "lock").c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
   if (lock < 0) return fail(Errc::io_error, (state / "lock").string() + ": " + std::strerror(errno));
   if (!take_lock(lock)) {

@@ -230,6 +230,22 @@ TEST_CASE("conclavectl and conclave-scheduler in a job reach the cluster without
   CHECK(read.out.find("hello") != std::string::npos);
 }
 
+TEST_CASE("the files of jobs are private, also those that an earlier agent left open") {
+  using std::filesystem::perms;
+  Park park(small());
+  const auto runs = park.directory() / "a0/runs";
+  // The working directory has the usual mode, which a job needs after it has changed to another user.
+  park.submit("job", "mkdir usual && test $(stat -c %a .) = $(stat -c %a usual) && echo secret > file", {"--attempts", "1"});
+  REQUIRE(park.await_phase("job", "succeeded"));
+  CHECK(std::filesystem::status(runs).permissions() == perms::owner_all);
+  park.kill_agent(0);
+  std::filesystem::permissions(runs, static_cast<perms>(0755));
+  park.start_agent(0);
+  REQUIRE(park.verb({"submit", "--wait", "--", "true"}).code == 0);
+  CHECK(std::filesystem::status(runs).permissions() == perms::owner_all);
+  CHECK(park.verb({"fetch", "job", "file", "-o", "-"}).out == "secret\n");
+}
+
 TEST_CASE("every duration option accepts units, and a bare number keeps its unit") {
   ParkOptions options = small();
   options.grace = "1m";
