@@ -1,5 +1,6 @@
 #include "conclave/scheduler_http/login.hpp"
 
+#include "conclave/base/assert.hpp"
 #include "conclave/base/base64.hpp"
 
 namespace conclave::scheduler::api {
@@ -15,9 +16,10 @@ std::optional<Credentials> credentials_of(const http::RequestHead& head) {
 }
 
 Admission admission_of(const LoginPolicy& policy, AccessControl access) {
+  CONCLAVE_ASSERT(policy.is_required || policy.callers != Callers::anybody);
   switch (access) {
     case AccessControl::unknown: return policy.is_required ? Admission::not_yet : Admission::own_user;
-    case AccessControl::off: return Admission::own_user;
+    case AccessControl::off: return policy.callers == Callers::anybody ? Admission::nobody : Admission::own_user;
     case AccessControl::knows_the_api: return policy.is_required ? Admission::login : Admission::own_user;
     // A named user that is refused is a fault to repair, and callers are told so.
     case AccessControl::refuses_the_api: return policy.is_required || !policy.names_user ? Admission::login : Admission::own_user;

@@ -12,6 +12,9 @@ namespace {
 constexpr std::size_t logins_max = 64;
 constexpr Duration login_idle_max = seconds(120);
 constexpr Duration access_probe_interval = seconds(2);
+constexpr const char* no_login_possible =
+    "all callers are refused: beyond loopback this API needs a login, but the cluster's access control is off; run `conclavectl auth "
+    "enable`, or start the API with --tls-client-ca-file or --behind-auth-proxy";
 
 std::optional<AccessControl> access_control_in(const Result<Reply>& reply) {
   if (!reply) {
@@ -51,8 +54,11 @@ void Service::Parts::Logins::take_probe(const Result<Reply>& reply) {
   const AccessControl before = std::exchange(access_, access_control_in(reply).value_or(access_));
   const Admission admission = admission_of(own_.options.login, access_);
   if (admission == Admission::login && admission_of(own_.options.login, before) != Admission::login) own_.end_streams();
-  if (access_ != before && access_ == AccessControl::knows_the_api && admission == Admission::own_user && own_.options.on_refusal)
-    own_.options.on_refusal("the cluster has users, but callers need no login and act as this API's user; add --require-login");
+  if (access_ != before && own_.options.on_refusal) {
+    if (admission == Admission::nobody) own_.options.on_refusal(no_login_possible);
+    if (access_ == AccessControl::knows_the_api && admission == Admission::own_user && own_.options.login.callers == Callers::local)
+      own_.options.on_refusal("the cluster has users, but callers need no login and act as this API's user; add --require-login");
+  }
   end_unused();
   timer_.expires_after(access_probe_interval);
   timer_.async_wait([own = own_.shared_from_this()](std::error_code cancelled) {
@@ -63,6 +69,7 @@ void Service::Parts::Logins::take_probe(const Result<Reply>& reply) {
 void Service::Parts::Logins::admit(const AskPtr& ask, Serve serve) {
   const Admission admission = admission_of(own_.options.login, access_);
   if (admission == Admission::own_user) return serve(own_);
+  if (admission == Admission::nobody) return own_.refuse(ask, {403, "permission_denied", {}, no_login_possible, false});
   if (admission == Admission::not_yet || own_.is_stopped)
     return own_.refuse(ask, {503, "not_ready", {}, "no response from the cluster yet", false});
   const auto credentials = credentials_of(ask->head());

@@ -76,21 +76,6 @@ Kind kind_of(Errc code) {
   }
 }
 
-bool is_digit(char c) { return c >= '0' && c <= '9'; }
-
-/// Without the port: "[::1]:80" is "[::1]".
-std::string_view name_in(std::string_view host) {
-  if (const auto end = host.find(']'); host.starts_with('[') && end != std::string_view::npos) return host.substr(0, end + 1);
-  return host.substr(0, host.find(':'));
-}
-
-/// Of the form of an address: no name server can make it lead anywhere else.
-bool is_address(std::string_view name) {
-  if (name.starts_with('[')) return name.ends_with(']');
-  return !name.empty() && is_digit(name.back()) &&
-         std::all_of(name.begin(), name.end(), [](char c) { return is_digit(c) || c == '.'; });
-}
-
 bool has(const std::vector<std::string>& names, std::string_view name) {
   return std::any_of(names.begin(), names.end(), [&](const std::string& each) { return http::same_text(each, name); });
 }
@@ -275,12 +260,12 @@ std::string to_json(const Trouble& trouble) {
   return text + "}\n";
 }
 
+http::AllowedHosts allowed_hosts(const Doors& doors) { return {doors.hosts, "add it with --allow-host"}; }
+
 std::optional<Trouble> refuse_host(const http::RequestHead& head, const Doors& doors) {
-  const std::string_view name = name_in(head.fields.get("Host"));
-  if (name.empty() || is_address(name) || http::same_text(name, "localhost") || has(doors.hosts, name) || has(doors.hosts, "*"))
-    return std::nullopt;
-  return Trouble{403, "unknown_host", "Host",
-                 "'" + std::string(name) + "' is not an allowed host name; add it with --allow-host"};
+  const auto refusal = http::refuse_unknown_host(head, allowed_hosts(doors));
+  if (!refusal) return std::nullopt;
+  return Trouble{refusal->status, refusal->kind, "Host", refusal->text};
 }
 
 std::optional<Trouble> refuse_stranger(const http::RequestHead& head, const Doors& doors) {

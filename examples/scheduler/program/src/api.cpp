@@ -24,6 +24,7 @@ struct ApiFlags {
   http::TlsFiles tls;
   api::Doors doors;
   bool requires_login = false;
+  bool is_behind_auth_proxy = false;
 };
 
 /// A line on standard error for each event.
@@ -58,6 +59,11 @@ std::string page_host(const std::string& listen_host, const std::vector<std::str
   return listen_host == "0.0.0.0" || listen_host == "::" ? "localhost" : listen_host;
 }
 
+api::Callers callers_of(const ApiFlags& flags, const http::Options& options) {
+  if (options.tls.require_client_cert || flags.is_behind_auth_proxy) return api::Callers::verified;
+  return is_loopback(options.host) ? api::Callers::local : api::Callers::anybody;
+}
+
 Result<http::Options> options_of(const ApiFlags& flags) {
   const auto wrong = [](const std::string& why) { return fail(Errc::invalid_argument, why); };
   http::Options options;
@@ -71,6 +77,11 @@ Result<http::Options> options_of(const ApiFlags& flags) {
   if (!options.tls.trusted_ca_file.empty() && !options.tls.enabled()) return wrong("--tls-client-ca-file needs --tls-cert-file");
   if (options.tls.require_client_cert && options.tls.trusted_ca_file.empty())
     return wrong("--tls-require-client-cert needs --tls-client-ca-file");
+  options.tls.require_client_cert = !options.tls.trusted_ca_file.empty();
+  if (callers_of(flags, options) == api::Callers::anybody && !flags.requires_login)
+    return wrong("--listen " + flags.listen + " would let anybody on the network run commands on the agents; " +
+                 "add --require-login or --tls-client-ca-file, or --behind-auth-proxy if a proxy authenticates all callers");
+  options.hosts = api::allowed_hosts(flags.doors);
   options.limits.body_bytes_max = submission_bytes_max;
   options.limits.queued_bytes_max = queued_bytes_max;
   options.error_body = [](const http::Refusal& refusal) { return api::to_json(api::trouble_of(refusal)); };
@@ -100,7 +111,7 @@ int run_api(const GlobalFlags& global, const ApiFlags& flags) {
   auto session = Session::open(global, "scheduler api", Session::Kind::daemon);
   if (!session) return report(session.error());
   const auto on_refusal = [&log](const std::string& why) { log.warning(why); };
-  const api::LoginPolicy login{flags.requires_login, !global.connection.user.empty()};
+  const api::LoginPolicy login{flags.requires_login, !global.connection.user.empty(), callers_of(flags, *options)};
   const auto open_client = [&global](const api::Credentials& credentials) { return open_callers_client(global, credentials); };
   api::Service service(io, session->client(), session->keys(),
                        {flags.doors, global.connection.timeout, zone_of, global.scheduler, on_refusal, login, open_client});
@@ -116,10 +127,6 @@ int run_api(const GlobalFlags& global, const ApiFlags& flags) {
     service.stop();
     (*server)->stop(stop_patience, [&io] { io.stop(); });
   });
-  if (!is_loopback(options->host) && !options->tls.require_client_cert)
-    log.warning(flags.requires_login ? "anyone who can reach this port can run commands on the agents, unless the cluster has users"
-                                     : "anyone who can reach this port can run commands on the agents; use --require-login or "
-                                       "--tls-require-client-cert to authenticate clients");
   if (!is_loopback(options->host) && !options->tls.enabled() && flags.requires_login)
     log.warning("passwords cross the network in clear text; use --tls-cert-file");
   log.info("listening", {{"host", options->host}, {"port", static_cast<std::uint64_t>((*server)->port())}});
@@ -142,11 +149,13 @@ void add_api(CLI::App& app, Verb& verb) {
   };
   tls_file("--tls-cert-file", flags->tls.cert_file, "Server certificate (PEM); enables HTTPS");
   tls_file("--tls-key-file", flags->tls.key_file, "Private key of the server certificate (PEM)");
-  tls_file("--tls-client-ca-file", flags->tls.trusted_ca_file, "CA bundle for verifying client certificates (PEM)");
-  command->add_flag("--tls-require-client-cert", flags->tls.require_client_cert, "Reject clients without a valid certificate")
+  tls_file("--tls-client-ca-file", flags->tls.trusted_ca_file, "CA bundle (PEM); every caller needs a certificate from it");
+  command->add_flag("--tls-require-client-cert", flags->tls.require_client_cert, "Implied by --tls-client-ca-file")
       ->group("HTTPS");
   command->add_flag("--require-login", flags->requires_login,
-                    "If the cluster has users, ask callers to log in even though the API has a user of its own");
+                    "Ask callers to log in as users of the cluster; on loopback, only while the cluster has access control");
+  command->add_flag("--behind-auth-proxy", flags->is_behind_auth_proxy,
+                    "Serve beyond loopback without a login or certificate, because a proxy authenticates all callers");
   command
       ->add_option("--allow-host", flags->doors.hosts,
                    "Host names to accept in the Host header, besides IP addresses and localhost; * accepts any")

@@ -28,6 +28,15 @@ TEST_CASE("a required login lets nobody in before the cluster is known to have n
   CHECK(admission_of(required, AccessControl::refuses_the_api) == Admission::login);
 }
 
+TEST_CASE("an API that only a login protects never serves as its own user") {
+  const LoginPolicy exposed{.is_required = true, .names_user = true, .callers = Callers::anybody};
+  CHECK(admission_of(exposed, AccessControl::unknown) == Admission::not_yet);
+  CHECK(admission_of(exposed, AccessControl::off) == Admission::nobody);
+  CHECK(admission_of(exposed, AccessControl::knows_the_api) == Admission::login);
+  CHECK(admission_of(exposed, AccessControl::refuses_the_api) == Admission::login);
+  CHECK(admission_of({.is_required = true, .callers = Callers::verified}, AccessControl::off) == Admission::own_user);
+}
+
 TEST_CASE("without the flag, only an API that has no user of its own asks for a login") {
   CHECK(admission_of({}, AccessControl::refuses_the_api) == Admission::login);
   CHECK(admission_of({}, AccessControl::knows_the_api) == Admission::own_user);

@@ -55,6 +55,17 @@ def environments_are_hidden(park):
     assert park.get("/v1/jobs/backup")["spec"]["env"] == park.get("/v1/schedules/nightly")["job"]["env"] == {"PGPASSWORD": None}
 
 
+def beyond_loopback_a_cluster_without_users_is_served_only_behind_a_proxy(park):
+    local_port = park.port
+    for flag, expected in (("--require-login", 403), ("--behind-auth-proxy", 200)):
+        park.port = free_ports(1)[0]
+        park.start_verb(flag[2:], "--name", "no-agents", "api", "--listen", f"0.0.0.0:{park.port}", flag)
+        wait_for("the API has heard from the cluster", lambda: park.answers("/readyz") and status(park, "GET", "/v1/jobs") != 503)
+        assert status(park, "GET", "/v1/jobs") == status(park, "GET", "/v1/jobs", login("anybody")) == expected, flag
+        assert park[flag[2:]].stop() == 0
+    park.port = local_port
+
+
 def enabling_users_turns_the_login_on(park):
     (park.directory / "password").write_text(PASSWORD + "\n")
     for user in ("root", "ops", "reader"):
@@ -81,7 +92,7 @@ def an_api_with_its_own_user_serves_as_before_and_warns(park):
 
 def each_caller_has_their_own_rights(park):
     park.port = free_ports(1)[0]
-    park.start_verb("new", *as_user(park, "root"), "api", "--listen", f"127.0.0.1:{park.port}", "--require-login")
+    park.start_verb("new", *as_user(park, "root"), "api", "--listen", f"0.0.0.0:{park.port}", "--require-login")
     wait_for("the API is ready", lambda: park.answers("/readyz") and status(park, "GET", "/") == 401)
     assert status(park, "GET", "/metrics") == 200
     assert park.ask("GET", "/")[1]["WWW-Authenticate"].startswith("Basic ")
@@ -110,7 +121,8 @@ def the_page_works_after_a_login(park):
 
 def main(programs):
     with Park(programs) as park:
-        for part in (environments_are_hidden, enabling_users_turns_the_login_on, an_api_with_its_own_user_serves_as_before_and_warns,
+        for part in (environments_are_hidden, beyond_loopback_a_cluster_without_users_is_served_only_behind_a_proxy,
+                     enabling_users_turns_the_login_on, an_api_with_its_own_user_serves_as_before_and_warns,
                      each_caller_has_their_own_rights, the_page_works_after_a_login):
             part(park)
             print(part.__name__, flush=True)

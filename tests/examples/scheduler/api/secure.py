@@ -45,7 +45,7 @@ def serve_over_tls(park):
     open_port, closed_port = free_ports(2)
     own = ("--tls-cert-file", park.path("server.pem"), "--tls-key-file", park.path("server.key"))
     park.start_verb("api-open", "api", "--listen", f"127.0.0.1:{open_port}", *own)
-    park.start_verb("api-closed", "api", "--listen", f"127.0.0.1:{closed_port}", *own, "--tls-client-ca-file", park.path("ca.pem"), "--tls-require-client-cert")
+    park.start_verb("api-closed", "api", "--listen", f"0.0.0.0:{closed_port}", *own, "--tls-client-ca-file", park.path("ca.pem"))
     wait_for("it answers", lambda: answers_over_tls(open_port, anonymous))
     wait_for("it answers who shows a certificate", lambda: answers_over_tls(closed_port, user))
     assert not answers_over_tls(closed_port, anonymous), "it demands a certificate"
@@ -54,7 +54,7 @@ def serve_over_tls(park):
 def refuse_flags(park):
     for flags, what in ((("--listen", "nowhere"), "--listen: 'nowhere' is not HOST:PORT"), (("--listen", ":1"), "the host is missing"),
                         (("--tls-cert-file", "x"), "must be given together"), (("--tls-client-ca-file", "x"), "needs --tls-cert-file"),
-                        (("--listen", "127.0.0.1:70000"), "is not HOST:PORT")):
+                        (("--listen", "127.0.0.1:70000"), "is not HOST:PORT"), (("--listen", "0.0.0.0:0"), "add --require-login")):
         ran = subprocess.run([park.program, "api", *flags], capture_output=True, text=True, timeout=20, check=False)
         assert ran.returncode == 2 and what in ran.stderr, (flags, ran)
     ran = subprocess.run([park.program, "api", "--listen", f"127.0.0.1:{park.port}"], capture_output=True, text=True, timeout=20, check=False)
@@ -83,12 +83,16 @@ def keep_strangers_out(park):
     before = park.get("/v1/jobs")["jobs"]
     server = serve_stranger(f"http://127.0.0.1:{park.port}")
     try:
-        with Browser() as browser:
+        with Browser(flags=["--host-resolver-rules=MAP other.example 127.0.0.1"]) as browser:
             # Another name of the same machine is another site.
             browser.open(f"http://localhost:{server.server_port}/")
             came = browser.until("every try comes to something", lambda: browser.run("return Object.keys(came).length === 8 && came"))
             assert all(text in ("refused", "") for text in came.values()), came
             browser.until("it may not be framed", lambda: any("frame-ancestors" in text for text in browser.complaints()))
+            # The site has pointed its own name at the API.
+            browser.open(f"http://other.example:{park.port}/livez")
+            statuses = browser.run("return Promise.all(['/v1/jobs', '/metrics'].map((path) => fetch(path).then((response) => response.status)))")
+            assert statuses == [403, 403], statuses
     finally:
         server.shutdown()
         server.server_close()

@@ -8,6 +8,7 @@
 
 #include "conclave/base/error.hpp"
 #include "conclave/base/ids.hpp"
+#include "conclave/http_core/allowed_hosts.hpp"
 #include "conclave/http_core/message.hpp"
 #include "conclave/scheduler_core/agents.hpp"
 #include "conclave/scheduler_core/records.hpp"
@@ -40,12 +41,13 @@ struct Doors {
   std::vector<std::string> hosts;    ///< beside addresses and localhost; "*": any
   std::vector<std::string> origins;  ///< "https://wiki.example.org"
 };
+[[nodiscard]] http::AllowedHosts allowed_hosts(const Doors& doors);
 
 /// Whoever can call the interface can run commands, and any web page can make a browser call it. So a browser is let in only with
 /// the interface's own page, and only by a name that is known: a page whose own name was made to lead here has another one.
 /// Programs send none of the headers by which this is told and are let in.
 [[nodiscard]] std::optional<Trouble> refuse_stranger(const http::RequestHead& head, const Doors& doors);
-/// The rule for the name alone.
+/// The rule for the name alone. Unlike the HTTP server's own check, it holds for programs and with TLS too.
 [[nodiscard]] std::optional<Trouble> refuse_host(const http::RequestHead& head, const Doors& doors);
 
 template <class T>
