@@ -87,6 +87,7 @@ void EtcdTranslation::adjust(Options& options) const {
     options.peer_tls.client_cert_file = text_of("peer-client-cert-file");
     options.peer_tls.client_key_file = text_of("peer-client-key-file");
   }
+  options.peer_address_given = find("listen-peer-urls") != nullptr || find("initial-advertise-peer-urls") != nullptr;
   if (cluster_exists_) options.mode = StartMode::etcd_existing;
   options.force_new_cluster = text_of("force-new-cluster") == "true";
   options.token_given = false;  // as in etcd, the token of an existing data directory wins

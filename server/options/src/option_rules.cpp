@@ -193,6 +193,7 @@ Result<void> complete(Options& options, const std::map<std::string, std::string>
   const auto mode = start_mode(options, given);
   if (!mode.has_value()) return fail(mode.error());
   options.mode = *mode;
+  options.peer_address_given = given.contains("listen-peer") || given.contains("advertise-peer");
   for (const std::string list : {"members", "initial-cluster", "standby-members"}) {
     if (given.contains(list) && given.at(list).find("=https://") != std::string::npos && options.peer_tls.cert_file.empty())
       return invalid("--" + list + " has https URLs, which require --peer-cert-file");

@@ -201,6 +201,14 @@ TEST_CASE("switches and --join can be set and cleared in the TOML file") {
   }
 }
 
+TEST_CASE("a default peer address does not count as given, also with etcd's flags") {
+  const auto is_given = [](std::vector<std::string> arguments) { return parse(std::move(arguments)).options.value().peer_address_given; };
+  CHECK_FALSE(is_given({}));
+  CHECK(is_given({"--listen-peer", "127.0.0.1:7401"}));
+  CHECK_FALSE(is_given({"--as-etcd"}));
+  CHECK(is_given({"--as-etcd", "--listen-peer-urls", "http://localhost:2380"}));
+}
+
 TEST_CASE("the flags name one start mode") {
   const auto mode_of = [](std::vector<std::string> arguments) { return parse(std::move(arguments)).options.value().mode; };
   CHECK(mode_of({}) == StartMode::alone);

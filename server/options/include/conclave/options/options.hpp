@@ -76,6 +76,7 @@ struct Options {
   std::string cluster_token = "conclave";
   bool token_given = false;
   bool name_given = false;
+  bool peer_address_given = false;
   bool random_peer_port = false;  ///< the system chose the port of `advertise_peer`
   std::string discovery;      ///< URL of a meeting place; empty: none
   std::string discovery_srv;  ///< domain whose SRV records name the members; empty: none
