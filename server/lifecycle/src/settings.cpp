@@ -18,6 +18,7 @@ Config config_of(const Options& options) {
           .token_given = options.token_given,
           .data_dir = options.data_dir,
           .peer_address = options.advertise_peer,
+          .peer_address_given = options.peer_address_given && !options.random_peer_port,
           .client_address = options.advertise_client,
           .members = options.initial_cluster,
           .standbys = options.standby_members,

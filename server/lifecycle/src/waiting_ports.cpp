@@ -24,10 +24,15 @@ Result<std::unique_ptr<WaitingPorts>> WaitingPorts::open(const transport::Config
     if (!server) return fail(server.error());
     self->http_ = std::move(*server);
   }
+  const auto on_visit = [self, &lifecycle](const ListedMember& visitor) {
+    if (self->view().report.starting) return;  // it must be new to the engine that is about to run
+    lifecycle.with([&](Lifecycle& machine) { machine.note_visitor(visitor, transport::Transport::clock()); });
+  };
   self->transport_->set_examiner({[&lifecycle](PeerReport& report) { lifecycle.complete(report); },
                                   [self, &lifecycle, &doctor](transport::OperatorCall call) {
                                     doctor.take(std::move(call), lifecycle.with(&Lifecycle::waiting).value_or(self->view()));
-                                  }});
+                                  },
+                                  on_visit});
   self->run_once({});
   self->thread_ = std::thread([self] { static_cast<void>(self->transport_->run(*self)); });
   return ports;

@@ -35,8 +35,10 @@ Greeting Peers::greet(protocol::PeerHello hello, const Reception& reception, con
     greeting.refusal = too_old(hello.name.empty() ? "member " + to_string(hello.member) : hello.name);
   }
   if (greeting.welcome && is_called_by_name) greeting.welcome->member = self_.id_of_name;
-  greeting.shows_visitor = greeting.kind != Greeting::Kind::link && hello.token_hash == self_.token_hash && !hello.name.empty() &&
-                           !hello.address.empty() && reception.is_certified_for(hello.address);
+  // A member that has lost its directory may also have lost its token: after an import, its options have etcd's.
+  const bool may_be_peer = hello.token_hash == self_.token_hash || greeting.kind == Greeting::Kind::wait;
+  greeting.shows_visitor = greeting.kind != Greeting::Kind::link && may_be_peer && !hello.name.empty() && !hello.address.empty() &&
+                           reception.is_certified_for(hello.address);
   return greeting;
 }
 

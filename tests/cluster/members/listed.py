@@ -372,6 +372,19 @@ class ListedTest(TestCase):
                 self.assertEqual(self.at(n1, "get", "k", "--consistency", "serializable", "--print-value-only").stdout, "old\n")
                 self.lose(n1, n2, n3)
 
+    def test_founders_under_initial_cluster_found_nothing_while_a_member_with_data_calls(self):
+        n1, n2, n3 = nodes = self.cluster(option="--initial-cluster")
+        self.serve(*nodes)
+        self.lose(n2, n3)
+        n1.stop()
+        os.truncate(n1.log_file, 0)
+        n1.move()  # it calls the others, who cannot reach it
+        n1.launch()
+        n1.await_output("cannot connect to peer")
+        self.fleet.launch(n2, n3)
+        for node in n2, n3:
+            self.await_waiting(node, f"is running and connects to {node.name}")
+
     def test_a_stale_directory_does_not_stop_a_working_cluster(self):
         n1, n2, n3 = nodes = self.cluster(option="--initial-cluster")
         self.serve(*nodes)

@@ -71,6 +71,12 @@ class GrownByJoin(ThreeMembers):
         self.assertIn("1 in all", self.group.recover(endpoints=self.n3.endpoint))
         self.await_all_vote_with("new")
 
+    def test_the_first_member_loses_its_disk_and_serves_no_empty_store(self):
+        self.group.kill(self.n1)
+        shutil.rmtree(self.n1.directory)
+        self.n1.launch()
+        self.await_all_vote_with("old")
+
     def test_the_first_member_is_repaired_and_founds_nothing(self):
         wait_for("n1 has recorded its peers", lambda: "n3" in (self.n1.directory / "PEERS").read_text(), ignore=OSError)
         self.group.kill(self.n1)

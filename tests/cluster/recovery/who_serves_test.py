@@ -134,7 +134,7 @@ class Grown(Site):
         self.put("real", self.n1)
         self.await_healthy("real")
 
-    def test_an_emptied_founder_stops_when_its_peers_call(self):
+    def test_an_emptied_founder_stops_when_its_peers_return(self):
         self.grow()
         self.group.kill()
         self.wipe(self.n1)
@@ -143,6 +143,16 @@ class Grown(Site):
         self.group.start(self.n2, self.n3)
         self.await_waiting(CLOSED, self.n1)
         self.assertIn("Done: ", self.group.recover())
+        self.await_healthy("real")
+
+    def test_an_emptied_founder_of_an_imported_cluster_hears_its_peers_and_rejoins(self):
+        for member in self.members:  # an import has this token, and kubeadm's flags name none
+            member.flags = ["--initial-cluster-token", "conclave"]
+        self.grow()
+        self.wipe(self.n1)
+        self.n1.flags = []
+        self.n1.start()
+        self.assertEqual(self.group.ctl("get", "k", "--print-value-only", endpoints=self.n1.endpoint).stdout.strip(), "real")
         self.await_healthy("real")
 
     def test_an_emptied_founder_founds_nothing_over_its_backup(self):

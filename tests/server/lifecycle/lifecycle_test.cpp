@@ -172,14 +172,15 @@ TEST_CASE("a member that knows no peer gives up its data only on an order, and t
   CHECK_FALSE(member.wants<action::Serve>().bootstrap.timeline.founding);
 }
 
-TEST_CASE("a first member founds a cluster at once, but not over a backup") {
+TEST_CASE("a first member founds a cluster without its backup location, but not over a backup") {
   GrownMember member(StartMode::initial_cluster);
   member.finish<action::Inspect>({});
   member.finish<action::Probe>({});
   CHECK_FALSE(member.wants<action::CheckBackup>().needs_answer);
   SECTION("the location is empty or away") {
     member.finish<action::CheckBackup>({});
-    CHECK(member.wants<action::Serve>().bootstrap.timeline.founding);
+    member.finish<action::ReserveIncarnation>(Incarnation(2));
+    CHECK(member.lifecycle().waiting().value().report.waits_for.starts_with("listening"));
   }
   SECTION("it holds a backup") {
     member.finish<action::CheckBackup>({"in use"});

@@ -164,6 +164,18 @@ TEST_CASE_METHOD(Laggard, "the call of a peer that is older than 0.6.0 still sho
   CHECK(greeting.shows_cluster);
 }
 
+TEST_CASE_METHOD(Laggard, "only a waiting member takes a certified caller with another token for a visitor") {
+  const PeerReport waiting{.state = MemberState::blocked};
+  hello.token_hash = self.token_hash + 1;
+  CHECK_FALSE(peers.greet(hello, {}, now).shows_visitor);
+  const Greeting greeting = peers.greet(hello, {.waiting = &waiting}, {});
+  CHECK(greeting.shows_visitor);
+  CHECK_FALSE(greeting.shows_cluster);
+  Reception stranger = with_certificate_for("elsewhere:1");
+  stranger.waiting = &waiting;
+  CHECK_FALSE(peers.greet(hello, stranger, {}).shows_visitor);
+}
+
 TEST_CASE_METHOD(Laggard, "a probe of 0.6.0 gets a report, although it names no machine version") {
   hello.probe = hello.inquiry = true;
   hello.machine_version_max = {};

@@ -9,6 +9,8 @@ void ServingOracle::saw_start(const ListedMachine& machine) {
   for (const ListedMachine* peer : those_of(machines_of(site_), serves))
     if (are_connected(site_, machine, *peer) && knows_address(machine, *peer))
       process.served_by_peers[peer->endpoint()] = life_of(*peer);
+  for (const ListedMachine* peer : machines_of(site_))
+    if (machine.directory() == nullptr && expects(*peer, machine)) process.expected_by[peer->endpoint()] = life_of(*peer);
   if (machine.has_backup() && machine.reaches_backup)
     for (const SimBackup::Timeline& stored : site_.backup->timelines())
       process.backup_ends[stored.saved.life] = stored.saved.data.state.meta.applied;
@@ -42,8 +44,14 @@ void ServingOracle::check_first_election(const ListedMachine& machine, const Pro
                      describe(*served.second);
             });
   }
+  const bool is_founded_empty = own.parent == nullptr && !hosts_.contains(&own);
+  for (const auto& expecting : process.expected_by) {
+    const ListedMachine& peer = *site_.machines.at(expecting.first - 1);
+    require(!is_founded_empty || life_of(peer) != expecting.second || life_of(peer) == &own || !expects(peer, machine),
+            [&] { return "an emptied member founds a cluster beside a peer: " + who + ", and " + peer.listed().name + " calls it"; });
+  }
   if (process.backup_ends.empty() || !machine.reaches_backup) return;
-  require(own.parent != nullptr || hosts_.contains(&own), [&] { return "a cluster is founded over a backup: " + who; });
+  require(!is_founded_empty, [&] { return "a cluster is founded over a backup: " + who; });
   for (const SimBackup::Timeline& timeline : site_.backup->timelines()) {
     const ClusterLife& stored = *timeline.saved.life;
     if (!process.backup_ends.contains(&stored)) continue;
@@ -123,6 +131,11 @@ void ServingOracle::check_may_wait(const ListedMachine& machine) const {
   throw Violation("a quorum waits without evidence against its history: " + describe(own));
 }
 
+/// Whether `peer` keeps dialling `machine`, and can reach it.
+bool ServingOracle::expects(const ListedMachine& peer, const ListedMachine& machine) const {
+  return &peer != &machine && peer.engine() != nullptr && has_member_at(peer, machine) && are_connected(site_, peer, machine);
+}
+
 /// Whether one side sits at the address of a member of the other. A learner that was added and never came is none.
 bool ServingOracle::meet(const Side& one, const Side& other) const {
   const auto has = [](const Side& side, const ListedMachine& machine) {
@@ -149,7 +162,7 @@ bool ServingOracle::has_quorum(const Side& side, Instant running_since) const {
   });
 }
 
-/// Such a cluster may have to stop whenever a member of the first one appears.
+/// Such a cluster was founded while no member of the first one could call, and may have to stop whenever one appears.
 bool ServingOracle::is_second_founding(const ClusterLife& life) const { return life.parent == nullptr && &life != original_; }
 
 /// Between rivals, and after a restore that was then recovered, either side may prevail.

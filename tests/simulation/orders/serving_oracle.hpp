@@ -25,6 +25,7 @@ class ServingOracle {
     Instant began;
     std::map<Endpoint, const ClusterLife*> served_by_peers{};  // when it began
     std::map<const ClusterLife*, Index> backup_ends{};         // when it began; empty if the backup was out of reach
+    std::map<Endpoint, const ClusterLife*> expected_by{};      // peers that ran and listed it when it began without data
     bool has_served = false;
   };
   /// A history that serves.
@@ -38,6 +39,7 @@ class ServingOracle {
   void check_founder(const Side& side) const;
   void check_still_serves(const Side& side, const std::vector<Side>& now) const;
   void check_may_wait(const ListedMachine& machine) const;
+  [[nodiscard]] bool expects(const ListedMachine& peer, const ListedMachine& machine) const;
   [[nodiscard]] bool meet(const Side& one, const Side& other) const;
   [[nodiscard]] bool has_quorum(const Side& side, Instant running_since) const;
   [[nodiscard]] bool is_second_founding(const ClusterLife& life) const;

@@ -25,7 +25,7 @@ class SimDriver final : private LogSink {
   void stop_engine(const Error& why, std::optional<peering::Disowned> how = {});
   /// A member with data has dialled this one while its engine does not run.
   void on_called(const protocol::PeerHello& hello);
-  /// A member has called this one's engine, and gets no link.
+  /// A member has called this one, and gets no link.
   void on_visit(const protocol::PeerHello& hello) { lifecycle_->note_visitor({hello.name, hello.address}, site_.world.now()); }
 
   /// What it tells an operator of itself. Nothing: its ports are closed.

@@ -30,6 +30,7 @@ peering::Greeting SimDriver::greet(const protocol::PeerHello& hello) {
                              .id_of_name = engine::member_id(site_token, config_.name),
                              .incarnation = waiting->self.incarnation};
     greeting = peering::Peers(self).greet(hello, {.waiting = &waiting->report}, {});
+    if (greeting.shows_visitor) on_visit(hello);
   }
   if (!greeting.welcome || !greeting.welcome->report) return greeting;
   if (machine_.engine() != nullptr) lifecycle::describe_engine(*machine_.engine(), *greeting.welcome->report);

@@ -54,6 +54,12 @@ bool shows_later_history(const PeerAnswer& answer) {
          (data != nullptr && (data->recovered || !data->parent.is_zero() || !data->open));
 }
 
+/// The peer has had a cluster, although it cannot say which one.
+bool shows_lost_history(const PeerAnswer& answer) {
+  return answer.report &&
+         (answer.report->state == MemberState::damaged || (lacks_data(answer.report->state) && !answer.report->copies.empty()));
+}
+
 }  // namespace
 
 std::string token_among(std::span<const PeerAnswer> answers, const std::string& own) {
@@ -228,7 +234,8 @@ Result<start::DirectStep> StartPlan::decide(std::span<const PeerAnswer> answers)
     return fail(Errc::version_mismatch, old->failure);
   // etcd's list for a running cluster has today's members, so no cluster id follows from it.
   if (options_.mode == StartMode::etcd_existing) return start::Wait{std::move(reasons)};
-  if (std::ranges::any_of(answers, shows_later_history)) return start::OnlyJoin{};
+  if (std::ranges::any_of(answers, shows_later_history) || std::ranges::any_of(answers, shows_lost_history))
+    return start::OnlyJoin{};
   return start::AssumeList{};
 }
 

@@ -37,10 +37,15 @@ class Empty {
   Step on(Context& member, const Done<action::TakeSurvey>& event);
 
  private:
-  [[nodiscard]] Step probe(Context& member) const;
+  [[nodiscard]] Step probe(Context& member);
+  void judge_visitors(Context& member);
   [[nodiscard]] Step decide(Context& member);
   [[nodiscard]] Step found(Context& member, const start::Found& step);
   [[nodiscard]] Step request(Context& member, const start::RequestAdmission& step);
+  [[nodiscard]] bool is_listening(const Context& member) const;
+  /// What speaks against a new cluster; empty: nothing.
+  [[nodiscard]] std::string objection(const Context& member) const;
+  /// The objection, or else that the member is still listening.
   [[nodiscard]] std::string obstacle(const Context& member) const;
   void announce(Context& member, const std::string& reason) const;
   [[nodiscard]] bool is_backup_check_due(const Context& member) const;
@@ -52,10 +57,12 @@ class Empty {
   bool is_first_start_;
   std::optional<Instant> addition_deadline_;
   bool has_waited_ = false;
-  std::optional<StartPlan> plan_;  // at a first start, only once it has to wait
+  std::optional<StartPlan> plan_;  // at a first start, only once it is about to found
   bool is_founder_ = false;
-  Instant began_{};
+  Instant began_{};   // when it opened its ports
+  Instant probed_{};  // when the last probe began
   std::vector<PeerAnswer> answers_;
+  std::vector<ListedMember> visitors_;  // of the last probe: those that no list names
   std::optional<action::CheckBackup::Outcome> backup_;
   Instant backup_checked_{};
   start::Found founding_{};

@@ -1,5 +1,6 @@
 #include <algorithm>
 #include <iterator>
+#include "listening.hpp"
 #include "states.hpp"
 
 namespace conclave::lifecycle {
@@ -47,18 +48,40 @@ Step Empty::on(Context& member, const Done<action::ReserveIncarnation>& event) {
 }
 
 /// A spare that has recovered the cluster leads it, and only its calls tell the listed members of it.
-Step Empty::probe(Context& member) const {
+Step Empty::probe(Context& member) {
   if (member.has_order()) return Inspecting();
   if (is_first_start_ && member.config.mode == StartMode::join_endpoint) return action::ListMembers{};
   std::vector<ListedMember> peers = is_first_start_ ? member.self.members : plan_->peers();
+  visitors_.clear();
+  const bool may_found_empty = (is_first_start_ || is_founder_) && member.config.restore_from.empty();
+  for (const auto& [name, visitor] : member.visitors)
+    if (may_found_empty && name != member.self.name && !lists(peers, name)) visitors_.push_back(visitor.member);
+  peers.insert(peers.end(), visitors_.begin(), visitors_.end());
   for (const ListedMember& caller : member.caller_addresses())
     if (!lists(peers, caller.name)) peers.push_back(caller);
+  probed_ = member.now;
   return member.probe(std::move(peers));
+}
+
+/// Not every peer of a lost directory asks for this member by its id: one with closed data only probes, and an imported cluster has
+/// another token. Such a visitor counts as a caller once it has shown its data. The answers of other visitors are dropped.
+void Empty::judge_visitors(Context& member) {
+  for (const ListedMember& visitor : visitors_) {
+    const auto answer = std::ranges::find(answers_, visitor.name, &PeerAnswer::name);
+    if (answer == answers_.end()) continue;
+    if (counts_on({member.self.name, member.config.peer_address}, *answer)) {
+      const StateCopy* const data = data_in(*answer);
+      member.callers[visitor.name] = {visitor, data != nullptr ? data->cluster : answer->cluster, member.now};
+    } else if (!member.callers.contains(visitor.name) && !(answer->report && answer->report->starting)) {
+      answers_.erase(answer);
+    }
+  }
 }
 
 Step Empty::on(Context& member, const Done<action::Probe>& event) {
   if (!event.outcome) return member.cannot_start(event.outcome.error());
   answers_ = *event.outcome;
+  judge_visitors(member);
   if (is_first_start_) return decide(member);
   std::erase_if(answers_, [&](const PeerAnswer& answer) {
     return !lists(plan_->peers(), answer.name) && !(answer.report && answer.report->leads);
@@ -81,18 +104,30 @@ Step Empty::on(Context& member, const Done<action::CheckBackup>& event) {
 
 bool Empty::is_backup_check_due(const Context& member) const { return !backup_ || member.now - backup_checked_ >= costly_retry; }
 
-std::string Empty::obstacle(const Context& member) const {
+/// A call counts once a probe has followed it, so the last probe must have begun after the time was over.
+bool Empty::is_listening(const Context& member) const {
+  const Config& config = member.config;
+  // Only the first of --members founds an empty cluster. It is usually started first, and then delays nobody.
+  if (is_founder_ && config.restore_from.empty() && config.members.front().name != member.self.name) return false;
+  const Duration time = listening_time(config);
+  return time > Duration() && probed_ < began_ + time;
+}
+
+std::string Empty::objection(const Context& member) const {
   if (!member.callers.empty()) {
     const auto& [name, caller] = *member.callers.begin();
-    return "member " + name + " of cluster " + to_string(caller.cluster) + " is running and connects to " + member.self.name +
-           ": run `conclavectl doctor`, add it to --members, or stop it";
+    return "member " + name + (caller.cluster.is_zero() ? "" : " of cluster " + to_string(caller.cluster)) +
+           " is running and connects to " + member.self.name + ": run `conclavectl doctor`, add it to --members, or stop it";
   }
   if (member.set_aside)
     return member.config.data_dir + "/set-aside holds data of a cluster: run `conclavectl doctor`, or move it away";
-  if (!backup_) return "it is still looking for an existing cluster";
-  // With a short --members, only their calls show that other members have newer data.
-  const bool has_listened = member.now - began_ >= callers_remembered || member.config.restore_from.empty();
-  return backup_->obstacle.empty() && !has_listened ? "listening for running members before it restores" : backup_->obstacle;
+  return backup_ ? backup_->obstacle : "it is still looking for an existing cluster";
+}
+
+std::string Empty::obstacle(const Context& member) const {
+  std::string found = objection(member);
+  if (!found.empty() || !(is_first_start_ || is_founder_) || !is_listening(member)) return found;
+  return "listening for members of an existing cluster";
 }
 
 void Empty::announce(Context& member, const std::string& reason) const {
@@ -102,7 +137,7 @@ void Empty::announce(Context& member, const std::string& reason) const {
     return peer.report && lacks_data(peer.report->state) && !peer.report->recovering;
   };
   member.waiting->report.recovering = is_founder_ && !member.config.restore_from.empty() &&
-                                      member.now - began_ < callers_remembered && member.callers.empty() && !member.set_aside &&
+                                      is_listening(member) && member.callers.empty() && !member.set_aside &&
                                       backup_ && backup_->obstacle.empty() && std::ranges::all_of(answers_, is_idle);
   // A cluster that does not list this member never calls it.
   const bool may_be_unlisted = (is_first_start_ || answers_.empty()) && backup_ && !backup_->obstacle.empty();

@@ -9,6 +9,7 @@ namespace {
 /// A follower may not have heard yet that this member was added.
 constexpr Duration addition_timeout = seconds(10);
 constexpr Duration addition_retry = milliseconds(200);
+constexpr Duration listening_round = milliseconds(100);
 
 Result<start::DirectStep> decide_directly(const Context& member, std::span<const PeerAnswer> answers, bool is_admitted) {
   const Config& config = member.config;
@@ -95,23 +96,29 @@ Step Empty::follow_options(Context& member) {
 }
 
 Step Empty::found_as_listed(Context& member) {
-  const bool is_alone = member.config.mode == StartMode::alone;
-  // A first member that starts late finds the backup that the others have begun.
+  // A first member that starts after the first election founds nothing, and finds the backup that the others have begun.
   const auto has_begun = [id = cluster_id(member.config, member.self)](const StateCopy& copy) {
-    return copy.open && copy.cluster == id;
+    return copy.open && copy.cluster == id && !copy.timeline.is_zero();
   };
-  const bool only_joins = member.config.mode == StartMode::join_added || std::ranges::any_of(copies_in(answers_), has_begun);
+  if (member.config.mode == StartMode::join_added || std::ranges::any_of(copies_in(answers_), has_begun)) return Serving();
   // Once the location has shown a backup, its silence must not count as consent.
-  if (!only_joins && is_backup_check_due(member)) return action::CheckBackup{backup_ && !backup_->obstacle.empty()};
-  const std::string objection = only_joins ? "" : backup_->obstacle;
-  if ((is_alone || !objection.empty()) && !plan_) return action::ReserveIncarnation{};
-  if (objection.empty()) {
-    if (is_alone) member.self.cluster = engine::drawn_cluster_id(member.self.token, member.self.incarnation);
+  if (is_backup_check_due(member)) return action::CheckBackup{backup_ && !backup_->obstacle.empty()};
+  if (!plan_) return action::ReserveIncarnation{};
+  // The other founders call too. A caller that has responded was judged by its answer.
+  for (const PeerAnswer& answer : answers_)
+    if (answer.report && !answer.report->starting) member.callers.erase(answer.name);
+  const std::string reason = obstacle(member);
+  if (reason.empty()) {
+    if (member.config.mode == StartMode::alone)
+      member.self.cluster = engine::drawn_cluster_id(member.self.token, member.self.incarnation);
     return Serving();
   }
-  if (!member.waiting) member.wait_as({.report = {.state = MemberState::blocked}}, objection);
-  announce(member, objection);
-  return action::Pause{addition_retry};
+  const bool only_listens = objection(member).empty();
+  if (only_listens && !member.waiting) member.log.info("waiting to start", {{"why", reason}});
+  member.wait_as({.report = plan_->report(reason, {})}, reason);
+  // An announcement would tell the service manager that the member is ready, although it is about to be.
+  if (!only_listens) announce(member, reason);
+  return action::Pause{only_listens ? listening_round : addition_retry};
 }
 
 }  // namespace conclave::lifecycle

@@ -34,6 +34,7 @@ std::string advice_after(const Context& member, peering::Disowned how) {
 Step Serving::on(Context& member, const Begin&) {
   CONCLAVE_ASSERT(!member.is_replaced());
   member.stop_waiting();
+  member.visitors.clear();  // only a new one ends a pause early
   if (member.owner) member.self.incarnation = {};
   member.self.cluster = cluster_id(member.config, member.self);
   auto bootstrap = bootstrap_ ? *bootstrap_ : bootstrap_membership(member.config, member.self);

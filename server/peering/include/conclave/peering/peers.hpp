@@ -56,7 +56,8 @@ struct Greeting {
   Error refusal{};
   std::optional<Rejection> rejection{};
   bool shows_cluster = false;  ///< this member is waiting to start, and the caller has data and takes it for its peer
-  bool shows_visitor = false;  ///< the caller gets no link, but has the token and a certificate for the address that it names
+  /// The caller gets no link, but has a certificate for the address that it names. Unless `kind` is `wait`, it has the token too.
+  bool shows_visitor = false;
 };
 
 /// The dialling member's response to a welcome.

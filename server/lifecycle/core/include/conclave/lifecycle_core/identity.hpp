@@ -22,6 +22,7 @@ struct Config {
   bool token_given = true;
   std::string data_dir{};  ///< for messages
   std::string peer_address{};
+  bool peer_address_given = true;  ///< false: it is the default, or has a random port
   std::string client_address{};
   std::vector<ListedMember> members{};   ///< the list of `mode`, sorted by name
   std::vector<ListedMember> standbys{};  ///< spares and replicas, whose data prevents a new cluster

@@ -36,7 +36,7 @@ class Lifecycle {
 
   /// A member with data has dialled this one while it waits.
   void note_caller(const ListedMember& caller, ClusterId cluster, Instant now);
-  /// A member that has no link to this one has called it while it serves. True: it is new, and a Pause may end early.
+  /// A member that has no link to this one has called it. True: it is new, and a Pause may end early.
   bool note_visitor(const ListedMember& visitor, Instant now);
   /// It is carried out after one of the next actions.
   void take(Order order);
