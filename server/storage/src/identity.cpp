@@ -83,6 +83,19 @@ Result<void> check_not_of_etcd(const std::filesystem::path& root) {
                                      " --data-dir NEW`, and start conclaved with --data-dir NEW");
 }
 
+/// `kubeadm upgrade` starts etcd on a member's directory. etcd would ignore our files, and serve an empty store.
+Result<void> keep_etcd_out(const std::filesystem::path& root) {
+  const auto guard = root / etcd_guard_name;
+  std::error_code ignored;
+  const auto found = std::filesystem::symlink_status(guard, ignored);
+  if (std::filesystem::is_regular_file(found)) return {};
+  // etcd has run here before the file existed, and may have acknowledged writes.
+  if (std::filesystem::exists(found)) {
+    if (auto kept = rename_file(guard, root / "member.of-etcd"); !kept.has_value()) return kept;
+  }
+  return File::open(guard, File::Mode::write).and_then([&](const File&) { return sync_directory(root); });
+}
+
 }  // namespace
 
 Incarnation draw_incarnation() {
@@ -184,6 +197,7 @@ Result<DataDirectory> open_directory(const std::filesystem::path& root, const Ow
   if (auto done = check_owner(root, identity->owner, owner); !done.has_value()) return fail(done.error());
   // It must not outlive the data: a directory that has forgotten its votes would get the same incarnation again.
   if (auto done = remove_file(root / "INCARNATION"); !done.has_value()) return fail(done.error());
+  if (auto done = keep_etcd_out(root); !done.has_value()) return fail(done.error());
   return DataDirectory{root, std::move(*identity), std::move(*lock)};
 }
 

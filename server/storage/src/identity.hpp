@@ -41,6 +41,9 @@ struct DataDirectory {
 /// The file with the ids of used recoveries.
 inline constexpr const char* recoveries_name = "RECOVERIES";
 inline constexpr const char* peers_note_name = "PEERS";
+/// An empty file in the place of etcd's directory, which makes etcd exit. It exists only beside IDENTITY, and goes wherever the data
+/// goes, because 0.6.0 refuses a directory that has it and no data.
+inline constexpr const char* etcd_guard_name = "member";
 /// Whether this entry of a data directory is no part of the member's data, and stays when that is removed.
 [[nodiscard]] bool outlives_data(const std::filesystem::path& name);
 /// True if it holds nothing but what precedes the file IDENTITY.

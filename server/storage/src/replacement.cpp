@@ -109,8 +109,11 @@ Result<void> finish_replacement(const std::filesystem::path& directory) {
 Result<void> discard_data(const std::filesystem::path& directory) {
   const auto lock = lock_directory(directory);
   if (!lock) return fail(lock.error());
-  const auto names = names_in_directory(directory);
+  auto names = names_in_directory(directory);
   if (!names) return fail(names.error());
+  // A directory of that name has etcd's data.
+  if (std::error_code ignored; std::filesystem::is_regular_file(directory / etcd_guard_name, ignored))
+    std::erase(*names, std::filesystem::path(etcd_guard_name));
   return move_out(directory, std::ranges::all_of(*names, is_members_file) ? discarding_name : setting_aside_name);
 }
 

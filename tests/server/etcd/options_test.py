@@ -162,6 +162,25 @@ class AsEtcd(LikeEtcd):
         self.assertIn("is a data directory of etcd", member.output())
         self.assertEqual(os.listdir(self.folder), ["member"])
 
+    def test_etcd_refuses_the_directory_of_a_member(self):
+        def check_refused(name):
+            directory = self.group.directory / f"{name}.etcd"
+            client, peer = local_urls(2)
+            etcd = self.group.spawn("etcd", ["etcd", "--data-dir", directory, *self.flags_of(name, {name: peer}, client)])
+            wait_for("etcd exits or serves", lambda: not etcd.runs() or http_get(f"{client}/health")[0] == 200)
+            self.assertFalse(etcd.runs(), f"etcd serves on the directory of {name}")
+            self.assertRegex(etcd.output(), f"{directory}/member.*not a directory")
+
+        self.save_snapshot()
+        check_refused("default")
+        self.import_into("imported")
+        check_refused("imported")
+        (self.group.directory / "default.etcd/member").unlink()  # as 0.6.0 has left it
+        client, member = self.start_alone()
+        self.assertEqual(until_done(client, "get", "k"), "k\nv\n")
+        member.stop()
+        check_refused("default")
+
     def test_without_the_flag_a_variable_causes_a_warning(self):
         self.program.remove("--as-etcd")
         member = self.start("own", "--listen-client=127.0.0.1:0", "--listen-peer=127.0.0.1:0", ETCD_CLIENT_CERT_AUTH="true")

@@ -42,6 +42,7 @@ TEST_CASE("a directory whose data was discarded or set aside serves a new member
   {
     const auto running = open_storage(options);
     old = running.value().opened.incarnation;
+    CHECK(std::filesystem::is_regular_file(root / "member"));
     CHECK(discard_data(root).error().code == Errc::already_exists);
   }
   SECTION("discarded") {
@@ -53,6 +54,17 @@ TEST_CASE("a directory whose data was discarded or set aside serves a new member
     REQUIRE(set_data_aside(root).has_value());
     CHECK(std::filesystem::exists(root / "set-aside/set-aside/older"));
     CHECK(open_storage(small_options(root / set_aside_name)).value().opened.incarnation == old);
+  }
+  SECTION("a store that etcd has made here is not deleted") {
+    std::filesystem::remove(root / "member");
+    create_files(root, {"member/snap/db"});
+    const bool has_restarted = GENERATE(false, true);
+    if (has_restarted) {
+      REQUIRE(open_storage(options).has_value());
+      CHECK(std::filesystem::is_regular_file(root / "member"));
+    }
+    REQUIRE(discard_data(root).has_value());
+    CHECK(std::filesystem::exists(root / set_aside_name / (has_restarted ? "member.of-etcd" : "member") / "snap/db"));
   }
   SECTION("somebody's file is not deleted") {
     create_files(root, {"audit.log"});
