@@ -15,7 +15,6 @@ struct Place {
   std::vector<CLI::App*> verbs;
   CLI::Option* value_of = nullptr;  ///< the flag before it, if that takes a value
   std::size_t positionals = 0;      ///< the number seen so far
-  bool in_command = false;          ///< after "--"
 };
 
 void set(CLI::Option& option, const std::string& value) {
@@ -38,11 +37,8 @@ void set_from_environment(CLI::App& app) {
 
 /// Advances over one complete argument.
 void step(Place& place, const std::string& word) {
-  if (place.in_command) return;
   if (CLI::Option* flag = std::exchange(place.value_of, nullptr)) return set(*flag, word);
-  if (word == "--") {
-    place.in_command = true;
-  } else if (word.size() > 1 && word.front() == '-') {
+  if (word.size() > 1 && word.front() == '-') {
     const std::size_t equals = word.find('=');
     CLI::Option* const flag = option_of(place.verbs, word.substr(0, equals));
     if (flag == nullptr || flag->get_items_expected_max() == 0) return;
@@ -97,8 +93,9 @@ std::optional<std::string> completions(CLI::App& app, const std::vector<std::str
   Offers offers{words.size() > 1 ? words.back() : "", {}};
   Place place{{&app}};
   set_from_environment(app);
-  for (std::size_t i = 1; i + 1 < words.size(); ++i) step(place, words[i]);
-  if (place.in_command) return offers.lines;
+  const std::vector<std::string> typed(words.begin() + 1, std::max(words.begin() + 1, words.end() - 1));
+  if (options_end(app, typed) < typed.size()) return offers.lines;
+  for (const std::string& word : typed) step(place, word);
   if (place.value_of != nullptr) {
     offer_values(offers, place, *place.value_of, values);
   } else if (offers.begun.starts_with('-')) {

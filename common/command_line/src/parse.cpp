@@ -48,6 +48,17 @@ int words_needed(const CLI::App& verb) {
   return needed;
 }
 
+/// The number of positional arguments before the verb's command. Nothing if it runs none.
+std::optional<int> words_before_command(const CLI::App& verb) {
+  int before = 0;
+  for (const CLI::Option* option : verb.get_options()) {
+    if (!option->get_positional()) continue;
+    if (CLI::detail::to_lower(option->get_name(true)) == "command") return before;
+    ++before;
+  }
+  return std::nullopt;
+}
+
 struct Flag {
   std::string name;       ///< with its dashes
   std::string separator;  ///< "=" or nothing
@@ -65,33 +76,35 @@ std::optional<Flag> flag_of(const std::string& word) {
 struct Marked {
   std::vector<std::string> words;
   CLI::App* verb = nullptr;                          ///< the innermost verb
-  std::optional<int> before_dashes;                  ///< number of positional arguments before "--", if there is a "--"
+  std::optional<int> before_dashes;                  ///< number of positional arguments before the end of the options, if they end
+  std::size_t options_end = 0;                       ///< as options_end()
   std::map<const CLI::Option*, std::string> values;  ///< the flags that were given, each with its last value
+  std::string ambiguity;                             ///< why the arguments must be refused; empty if they need not be
 };
 
-/// Escapes the arguments, and repeats the name of a list option before each of its values.
+/// Escapes the arguments, repeats the name of a list option before each of its values, and puts "--" before a command.
 Marked with_marks(CLI::App& app, const std::vector<std::string>& words) {
-  std::vector<std::string> marked;
+  Marked result;
+  std::vector<std::string>& marked = result.words;
   std::vector<CLI::App*> verbs = {&app};
-  std::optional<int> before_dashes;
-  std::map<const CLI::Option*, std::string> values;
   const CLI::Option* option = nullptr;
-  bool only_values = false;  // after "--"
-  bool value_next = false;   // after an option that takes one
-  std::string list;          // "--tag" after "--tag a", if b is a tag as well
-  int plain = 0;             // words of the last verb that belong to no option
-  for (const std::string& word : words) {
-    if (std::exchange(value_next, false) || only_values) {
-      if (!only_values) values[option] = word;
+  bool value_next = false;  // after an option that takes one
+  std::string list;         // "--tag" after "--tag a", if b is a tag as well
+  int plain = 0;            // words of the last verb that belong to no option
+  auto next = words.begin();
+  for (; next != words.end(); ++next) {
+    const std::string& word = *next;
+    if (std::exchange(value_next, false)) {
+      result.values[option] = word;
       marked.push_back(value_with_mark(word));
     } else if (word == "--") {
-      only_values = true;
-      before_dashes = plain;
-      marked.push_back(word);
+      break;
     } else if (const auto flag = flag_of(word)) {
       option = option_of(verbs, flag->name);
-      values[option] = flag->value;
+      result.values[option] = flag->value;
       list = option != nullptr && option->get_allow_extra_args() ? flag->name : std::string();
+      // It would print our version, do nothing else and report success.
+      if (option != nullptr && option == app.get_version_ptr() && plain > 0) result.ambiguity = "unknown option '" + word + "'";
       if (option == nullptr || option->get_items_expected_max() == 0) {
         marked.push_back(value_with_mark(word));
         continue;
@@ -106,15 +119,25 @@ Marked with_marks(CLI::App& app, const std::vector<std::string>& words) {
       list.clear();
       marked.push_back(word);
     } else if (!list.empty() && plain >= words_needed(*verbs.back())) {
+      if (result.ambiguity.empty() && words_before_command(*verbs.back()) && std::find(next, words.end(), "--") == words.end())
+        result.ambiguity = "'" + word + "' may be a value or a command; put " + list + " or -- before it";
       marked.push_back(list);
       marked.push_back(value_with_mark(word));
+    } else if (plain == words_before_command(*verbs.back())) {
+      break;
     } else {
       ++plain;
       list.clear();
       marked.push_back(value_with_mark(word));
     }
   }
-  return {std::move(marked), verbs.back(), before_dashes, std::move(values)};
+  result.verb = verbs.back();
+  result.options_end = static_cast<std::size_t>(next - words.begin());
+  if (next == words.end()) return result;
+  result.before_dashes = plain;
+  marked.emplace_back("--");
+  for (next += *next == "--" ? 1 : 0; next != words.end(); ++next) marked.push_back(value_with_mark(*next));
+  return result;
 }
 
 bool is_list(const CLI::Option& option) { return option.get_expected_max() == CLI::detail::expected_max_vector_size; }
@@ -187,14 +210,8 @@ std::string explain_rest(const CLI::App& app) {
   const std::vector<std::string> rest = app.remaining(true);
   const auto first = std::find_if(rest.begin(), rest.end(), [](const std::string& word) { return word != "--"; });
   const std::string word = first == rest.end() ? "--" : without_mark(*first);
-  const CLI::App& verb = verb_of(app);
-  const auto options = verb.get_options();
-  const bool runs_command =
-      std::any_of(options.begin(), options.end(), [](const CLI::Option* one) { return one->get_positional() && is_list(*one); });
-  if (!word.starts_with('-'))
-    return verb.get_require_subcommand_min() > 0 ? "unknown command '" + word + "'" : "unexpected argument '" + word + "'";
-  return "unknown option '" + word + "'" +
-         (runs_command ? "; if it belongs to the command to run, put -- before that command" : "");
+  if (word.starts_with('-')) return "unknown option '" + word + "'";
+  return verb_of(app).get_require_subcommand_min() > 0 ? "unknown command '" + word + "'" : "unexpected argument '" + word + "'";
 }
 
 /// Rewrites CLI11's "--order: up not in {ascend,descend}" and "-w: Check up value in {json->1,simple->0} OR {1,0} FAILED".
@@ -345,6 +362,7 @@ void parse(CLI::App& app, const std::vector<std::string>& words, Sources& source
     throw CLI::CallForVersion(*lines, 0);
   }
   Marked marked = with_marks(app, words);
+  if (!marked.ambiguity.empty()) throw CLI::ValidationError(marked.ambiguity);
   if (marked.before_dashes) leave_to_list(*marked.verb, *marked.before_dashes);
   prepare(app);
   // A broken file must not hide the help.
@@ -376,6 +394,8 @@ void parse(CLI::App& app, const std::vector<std::string>& words) {
 void parse(CLI::App& app, int argc, const char* const* argv) {
   parse(app, std::vector<std::string>(argv + std::min(argc, 1), argv + argc));
 }
+
+std::size_t options_end(CLI::App& app, const std::vector<std::string>& words) { return with_marks(app, words).options_end; }
 
 std::optional<std::string> process_environment(const std::string& name) {
   const char* const value = std::getenv(name.c_str());

@@ -28,6 +28,7 @@ struct Sample {
   Sample() {
     app.require_subcommand(1);
     app.fallthrough();
+    app.set_version_flag("--version", "sample 1");
     app.add_option("--endpoints", endpoints);
     CLI::App* lock = app.add_subcommand("lock");
     lock->add_option("NAME", name)->required();
@@ -88,11 +89,24 @@ TEST_CASE("a value that may be left out before a command takes none of its words
   CHECK(command == Words{"touch", "[a]"});
 }
 
-TEST_CASE("-- also counts when the command has begun before it") {
+TEST_CASE("the first word of a command ends the options") {
+  const Words command = {"./deploy", "--version", "1.4", "--show", "-l", "--endpoints", "a", "--help", "--", "[a]", "put"};
+  Words words = {"lock", "--lease", "1", "n", "--note", "mine"};
+  words.insert(words.end(), command.begin(), command.end());
   Sample sample;
-  sample.parse({"lock", "n", "env", "A=1", "--", "ls", "--show", "-l"});
-  CHECK(sample.command == Words{"env", "A=1", "ls", "--show", "-l"});
+  CHECK(command_line::options_end(sample.app, words) == 6);
+  sample.parse(words);
+  CHECK(sample.command == command);
+  CHECK(sample.note == "mine");
+  CHECK(sample.endpoints.empty());
   CHECK_FALSE(sample.show);
+}
+
+TEST_CASE("options may follow a list that is no command") {
+  Sample sample;
+  sample.parse({"lease", "renew", "1", "--endpoints", "a", "2"});
+  CHECK(sample.endpoints == "a");
+  CHECK(sample.ids == std::vector<std::uint64_t>{1, 2});
 }
 
 TEST_CASE("an option gets its own value, whatever it looks like, and not the next word") {
@@ -165,8 +179,10 @@ TEST_CASE("whole numbers are read as people write them, and what is none is refu
 }
 
 TEST_CASE("what is wrong is said of the word that is meant") {
-  CHECK(Sample().refusal({"lock", "n", "ls", "-l"}) ==
-        "unknown option '-l'; if it belongs to the command to run, put -- before that command");
+  CHECK(Sample().refusal({"lock", "n", "-l", "ls"}) == "unknown option '-l'");
+  CHECK(Sample().refusal({"lock", "n", "--version", "1.4"}) == "unknown option '--version'");
+  CHECK(Sample().refusal({"--version"}) == "sample 1");
+  CHECK(Sample().refusal({"lock", "n", "--tag", "a", "ls"}) == "'ls' may be a value or a command; put --tag or -- before it");
   CHECK(Sample().refusal({"put", "k", "v", "[w]"}) == "unexpected argument '[w]'");
   CHECK(Sample().refusal({"lokc", "n"}) == "unknown command 'lokc'");
   CHECK(Sample().refusal({"lease", "[x]"}) == "unknown command '[x]'");

@@ -1,6 +1,6 @@
 #include "command_line.hpp"
 
-#include <absl/strings/str_join.h>
+#include <algorithm>
 
 #include "conclave/command_line/parse.hpp"
 #include "conclave/program/environment_file.hpp"
@@ -35,41 +35,23 @@ CommandLine::CommandLine()
 }
 
 Result<void> CommandLine::load_environment_file(std::vector<std::string>& words) {
-  return program::load_environment_file({app.get_name(), {"agent", "scheduler", "api"}, {"scheduler"}}, words, sources);
+  // A job's command may have an --environment-file of its own.
+  const auto end = words.begin() + static_cast<std::ptrdiff_t>(command_line::options_end(app, words));
+  std::vector<std::string> own(words.begin(), end);
+  auto loaded = program::load_environment_file({app.get_name(), {"agent", "scheduler", "api"}, {"scheduler"}}, own, sources);
+  own.insert(own.end(), end, words.end());
+  words = std::move(own);
+  return loaded;
 }
 
-Result<void> CommandLine::check_job_command(const std::vector<std::string>& words) const {
-  std::vector<const CLI::App*> verbs{&app};
-  while (!verbs.back()->get_subcommands().empty()) verbs.push_back(verbs.back()->get_subcommands().front());
-  if (verbs.back()->get_option_no_throw("command") == nullptr) return {};
-  // The verbs and a schedule's name come before the command.
-  const std::size_t before_command = verbs.size() - (verbs.back()->get_option_no_throw("NAME") == nullptr ? 1 : 0);
-  std::size_t plain = 0;
-  bool is_after_dashes = false;
-  std::vector<std::string> taken;
-  for (std::size_t i = 0; i < words.size(); ++i) {
-    const std::string& word = words[i];
-    if (word == "--" && !std::exchange(is_after_dashes, true)) continue;
-    const std::string name = word.substr(0, word.starts_with("--") ? word.find('=') : 2);
-    const bool is_flag = !is_after_dashes && name.size() >= 2 && name.front() == '-';
-    if (const CLI::Option* const option = is_flag ? command_line::option_of(verbs, name) : nullptr) {
-      if (plain > before_command) taken.push_back(name);
-      // A cluster without users ignores the login, so nothing else would reveal the misunderstanding.
-      if (name == "--user" && flags.connection.password_file.empty())
-        print_notice("warning: --user is the login to the cluster; the job runs as the user of its agent");
-      if (name == word && option->get_items_expected_max() != 0) ++i;
-      continue;
-    }
-    if (!taken.empty())
-      return fail(Errc::invalid_argument, absl::StrJoin(taken, ", ") +
-                                              ": in the middle of the job's command; put the options of conclave-scheduler first, "
-                                              "then --, then the command");
-    ++plain;
-  }
-  if (!taken.empty())
-    print_notice("warning: " + absl::StrJoin(taken, ", ") +
-                 ": taken by conclave-scheduler, not passed to the job; put -- before the job's command to pass options to it");
-  return {};
+void CommandLine::warn_of_job_user(const std::vector<std::string>& words) {
+  const CLI::App* last = &app;
+  while (!last->get_subcommands().empty()) last = last->get_subcommands().front();
+  if (last->get_option_no_throw("command") == nullptr || !flags.connection.password_file.empty()) return;
+  const auto end = words.begin() + static_cast<std::ptrdiff_t>(command_line::options_end(app, words));
+  // A cluster without users ignores the login, so nothing else would reveal the misunderstanding.
+  if (std::any_of(words.begin(), end, [](const std::string& word) { return word == "--user" || word.starts_with("--user="); }))
+    print_notice("warning: --user is the login to the cluster; the job runs as the user of its agent");
 }
 
 }  // namespace conclave::scheduler

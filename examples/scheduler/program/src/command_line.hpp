@@ -13,9 +13,8 @@ struct CommandLine {
 
   /// Reads the file that --environment-file names into `words` and `sources`; see conclave/program/environment_file.hpp.
   [[nodiscard]] Result<void> load_environment_file(std::vector<std::string>& words);
-  /// After parsing `words`: options that follow the first word of a job's command, without "--" before it, were taken as this
-  /// program's. Prints a warning that names them, or fails if more of the command follows.
-  [[nodiscard]] Result<void> check_job_command(const std::vector<std::string>& words) const;
+  /// After parsing `words`: prints a warning if their --user seems to be meant as the user of a job.
+  void warn_of_job_user(const std::vector<std::string>& words);
 
   CLI::App app;
   command_line::Sources sources;

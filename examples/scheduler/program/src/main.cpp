@@ -23,9 +23,6 @@ int main(int argc, char** argv) {
   } catch (const CLI::ParseError& error) {
     return conclave::command_line::answer(line.app, error);
   }
-  if (const auto checked = line.check_job_command(typed); !checked) {
-    conclave::program::print_error("conclave-scheduler", checked.error().context);
-    return exit_usage;
-  }
+  line.warn_of_job_user(typed);
   return conclave::command_line::finish_output("conclave-scheduler", line.verb(line.flags));
 }

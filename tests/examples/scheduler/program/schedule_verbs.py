@@ -222,16 +222,15 @@ def hooks_of_a_long_name_are_numbered(site):
         site.await_phase(name + hook, "succeeded")
 
 
-def options_inside_a_command_are_noticed(site):
-    for ran in (site.add("copy", "rsync", "--directory", "/tmp", "a", code=2), site.add("copy", "rsync", "--directory=/tmp", "--", "a", code=2),
-                site.verb("submit", "--id", "copy", "rsync", "--json", "--directory", "/tmp", "a", code=2)):
-        assert "--directory: in the middle of the job's command" in ran.stderr, ran.stderr
-    site.verb("schedule", "show", "copy", code=3)
-    assert "copy" not in site.jobs()
-    assert "warning: --wait: taken by conclave-scheduler" in site.verb("submit", "true", "--wait").stderr
-    assert "warning: --directory: taken by" in site.add("copy", "ls", "--directory", "/tmp").stderr
-    for words in (("ls", "a"), ("--", "ls", "--directory", "a"), ("ls", "--", "--directory", "a")):
-        assert site.add("copy", "--replace", *words).stderr == ""
+def the_first_word_of_a_command_ends_the_options(site):
+    settings = pathlib.Path(site.directory, "of-the-job")
+    settings.write_text("CONCLAVE_ENDPOINTS=nonsense\nGLOBAL_FLAGS=--nonsense\n")
+    words = ["echo", "a", "--version", "1.4", "--directory", "/tmp", "--user", "me", "--environment-file", str(settings), "--wait", "--", "b"]
+    assert site.verb("submit", "--id", "words", *words).stderr == ""
+    assert site.add("copy", *words).stderr == ""
+    site.run("copy")
+    for name in ("words", "copy"):
+        wait_for("the output", lambda name=name: site.verb("logs", name, code=None).stdout == " ".join(words[1:]) + "\n")
 
 
 def an_unused_name_gets_a_hint(site):
@@ -313,7 +312,7 @@ def main():
         a_wait_for_a_reboot_is_explained(site)
         dependencies_are_read_with_their_schedule(site)
         hooks_of_a_long_name_are_numbered(site)
-        options_inside_a_command_are_noticed(site)
+        the_first_word_of_a_command_ends_the_options(site)
         an_unused_name_gets_a_hint(site)
         one_string_runs_in_a_shell(site)
         a_bad_file_changes_nothing_and_names_its_line(site)

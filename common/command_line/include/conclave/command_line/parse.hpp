@@ -30,10 +30,16 @@ inline constexpr std::size_t help_columns = 100;
 /// after "--" whatever they look like; any other list option takes one argument and, once the required positionals are present,
 /// those that follow it. Call it once for each `app`. Throws what CLI::App::parse throws.
 ///
+/// A positional list with the name COMMAND, in any case, is a command to run. Its first word ends the options as "--" does, so all
+/// further arguments are the command's, as with env(1).
+///
 /// It also installs the help format: options and verbs under their group(), wrapped at help_columns, with the default_str(), the
 /// variables and the choices of each option appended. Indented lines of a description or footer are kept as written.
 void parse(CLI::App& app, const std::vector<std::string>& words);
 void parse(CLI::App& app, int argc, const char* const* argv);
+
+/// The index of the word that ends the options for parse(): "--", or the first word of a command. The size of `words` if none does.
+[[nodiscard]] std::size_t options_end(CLI::App& app, const std::vector<std::string>& words);
 
 /// Gives the value of an environment variable. An empty value counts as unset.
 using Environment = std::function<std::optional<std::string>(const std::string& name)>;
