@@ -17,6 +17,8 @@
 #include "conclave/base/assert.hpp"
 #include "conclave/base/duration_text.hpp"
 #include "conclave/posix/signals.hpp"
+#include "conclave/program/kept_command.hpp"
+#include "spawn_parts.hpp"
 
 namespace conclave::program {
 namespace {
@@ -106,11 +108,6 @@ int execute(const SpawnOptions& options, char* const* arguments, char* const* en
   return child;
 }
 
-void reap(::pid_t child) {
-  while (::waitpid(child, nullptr, 0) < 0 && errno == EINTR) {
-  }
-}
-
 void drain(const Pipe& pipe, std::string& text, std::size_t bytes_max) {
   std::array<char, 4096> buffer{};
   while (pipe.read_end >= 0 && text.size() <= bytes_max) {
@@ -121,12 +118,40 @@ void drain(const Pipe& pipe, std::string& text, std::size_t bytes_max) {
   }
 }
 
-Unexpected cannot_run(const SpawnOptions& options, int number, int* error_number = nullptr) {
+using ExitStatus = Result<std::optional<int>>;  // nothing while the command runs
+
+/// Collects the command's output until it exits. After an error the command may still run.
+Result<Finished> await_exit(const std::function<ExitStatus()>& exit_status, const Pipe& output, const Pipe& errors,
+                            const RunOptions& options) {
+  const auto deadline = std::chrono::steady_clock::now() + options.timeout;
+  Finished finished;
+  for (int pause_millis = 1;; pause_millis = std::min(pause_millis * 2, 20)) {
+    const ExitStatus status = exit_status();
+    if (!status) return fail(status.error());
+    drain(output, finished.output, options.capture_bytes_max);
+    drain(errors, finished.errors, options.capture_bytes_max);
+    if (std::max(finished.output.size(), finished.errors.size()) > options.capture_bytes_max)
+      return fail(Errc::too_large, "wrote more than " + std::to_string(options.capture_bytes_max) + " bytes of output");
+    finished.status = status->value_or(0);
+    if (status->has_value()) return finished;
+    if (options.cancelled && options.cancelled()) return fail(Errc::cancelled, "was cancelled");
+    if (std::chrono::steady_clock::now() >= deadline) return fail(Errc::timeout, "timed out after " + duration_text(options.timeout));
+    std::array<::pollfd, 2> pipes{{{output.read_end, POLLIN, 0}, {errors.read_end, POLLIN, 0}}};
+    ::poll(pipes.data(), pipes.size(), pause_millis);
+  }
+}
+
+}  // namespace
+
+Unexpected cannot_run(const SpawnOptions& options, int number, int* error_number) {
   if (error_number != nullptr) *error_number = number;
   return fail(Errc::io_error, "cannot run '" + options.command.front() + "': " + std::generic_category().message(number));
 }
 
-}  // namespace
+void reap(::pid_t child) {
+  while (::waitpid(child, nullptr, 0) < 0 && errno == EINTR) {
+  }
+}
 
 Result<::pid_t> spawn(const SpawnOptions& options, int* error_number) {
   CONCLAVE_ASSERT(!options.command.empty());
@@ -157,35 +182,26 @@ Result<Finished> run(SpawnOptions command, const RunOptions& options) {
     command.output = output.write_end;
     command.errors = errors.write_end;
   }
+  if (options.with_keeper) {
+    auto kept = KeptCommand::start(std::move(command));
+    if (!kept) return fail(kept.error());
+    return await_exit([&]() -> ExitStatus { return kept->status(); }, output, errors, options);
+  }
   const auto child = spawn(command);
   if (!child) return fail(child.error());
-  const auto deadline = std::chrono::steady_clock::now() + options.timeout;
-  Finished finished;
-  for (int pause_millis = 1;; pause_millis = std::min(pause_millis * 2, 20)) {
-    const ::pid_t ended = ::waitpid(*child, &finished.status, WNOHANG);
+  ::pid_t ended = 0;
+  const auto exit_status = [&]() -> ExitStatus {
+    int status = 0;
+    ended = ::waitpid(*child, &status, WNOHANG);
     if (ended < 0) return fail(Errc::io_error, "cannot wait for the command: " + std::generic_category().message(errno));
-    drain(output, finished.output, options.capture_bytes_max);
-    drain(errors, finished.errors, options.capture_bytes_max);
-    Error why;
-    if (std::max(finished.output.size(), finished.errors.size()) > options.capture_bytes_max) {
-      why = {Errc::too_large, "wrote more than " + std::to_string(options.capture_bytes_max) + " bytes of output"};
-    } else if (ended == *child) {
-      return finished;
-    } else if (options.cancelled && options.cancelled()) {
-      why = {Errc::cancelled, "was cancelled"};
-    } else if (std::chrono::steady_clock::now() >= deadline) {
-      why = {Errc::timeout, "timed out after " + duration_text(options.timeout)};
-    } else {
-      std::array<::pollfd, 2> pipes{{{output.read_end, POLLIN, 0}, {errors.read_end, POLLIN, 0}}};
-      ::poll(pipes.data(), pipes.size(), pause_millis);
-      continue;
-    }
-    if (ended == *child) return fail(std::move(why));
-    if (command.group != ProcessGroup::same) ::kill(-*child, SIGKILL);
-    ::kill(*child, SIGKILL);  // it may have left its group
-    reap(*child);
-    return fail(std::move(why));
-  }
+    return ended == 0 ? std::optional<int>() : std::optional(status);
+  };
+  auto finished = await_exit(exit_status, output, errors, options);
+  if (ended != 0) return finished;
+  if (command.group != ProcessGroup::same) ::kill(-*child, SIGKILL);
+  ::kill(*child, SIGKILL);  // it may have left its group
+  reap(*child);
+  return finished;
 }
 
 std::string describe_exit(int status) {

@@ -1,10 +1,13 @@
 #include <fcntl.h>
 #include <signal.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <fstream>
+#include <thread>
 
 #include "conclave/program/atomic_file.hpp"
+#include "conclave/program/kept_command.hpp"
 #include "conclave/program/process.hpp"
 #include "conclave/test/catch.hpp"
 #include "conclave/test/scratch_dir.hpp"
@@ -48,6 +51,34 @@ TEST_CASE("a command is killed on timeout, on cancellation and for too much outp
   CHECK(program::run({.command = {"sleep", "600"}}, {.timeout = 10ms}).error().code == Errc::timeout);
   CHECK(program::run({.command = {"sleep", "600"}}, {.cancelled = [] { return true; }}).error().code == Errc::cancelled);
   CHECK(program::run({.command = {"yes"}}, {.capture_bytes_max = 100}).error().code == Errc::too_large);
+}
+
+TEST_CASE("a kept command has the results of any other") {
+  const auto ran = program::run({.command = {"sh", "-c", "echo a; exit 3"}}, {.capture_bytes_max = 10, .with_keeper = true});
+  REQUIRE(ran);
+  CHECK(ran->output == "a\n");
+  CHECK(program::describe_exit(ran->status) == "exited with code 3");
+  int number = 0;
+  CHECK_FALSE(program::KeptCommand::start({.command = {"/no/such/program"}}, &number));
+  CHECK(number == ENOENT);
+  CHECK(program::children_of(getpid()).empty());
+}
+
+TEST_CASE("a kept command that still runs is killed with its orphans when its handle goes") {
+  std::vector<program::Descendant> processes;
+  {
+    auto command = program::KeptCommand::start({.command = {"sh", "-c", "(sleep 600 &); kill -STOP $$"}});
+    REQUIRE(command);
+    const auto deadline = std::chrono::steady_clock::now() + 60s;
+    while (!command->was_stopped() && std::chrono::steady_clock::now() < deadline) std::this_thread::sleep_for(5ms);
+    processes = command->processes();
+    CHECK(processes.size() == 2);
+    CHECK_FALSE(command->status());
+  }
+  CHECK(program::descendants_of(getpid()).empty());
+  while (waitpid(-1, nullptr, WNOHANG) > 0) {
+  }
+  for (const auto& process : processes) CHECK(kill(process.pid, 0) != 0);
 }
 
 TEST_CASE("a child inherits only what its options say") {

@@ -14,10 +14,10 @@
 #include <csignal>
 #include <cstdlib>
 #include <cstring>
-#include <set>
 #include <sstream>
 
 #include "conclave/posix/signals.hpp"
+#include "conclave/program/descendants.hpp"
 #include "conclave/program/process.hpp"
 #include "conclave/scheduler_core/lost_runs.hpp"
 #include "control_groups.hpp"
@@ -42,24 +42,6 @@ std::int64_t wall_ms() {
 
 std::filesystem::path proc_of(pid_t pid) { return std::filesystem::path("/proc") / std::to_string(pid); }
 
-/// The kernel lists children per thread, so every thread of every descendant is read.
-std::set<pid_t> descendants_of(pid_t ancestor) {
-  std::set<pid_t> all;
-  std::vector<pid_t> open{ancestor};
-  while (!open.empty()) {
-    const pid_t parent = open.back();
-    open.pop_back();
-    std::error_code gone;
-    for (std::filesystem::directory_iterator thread(proc_of(parent) / "task", gone), end; !gone && thread != end;
-         thread.increment(gone)) {
-      std::istringstream children(read_whole(thread->path() / "children").value_or(""));
-      for (pid_t child = 0; children >> child;)
-        if (all.insert(child).second) open.push_back(child);
-    }
-  }
-  return all;
-}
-
 /// The sum of two fields of a file in /proc that has lines of the form "NAME: SIZE kB". Zero if the file cannot be read.
 std::uint64_t sum_bytes(const std::filesystem::path& file, std::string_view resident, std::string_view swapped) {
   std::istringstream lines(read_whole(file).value_or(""));
@@ -81,12 +63,12 @@ std::uint64_t own_bytes(pid_t pid) {
 
 /// Whether all descendants of this process together use more than `bytes`. Memory that is only reserved does not count.
 bool children_use_more_than(std::uint64_t bytes) {
-  const std::set<pid_t> all = descendants_of(getpid());
+  const auto all = program::descendants_of(getpid());
   std::uint64_t used = 0;
-  for (const pid_t pid : all) used += mapped_bytes(pid);
+  for (const auto& process : all) used += mapped_bytes(process.pid);
   if (used <= bytes) return false;
   used = 0;
-  for (const pid_t pid : all) used += own_bytes(pid);
+  for (const auto& process : all) used += own_bytes(process.pid);
   return used > bytes;
 }
 
@@ -159,16 +141,9 @@ Result<pid_t> start_command(const RunOrder& order, const Places& places, int out
                         &why);
 }
 
-std::vector<pid_t> own_children() {
-  std::istringstream pids(read_whole("/proc/self/task/" + std::to_string(getpid()) + "/children").value_or(""));
-  std::vector<pid_t> children;
-  for (pid_t pid = 0; pids >> pid;) children.push_back(pid);
-  return children;
-}
-
 /// One that has just ended still counts, for it may have left others that the list did not have yet.
 bool has_left_others(pid_t command) {
-  std::vector<pid_t> others = own_children();
+  std::vector<pid_t> others = program::children_of(getpid());
   std::erase(others, command);
   for (const pid_t other : others) waitpid(other, nullptr, WNOHANG);
   return !others.empty();
@@ -178,11 +153,8 @@ bool has_left_others(pid_t command) {
 void kill_all(pid_t command, const std::filesystem::path& group) {
   if (!group.empty()) kill_group(group);
   kill(-command, SIGKILL);
-  for (int round = 0; round < 1000; ++round) {
-    for (const pid_t child : own_children()) kill(child, SIGKILL);
-    const pid_t reaped = waitpid(-1, nullptr, WNOHANG);
-    if (reaped < 0) return;
-    if (reaped == 0) poll(nullptr, 0, 5);
+  program::kill_descendants(getpid());
+  while (waitpid(-1, nullptr, WNOHANG) > 0) {
   }
 }
 

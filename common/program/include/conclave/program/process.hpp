@@ -48,6 +48,7 @@ struct RunOptions {
   std::chrono::milliseconds timeout = std::chrono::hours(24 * 365);
   std::function<bool()> cancelled{};  ///< polled while the command runs
   std::size_t capture_bytes_max = 0;  ///< if not zero, standard output and error are captured, each up to this size
+  bool with_keeper = false;           ///< runs it as a KeptCommand (kept_command.hpp)
 };
 struct Finished {
   int status = 0;  ///< as from waitpid(); zero is success
