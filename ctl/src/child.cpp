@@ -5,15 +5,12 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <sys/mman.h>
-#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
-#include <cstdio>
 #include <cstdlib>
-#include <fstream>
 #include <memory>
 #include <numeric>
 
@@ -60,27 +57,6 @@ bool is_found(const std::string& command) {
   });
 }
 
-struct ProcessEntry {
-  pid_t pid = 0;
-  pid_t parent = 0;
-  pid_t session = 0;
-  char state = 0;
-};
-
-/// proc(5): "PID (NAME) STATE PARENT GROUP SESSION ..."; the name may contain any character.
-std::optional<ProcessEntry> entry_of(pid_t pid) {
-  std::ifstream file("/proc/" + std::to_string(pid) + "/stat");
-  std::string text;
-  std::getline(file, text, '\0');  // unlike an iterator, it does not throw when the process ends between open and read
-  const std::size_t name_end = text.rfind(')');
-  ProcessEntry entry{pid, 0, 0, 0};
-  int group = 0;
-  if (name_end == std::string::npos ||
-      std::sscanf(text.c_str() + name_end + 1, " %c %d %d %d", &entry.state, &entry.parent, &group, &entry.session) != 4)
-    return std::nullopt;
-  return entry;
-}
-
 /// The names in a directory of /proc that are positive numbers.
 std::vector<int> numbers_in(const char* path) {
   std::vector<int> numbers;
@@ -96,31 +72,6 @@ std::vector<int> possibly_open_files() {
   files.resize(1024);  // /proc is not mounted
   std::iota(files.begin(), files.end(), 0);
   return files;
-}
-
-std::vector<ProcessEntry> all_processes() {
-  std::vector<ProcessEntry> all;
-  for (const pid_t pid : numbers_in("/proc"))
-    if (const auto entry = entry_of(pid)) all.push_back(*entry);
-  return all;
-}
-
-/// The running descendants of this process in its own session or that of `leader`; daemons start other sessions. Orphans are
-/// included because this process is a subreaper (prctl(2)).
-std::vector<ProcessEntry> descendants(pid_t leader) {
-  const std::vector<ProcessEntry> all = all_processes();
-  const pid_t session = getsid(0);
-  std::vector<pid_t> family = {getpid()};
-  std::vector<ProcessEntry> running;
-  for (std::size_t i = 0; i < family.size(); ++i) {
-    for (const ProcessEntry& entry : all) {
-      if (entry.parent != family[i]) continue;
-      family.push_back(entry.pid);
-      const bool ended = entry.state == 'Z' || entry.state == 'X';  // exited but not yet reaped
-      if (!ended && (entry.session == session || entry.session == leader)) running.push_back(entry);
-    }
-  }
-  return running;
 }
 
 /// In the child. Other threads may have held any lock when it was made: system calls only, no allocation.
@@ -148,65 +99,39 @@ Result<Child> Child::start(const ChildOptions& options) {
   const int input = options.input ? file_of(*options.input) : program::inherited;
   if (options.input && input < 0)
     return fail(Errc::io_error, "cannot start the command: no memory or file descriptor is left for its standard input");
-  prctl(PR_SET_CHILD_SUBREAPER, 1);  // so that what the command leaves behind stays ours
   int reason = 0;
-  const auto pid = program::spawn({.command = options.command,
-                                   .variables = {options.environment.begin(), options.environment.end()},
-                                   .input = input,
-                                   .group = program::ProcessGroup::same,
-                                   .die_with_parent = true,
-                                   .reset_ignored_signals = false,
-                                   .before_exec = restore_inheritance},
-                                  &reason);
+  auto command = program::KeptCommand::start({.command = options.command,
+                                              .variables = {options.environment.begin(), options.environment.end()},
+                                              .input = input,
+                                              .group = program::ProcessGroup::same,
+                                              .reset_ignored_signals = false,
+                                              .before_exec = restore_inheritance},
+                                             &reason);
   if (input >= 0) close(input);
-  if (pid) return Child(*pid, true);
+  if (command) return Child(std::move(*command));
   // A lack of resources is this program's failure. Any other gets the exit code that a shell gives.
-  if (reason == EAGAIN || reason == ENOMEM || reason == EMFILE || reason == ENFILE) return fail(pid.error());
+  if (reason == EAGAIN || reason == ENOMEM || reason == EMFILE || reason == ENFILE) return fail(command.error());
   const std::string& name = options.command.front();
   const bool missing = reason == ENOENT || !is_found(name);
-  program::print_error("conclavectl", missing ? "cannot run '" + name + "': command not found" : pid.error().context);
-  Child failed(-1, false);
-  failed.code_ = missing ? exit_not_found : 126;
-  return failed;
+  program::print_error("conclavectl", missing ? "cannot run '" + name + "': command not found" : command.error().context);
+  return Child(missing ? exit_not_found : 126);
 }
 
-Child::Child(Child&& other) noexcept
-    : pid_(std::exchange(other.pid_, -1)), could_run_(other.could_run_), code_(other.code_), nothing_left_(other.nothing_left_) {}
-
-Child::~Child() {
-  if (pid_ <= 0 || ended()) return;
-  signal(SIGKILL);
-  while (waitpid(pid_, nullptr, 0) < 0 && errno == EINTR) {
-  }
+void Child::signal(int number) {
+  if (command_) command_->signal(number);
 }
 
-void Child::signal(int number) const {
-  const auto started = descendants(pid_);  // before it hears: what it then starts to clean up is not meant
-  if (!code_) kill(pid_, number);
-  for (const ProcessEntry& process : started)
-    if (process.pid != pid_) kill(process.pid, number);
-}
+std::optional<int> Child::ended() { return command_ ? command_->status().transform(exit_code_of) : failure_code_; }
 
-std::optional<int> Child::ended() {
-  int status = 0;
-  pid_t pid = 0;
-  // Whatever ended is taken: what the command left behind is a child of this process, too.
-  while ((pid = waitpid(-1, &status, WNOHANG)) > 0)
-    if (pid == pid_) code_ = WIFEXITED(status) ? WEXITSTATUS(status) : exit_of_signal + WTERMSIG(status);
-  nothing_left_ = pid < 0 && errno == ECHILD;
-  return code_;
-}
+bool Child::is_alone() { return !command_ || command_->processes().empty(); }
 
-bool Child::is_alone() { return nothing_left_ || descendants(pid_).empty(); }
-
-bool Child::is_partly_stopped() const {
+bool Child::is_partly_stopped() {
   // Descendants count because a parent that waits in vfork(2) cannot be stopped.
-  return std::ranges::any_of(descendants(pid_), [](const ProcessEntry& process) { return process.state == 'T'; });
+  return command_ && std::ranges::any_of(command_->processes(), &program::Descendant::is_stopped);
 }
 
-bool Child::was_stopped() {
-  siginfo_t info{};
-  return !code_ && waitid(P_PID, static_cast<id_t>(pid_), &info, WSTOPPED | WNOHANG) == 0 && info.si_pid == pid_;
-}
+bool Child::was_stopped() { return command_ && command_->was_stopped(); }
+
+int exit_code_of(int status) { return WIFEXITED(status) ? WEXITSTATUS(status) : exit_of_signal + WTERMSIG(status); }
 
 }  // namespace conclave::ctl

@@ -14,16 +14,11 @@
 #include "conclave/command_line/complete.hpp"
 #include "conclave/command_line/output.hpp"
 #include "events.hpp"
+#include "misread_lines.hpp"
 #include "program.hpp"
 
 namespace conclave::ctl {
 namespace {
-
-bool has_command(const CLI::App& verb) {
-  const CLI::Option* const command = verb.get_option_no_throw("COMMAND");
-  return (command != nullptr && command->count() != 0) ||
-         std::ranges::any_of(verb.get_subcommands(), [](const CLI::App* inner) { return has_command(*inner); });
-}
 
 void add_global_flags(CLI::App& app, GlobalFlags& flags) {
   program::add_connection_flags(app, flags, {.variable_prefix = "CONCLAVECTL_"});
@@ -32,11 +27,7 @@ void add_global_flags(CLI::App& app, GlobalFlags& flags) {
   app.add_option("-w,--write-out", flags.format, "Output format; json has keys and values in base64")
       ->transform(CLI::CheckedTransformer(std::map<std::string, Format>{{"simple", Format::simple}, {"json", Format::json}}))
       ->default_str("simple");
-  const auto use_json = [&app, &flags] {
-    // Many programs have this flag, and a command must not lose it silently. This runs when the parser reaches the flag.
-    if (has_command(app)) throw CLI::ValidationError("--json may belong to the command to run; put -- before that command");
-    flags.format = Format::json;
-  };
+  const auto use_json = [&flags] { flags.format = Format::json; };
   app.add_flag_callback("--json", use_json, "The same as -w json")->trigger_on_parse();
 }
 
@@ -250,7 +241,8 @@ std::vector<std::string> known_values(const GlobalFlags& flags, const std::strin
                                                           : std::vector<std::string>{};
 }
 
-int run_parsed(const CommandLine& line) {
+int run_parsed(const CommandLine& line, const std::vector<std::string>& words) {
+  if (const auto checked = check_lock_name(line.app, words); !checked) return usage_error(checked.error().context);
   const auto options = program::client_options(line.flags, "conclavectl");
   if (!options) return usage_error(options.error().context);
   Session session(line.flags, *options);
@@ -272,7 +264,7 @@ std::unique_ptr<CommandLine> parse_named_verbs(const std::vector<std::string>& w
 /// Returns the exit code after the client has shut down.
 int run_line(int argc, char** argv) {
   const std::vector<std::string> words(argv + std::min(argc, 1), argv + argc);
-  if (const auto parsed = parse_named_verbs(words)) return run_parsed(*parsed);
+  if (const auto parsed = parse_named_verbs(words)) return run_parsed(*parsed, words);
   CommandLine line;
   const auto known = [&](const std::string& verbs, const std::string& what, const std::string& begun) {
     return known_values(line.flags, verbs, what, begun);
@@ -283,7 +275,7 @@ int run_line(int argc, char** argv) {
   } catch (const CLI::ParseError& error) {
     return command_line::answer(line.app, error);
   }
-  return run_parsed(line);
+  return run_parsed(line, words);
 }
 
 }  // namespace
@@ -314,6 +306,7 @@ CommandLine::CommandLine(const std::optional<std::vector<std::string>>& words)
       "  2  Invalid command line or input\n"
       "  3  A condition was false or --wait timed out; nothing was changed");
   complete_help(app, "");
+  exclude_ignored_arguments(app);
   command_line::refuse_empty(
       app, {"FILE",    "DIR",     "--cacert",   "--cert",       "--key",         "--password-file", "--key-file", "--program",
             "--at",    "--since", "--until",    "--wait",       "--ttl",         "--grace",         "--deadline", "--delay",

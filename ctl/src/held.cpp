@@ -33,9 +33,7 @@ bool is_lost(Session& session, const Held& held) {
 }
 
 int lost(const Held& held) {
-  std::fprintf(stderr,
-               "conclavectl: '%s' was lost: its lease expired or was revoked, or its key was deleted (definite)\n",
-               held.name.c_str());
+  print_failure("'" + held.name + "' was lost: its lease expired or was revoked, or its key was deleted");
   return exit_error;
 }
 
@@ -95,12 +93,12 @@ EventsPtr begin_waiting(Session& session) {
 int not_taken(const Error& error, int signal, const std::string& what) {
   if (signal != 0) return exit_of_signal + signal;
   if (error.code != recipes::timed_out) return report(error);
-  std::fprintf(stderr, "conclavectl: timed out waiting for %s; nothing was acquired (definite)\n", what.c_str());
+  print_failure("timed out waiting for " + what + "; nothing was acquired");
   return exit_condition;
 }
 
 int nothing_to_take(const std::string& what) {
-  std::fprintf(stderr, "conclavectl: %s; nothing was done (definite)\n", what.c_str());
+  print_failure(what + "; nothing was done");
   return exit_condition;
 }
 
@@ -135,6 +133,7 @@ Ended run_command_under(const EventsPtr& events, const Held& held, const ChildOp
   }
   auto child = Child::start(with);
   if (!child) return {report(child.error()), false, 0, false};
+  if (child->could_run()) note_that_command_ran();
   return supervise(*events, *child, HeldLock{held.name, held.certain_for, grace});
 }
 
@@ -161,8 +160,10 @@ int run_held(Session& session, const EventsPtr& events, const Held& held, const 
   const auto released = held.release({patience, {}});
   if (was_lost) return lost(held);
   if (released) return code;
-  const int failed = report(released.error());
-  return command.empty() ? failed : code;
+  if (command.empty()) return report(released.error());
+  print_failure("cannot release '" + held.name + "', so it stays held until its lease ends: " + reason_of(released.error()),
+                released.error().certainty());
+  return code;
 }
 
 std::string guard_text(const Guard& guard) { return format_guard_text({guard.lease, guard.key, guard.create_revision}); }

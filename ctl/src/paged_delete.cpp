@@ -62,14 +62,14 @@ class PageChain {
   bool has_wanted_ = false;
 };
 
-Result<void> delete_pages(Session& session, const Keys& keys, bool previous, const std::vector<Guard>& guards,
-                          Answer<DeleteResult>& all, PagedDelete& done) {
+Result<void> delete_pages(Session& session, const Keys& keys, const PageOptions& options, Answer<DeleteResult>& all,
+                          PagedDelete& done) {
   for (;;) {
     const auto page = session.client().range({.keys = keys, .limit = delete_page_keys, .keys_only = true}, {}, session.call());
     if (!page) return fail(page.error());
     if (page->kvs.empty()) return {};
     const std::string &first = page->kvs.front().key, &last = page->kvs.back().key;
-    auto erased = session.client().erase(Keys::range(first, last + '\0'), previous, session.call(guards));
+    auto erased = session.client().erase(Keys::range(first, last + '\0'), options.previous, session.call(options.guards));
     if (!erased) return fail(erased.error());
     all.header = erased->header;
     if (erased->deleted == 0) continue;  // another client deleted the page first, so the revision is not ours
@@ -94,11 +94,13 @@ void advise_undo_if_large(const Keys& keys, const Answer<DeleteResult>& answer) 
     advise_undo({{revision, revision}, answer.deleted, keys.kind == Keys::Kind::prefix ? keys.begin : ""});
 }
 
-Result<Answer<DeleteResult>> delete_in_pages(Session& session, const Keys& keys, bool previous, const std::vector<Guard>& guards) {
+Result<Answer<DeleteResult>> delete_in_pages(Session& session, const Keys& keys, const std::vector<Keys>& ranges,
+                                             const PageOptions& options) {
   std::fprintf(stderr, "conclavectl: too many keys for one request; deleting them in batches, which is not atomic\n");
   Answer<DeleteResult> all;
   PagedDelete done;
-  const auto deleted = delete_pages(session, keys, previous, guards, all, done);
+  Result<void> deleted;
+  for (auto range = ranges.begin(); deleted && range != ranges.end(); ++range) deleted = delete_pages(session, *range, options, all, done);
   if (keys.kind == Keys::Kind::prefix) done.prefix = keys.begin;
   if (done.keys > 0) advise_undo(done);
   if (!deleted) return fail(deleted.error());

@@ -11,10 +11,14 @@
 /// Deletions of more keys than one request may change. They span many revisions, which `undo` must revert together.
 namespace conclave::ctl {
 
-/// Deletes page after page, in key order. Prints on standard error that this is not atomic and, also after a failure, the undo
-/// command.
-[[nodiscard]] Result<Answer<DeleteResult>> delete_in_pages(Session& session, const Keys& keys, bool previous,
-                                                           const std::vector<Guard>& guards);
+struct PageOptions {
+  bool previous = false;
+  std::vector<Guard> guards;
+};
+/// Deletes `ranges`, which are parts of `keys`, page after page, in key order. Prints on standard error that this is not atomic
+/// and, also after a failure, the undo command.
+[[nodiscard]] Result<Answer<DeleteResult>> delete_in_pages(Session& session, const Keys& keys, const std::vector<Keys>& ranges,
+                                                           const PageOptions& options);
 /// Prints the undo command for a large deletion that one request made.
 void advise_undo_if_large(const Keys& keys, const Answer<DeleteResult>& answer);
 

@@ -1,5 +1,7 @@
 #include "session.hpp"
 
+#include <absl/strings/str_replace.h>
+
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>
@@ -9,6 +11,8 @@
 
 namespace conclave::ctl {
 namespace {
+
+bool command_ran = false;  // of the main thread; global, because it changes every later message of the process
 
 const char* heading_of(ClientNews::Kind kind) {
   switch (kind) {
@@ -65,8 +69,24 @@ Result<Client> Session::anonymous_client_of(const std::string& endpoint) const {
   return program::open_one_endpoint(std::move(anonymous), endpoint, false);
 }
 
+void note_that_command_ran() { command_ran = true; }
+
+std::string reason_of(const Error& error) {
+  if (!command_ran) return error.message();
+  // Also within the text, where a recipe quotes the error that caused its own.
+  return absl::StrReplaceAll(error.message(), {{std::string(name_of(Errc::not_sent)), "cannot reach the cluster"}});
+}
+
+void print_failure(const std::string& text, Certainty certainty) {
+  const char* const outcome = certainty == Certainty::unknown ? " (unknown)" : command_ran ? "" : " (definite)";
+  program::print_error("conclavectl", (command_ran ? "the command ran; " : "") + text + outcome);
+}
+
 int report(const Error& error) {
-  program::report("conclavectl", error, "(unknown)");
+  if (command_ran)
+    print_failure(reason_of(error), error.certainty());
+  else
+    program::report("conclavectl", error, "(unknown)");
   if (error.code == Errc::fenced) return exit_condition;
   return error.code == Errc::invalid_argument ? exit_usage : exit_error;
 }

@@ -71,6 +71,12 @@ class Session {
 
 /// Prints `what: error` in one line on standard error, with definite or unknown, and gives the exit code.
 int report(const Error& error);
+/// The same for a failure that is no error of the client.
+void print_failure(const std::string& text, Certainty certainty = Certainty::definite);
+/// From now on, failures say that the user's command ran. "definite" and "not sent" would tell a script that it may start again.
+void note_that_command_ran();
+/// The error's message. Once a command has run, it lacks the words "not sent".
+[[nodiscard]] std::string reason_of(const Error& error);
 int usage_error(const std::string& text);
 
 }  // namespace conclave::ctl

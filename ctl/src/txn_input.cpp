@@ -3,9 +3,11 @@
 #include <absl/strings/ascii.h>
 
 #include <map>
+#include <utility>
 
 #include "conclave/base/hex.hpp"
 #include "conclave/base/parse_number.hpp"
+#include "recipe_keys.hpp"
 
 namespace conclave::ctl {
 namespace {
@@ -53,7 +55,12 @@ std::map<std::string, std::string> take_flags(std::vector<std::string>& words) {
   return flags;
 }
 
-bool take(std::map<std::string, std::string>& flags, const std::string& name) { return flags.erase(name) > 0; }
+/// A flag with another value than true or false stays, so that finish() refuses it.
+bool take(std::map<std::string, std::string>& flags, const std::string& name) {
+  const auto flag = flags.find(name);
+  if (flag == flags.end() || (flag->second != "true" && flag->second != "false")) return false;
+  return flags.extract(flag).mapped() == "true";
+}
 
 Result<Op> finish(Op op, const std::map<std::string, std::string>& left) {
   if (!left.empty()) return bad("unknown flag --" + left.begin()->first);
@@ -82,7 +89,25 @@ Result<Keys> parse_keys(const std::vector<std::string>& words, std::map<std::str
   if (words.size() < 2 || words.size() > 3) return bad(words[0] + " expects KEY or KEY END");
   const bool prefix = take(flags, "prefix");
   const bool from_key = take(flags, "from-key");
+  if ((prefix && from_key) || ((prefix || from_key) && words.size() == 3))
+    return bad(words[0] + " takes only one of END, --prefix and --from-key");
   return select_keys(words[1], words.size() == 3 ? words[2] : std::string(), prefix, from_key);
+}
+
+enum class TxnPart : std::uint8_t { comparisons, success, failure, end };
+
+Result<void> add_line(Txn& txn, TxnPart part, bool has_else, const std::string& line) {
+  if (part == TxnPart::end) return bad("the transaction has already ended at its third blank line");
+  if (part == TxnPart::comparisons)
+    return parse_compare(line).transform([&](Compare compare) { txn.when(std::move(compare)); });
+  auto op = parse_op(line);
+  if (!op) return fail(op.error());
+  if (part == TxnPart::success) return txn.then(std::move(*op)), Result<void>();
+  if (txn.compares.empty()) return bad("this operation would never run: it is in the else branch, and there is no comparison");
+  if (txn.success.empty() && !has_else)
+    return bad("this operation would run only if a comparison is false; remove a blank line, or put the line 'else' before it");
+  txn.otherwise(std::move(*op));
+  return {};
 }
 
 }  // namespace
@@ -169,6 +194,9 @@ Result<Op> parse_op(const std::string& line) {
   auto keys = parse_keys(*words, flags);
   if (!keys) return fail(keys.error());
   if (verb == "del") {
+    if (includes_in_passing(*keys, recipes_prefix))
+      return bad(std::string("del would also delete the locks, queues and jobs under ") + recipes_prefix +
+                 "; choose a narrower range");
     const bool previous = take(flags, "prev-kv");
     return finish(DeleteOp{std::move(*keys), previous}, flags);
   }
@@ -187,28 +215,20 @@ Result<Op> parse_op(const std::string& line) {
 
 Result<Txn> read_txn(std::istream& input) {
   Txn txn;
-  int section = 0;
+  TxnPart part = TxnPart::comparisons;
+  bool has_else = false;
   int number = 0;
   for (std::string line; std::getline(input, line);) {
     ++number;
-    const bool empty = line.find_first_not_of(" \t\r") == std::string::npos;
-    if (empty) {
-      if (++section > 2) break;
-      continue;
+    const auto text = absl::StripAsciiWhitespace(line);
+    if (text.empty()) {
+      if (part != TxnPart::end) part = static_cast<TxnPart>(std::to_underlying(part) + 1);
+    } else if (text == "else" && !has_else && txn.failure.empty()) {
+      part = TxnPart::failure;
+      has_else = true;
+    } else if (const auto added = add_line(txn, part, has_else, line); !added) {
+      return bad("line " + std::to_string(number) + ": " + added.error().context);
     }
-    const auto where = [&](const Error& error) { return bad("line " + std::to_string(number) + ": " + error.context); };
-    if (section == 0) {
-      auto compare = parse_compare(line);
-      if (!compare) return where(compare.error());
-      txn.when(std::move(*compare));
-      continue;
-    }
-    auto op = parse_op(line);
-    if (!op) return where(op.error());
-    if (section == 1)
-      txn.then(std::move(*op));
-    else
-      txn.otherwise(std::move(*op));
   }
   return txn;
 }

@@ -8,7 +8,7 @@
 #include "conclave/client/types.hpp"
 
 /// The text form of a transaction, in the manner of etcdctl: compares, a blank line, operations if they hold, a blank line,
-/// operations if not.
+/// operations if not. The line "else" may replace the second blank line, and must if the first branch is empty.
 ///
 ///     mod("k") = "3"                      also create, version, value, lease, exists; =, !=, <, >
 ///

@@ -1,10 +1,12 @@
 #include "undo_plan.hpp"
 
+#include <algorithm>
 #include <map>
 #include <utility>
 
 #include "conclave/command_line/quantity.hpp"
 #include "past_events.hpp"
+#include "recipe_keys.hpp"
 
 namespace conclave::ctl {
 namespace {
@@ -13,10 +15,17 @@ namespace {
 using UndoTargets = std::map<std::string, rollback::Change>;
 
 Result<UndoTargets> read_undo_targets(Session& session, const RevisionRange& range, const std::string& prefix, UndoPlan& plan) {
+  const auto spared = spared_prefixes(session, Keys::prefix(prefix));
+  if (!spared) return fail(spared.error());
   UndoTargets targets;
   bool lacks_previous = false;
   const auto read = read_past(session, prefix, range.first, range.last, [&](const WatchEvents& found) {
     for (const Event& event : found.events) {
+      const auto under = std::ranges::find_if(*spared, [&](const std::string& one) { return event.kv.key.starts_with(one); });
+      if (under != spared->end()) {
+        plan.spared.insert(*under);
+        continue;
+      }
       const auto [entry, is_first] = targets.try_emplace(event.kv.key);
       rollback::Change& change = entry->second;
       if (is_first && event.previous) {

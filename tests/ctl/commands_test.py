@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """commands_test.py BIN_DIR: commands that conclavectl runs while something is held, and what ends them."""
+import contextlib
 import os
 import pathlib
 import re
@@ -28,6 +29,12 @@ def is_stopped(pid):
     return state == "T" or state == "D" and any(processes.state(int(child)) == "T" for child in children.read_text().split())
 
 
+def kill_if_running(pidfd):
+    with contextlib.suppress(ProcessLookupError):
+        signal.pidfd_send_signal(pidfd, signal.SIGKILL)
+    os.close(pidfd)
+
+
 class Commands(Bench):
     def with_each_verb(self, check):
         for verb, rest in HOLDING.items():
@@ -39,13 +46,61 @@ class Commands(Bench):
                 check([*verb.split(), thing, *rest])
 
     def test_words_arrive_as_they_were_given(self):
-        words = ["[a,b]", "[ -f x ]", "", "++", "%%", "{}", "--", "-x", "--show", "a b"]
+        words = ["--version", "1.4", "--timeout", "30", "--json", "[a,b]", "[ -f x ]", "", "++", "%%", "{}", "--", "-x", "--show", "a b"]
+        for dashes in (["--"], []):
+            def check(verb, dashes=dashes):
+                ran = self.ctl(*verb, *dashes, "printf", "%s\\n", *words)
+                self.assertEqual(ran.stdout.decode(), "".join(word + "\n" for word in words))
 
-        def check(verb):
-            ran = self.ctl(*verb, "--", "printf", "%s\\n", *words)
-            self.assertEqual(ran.stdout.decode(), "".join(word + "\n" for word in words))
+            self.with_each_verb(check)
+
+    def test_a_name_that_reads_like_a_subcommand_needs_dashes(self):
+        for line in ("lock release touch ran", "lock show touch -- ran", "lock list", "semaphore status", "elect resign x touch ran"):
+            with self.subTest(line):
+                ran = self.ctl(*line.split(), cwd=self.here, timeout=20)
+                self.assertEqual(ran.returncode, 2)
+                self.assertIn(b"has no subcommand", ran.stderr)
+        self.assertFalse((self.here / "ran").exists())
+        self.assertEqual(self.ctl("lock", "release", "--", "echo", "mine").stdout, b"mine\n")
+        self.assertEqual(self.ctl("lock", "release", "--show").returncode, 0)
+
+    def test_a_command_dies_with_conclavectl_and_its_daemon_does_not(self):
+        # timeout(1) makes a process group of its own, and the subshell leaves an orphan.
+        script = ("setsid sh -c 'echo $$ >daemon; exec sleep 600' >/dev/null 2>&1 & (sleep 600 & echo $! >orphan); "
+                  "timeout 600 sh -c 'echo $$ >work; exec sleep 600'; true")
+
+        def check(verb, kill=os.kill):
+            holder = self.start(*verb, "--", "sh", "-c", script)
+            daemon, *others = (int(wait_for(name, lambda name=name: self.text(name))) for name in ("daemon", "orphan", "work"))
+            for pid in (daemon, *others):
+                self.addCleanup(kill_if_running, os.pidfd_open(pid))
+            kill(holder.pid, signal.SIGKILL)
+            wait_for("the end of the work", lambda: all(processes.state(pid) == "Z" for pid in others), 10)
+            self.assertNotEqual(processes.state(daemon), "Z")
 
         self.with_each_verb(check)
+        for verb in ("partition dies --count 1", "update dies", "watch ready --rev 1", "register dies i --address h:1"):
+            with self.subTest(verb):
+                self.setUp()
+                check(verb.split())
+        self.setUp()
+        check(["lock", self.here.name], os.killpg)
+
+    def test_the_work_of_a_killed_keeper_keeps_the_lock(self):
+        holder = self.start("lock", "keeper", "--", "sh", "-c", f"({UNTIL_OVER}) & echo $PPID >keeper; wait", stderr=subprocess.PIPE)
+        keeper = int(wait_for("the command", lambda: self.text("keeper")))
+        self.assertEqual(pathlib.Path(f"/proc/{keeper}/cmdline").read_text().rstrip("\0"), "conclave-keeper")
+        os.kill(keeper, signal.SIGKILL)
+        self.assertIn(b"stays held", holder.stderr.readline())
+        self.assertEqual(self.ctl("lock", "keeper", "--try", "--", "true").returncode, 3)
+        (self.here / "over").touch()
+        self.assertEqual(holder.wait(30), 128 + signal.SIGKILL)
+
+    def test_a_signal_to_the_parent_reaches_conclavectl(self):
+        self.assertEqual(self.ctl("partition", "parent", "--count", "1", "--", "sh", "-c", "kill $PPID; exec sleep 600").returncode, 0)
+
+    def test_a_process_substitution_is_not_waited_for(self):
+        self.assertEqual(self.shell("exec conclavectl lock x -- echo through > >(cat)").stdout, b"through\n")
 
     def test_cut_off_commands_end_before_another_can_begin(self):
         """Each verb has a member of its own, so that all of them wait for their leases at the same time."""

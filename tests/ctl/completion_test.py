@@ -33,6 +33,7 @@ class Completion(Bench):
         self.assertEqual(self.offered("-w", ""), ["json", "simple"])
         self.assertEqual(self.offered("get", "k", "--order", "d"), ["descend"])
         self.assertEqual(self.offered("lock", "x", "--", "l"), [])
+        self.assertEqual(self.offered("lock", "x", "ls", "--"), [])
 
     def test_keys_members_and_names_are_those_of_the_cluster(self):
         self.ctl("put", "typed/a b", "1")

@@ -52,19 +52,20 @@ class Pipes(Bench):
     def test_json_has_the_flag_of_the_other_programs(self):
         self.assertEqual(json.loads(self.ctl("get", "ready", "--json").stdout)["kvs"], json.loads(self.ctl("get", "ready", "-w", "json").stdout)["kvs"])
 
-    def test_a_command_never_loses_its_own_json_flag(self):
-        for words in (["lock", "flag", "echo", "--json"], ["queue", "pop", "flag", "echo", "--json"], ["lock", "flag", "echo", "--json", "--", "file"]):
-            refused = self.ctl(*words)
-            self.assertEqual((refused.returncode, refused.stdout), (2, b""))
-            self.assertIn(b"put -- before that command", refused.stderr)
-        self.assertEqual(self.ctl("lock", "flag", "--json", "--", "echo", "--json").stdout, b"--json\n")
+    def test_an_unset_variable_stores_nothing(self):
+        self.ctl("put", "kept", "value")
+        for line in ("put kept $UNSET", "queue push unset $UNSET"):
+            self.assertEqual(self.shell(f"conclavectl {line} </dev/null").returncode, 2)
+        self.assertEqual(self.ctl("get", "kept", "--raw").stdout, b"value")
+        self.assertEqual(self.ctl("queue", "pop", "unset", "--try").returncode, 3)
+        self.assertEqual(self.ctl("queue", "push", "unset", "").returncode, 0)
 
     def test_a_key_may_have_the_name_of_a_verb(self):
         self.ctl("put", "lock", "status")
         self.assertEqual(self.ctl("-w", "simple", "get", "lock", "--raw").stdout, b"status")
 
     def test_values_come_back_byte_for_byte(self):
-        for value in (BINARY, b"", b"\n", b"text", os.urandom(1_000_000)):
+        for value in (BINARY, b"\n", b"text", os.urandom(1_000_000)):
             self.ctl("put", "binary", input=value)
             self.assertEqual(self.ctl("get", "binary", "--raw").stdout, value)
         self.ctl("put", "empty", "")
@@ -77,7 +78,7 @@ class Pipes(Bench):
         revision = json.loads(self.ctl("put", "event", "", "-w", "json").stdout)["header"]["revision"] + 1
         self.start("watch", "event", "--rev", str(revision), "--", "sh", "-c", script)
         for value, variable in ((b"small", "small"), (b"ab\0cd", "none"), (b"a" * 140_000, "none"), (large, "none"), (b"", "")):
-            self.ctl("put", "event", input=value)
+            self.ctl("put", "event", *([] if value else [""]), input=value)
             wait_for("the command", lambda revision=revision: self.text(f"variable.{revision}"))
             self.assertEqual((self.here / f"value.{revision}").read_bytes(), value)
             self.assertEqual(self.text(f"variable.{revision}"), variable + "\n")
@@ -106,7 +107,9 @@ class Pipes(Bench):
 
     def test_mistakes_are_named(self):
         for words, text in ((["--endpoints", f"ftp://{self.member.endpoint}", "get", "a"], "expected HOST:PORT"), (["lease", "revoke", ""], "invalid value ''"),
-                            (["lock", "x", "ls", "-l"], "put -- before that command"), (["put", "a", "b", "--lease", "-1"], "invalid value '-1': expected a non-negative"),
+                            (["lock", "x", "-l", "ls"], "unknown option '-l'"), (["put", "a", "b", "--lease", "-1"], "invalid value '-1': expected a non-negative"),
+                            (["lock", "x", "--show", "--", "true"], "excludes"), (["del", "a", "b", "--prefix"], "excludes"),
+                            (["elect", "x", "./deploy", "--version", "1.4"], "unknown option '--version'"),
                             (["gte", "a"], "unknown command 'gte'")):
             ran = self.ctl(*words)
             self.assertEqual(ran.returncode, 2)

@@ -17,6 +17,12 @@ class Recipes(Bench):
     def counts(self, queue):
         return json.loads(self.out("queue", "count", queue, "-w", "json"))
 
+    def assert_says_it_ran(self, ran, code):
+        errors = ran.stderr if isinstance(ran.stderr, str) else ran.stderr.decode()
+        self.assertEqual(ran.returncode, code, errors)
+        self.assertIn("the command ran", errors.splitlines()[-1])
+        self.assertNotRegex(errors, "definite|not sent")
+
     def test_pops_that_time_out_kill_no_item(self):
         self.out("queue", "push", "mails", "--lines", "--attempts", "1", input=b"m\r\n\n" * 20)
         self.shell("for ms in $(seq 1 30); do conclavectl queue pop mails --wait ${ms}ms -- sh -c 'echo >>ran'; done")
@@ -104,12 +110,16 @@ class Recipes(Bench):
 
     def test_a_command_that_ends_right_after_the_loss_does_not_hide_it(self):
         depose = 'conclavectl del "${CONCLAVE_GUARD#*:*:}" >/dev/null'
-        self.assertEqual(self.ctl("lock", "brief", "--", "sh", "-c", depose).returncode, 1)
+        self.assert_says_it_ran(self.ctl("lock", "brief", "--", "sh", "-c", depose), 1)
         twice = f"test -e second && exit 7; touch second; {depose}"
         self.assertEqual(self.shell(f"conclavectl elect brief me --repeat -- sh -c '{twice}'").returncode, 7)
 
     def test_a_loss_counts_if_the_end_of_the_command_is_noticed_first(self):
-        holder = self.start("lock", "paused", "--ttl", "3s", "--", "sh", "-c", "kill -STOP $PPID; echo >ran", stderr=subprocess.DEVNULL)
+        holder = self.start("lock", "paused", "--ttl", "3s", "--", "sh", "-c", "echo >begun; read line; echo >ran", stdin=subprocess.PIPE, stderr=subprocess.DEVNULL)
+        wait_for("the command", lambda: self.text("begun"))
+        holder.send_signal(signal.SIGSTOP)
+        wait_for("the stop", lambda: processes.state(holder.pid) == "T")
+        holder.stdin.close()
         wait_for("the end of the lease", lambda: self.text("ran") and not self.out("get", "--prefix", "/conclave/lock/paused/"))
         holder.send_signal(signal.SIGCONT)
         self.assertEqual(holder.wait(30), 1)
@@ -118,7 +128,62 @@ class Recipes(Bench):
         with MemberGroup(self.programs, http_host=None) as group:
             member = group.add("default")
             member.start()
-            group.ctl("lock", "done", "--ttl", "10s", "--", "sh", "-c", f"kill -KILL {member.pid}; exit 7", code=7)
+            self.assert_says_it_ran(group.ctl("lock", "done", "--ttl", "10s", "--", "sh", "-c", f"kill -KILL {member.pid}; exit 7", code=7), 7)
+
+    def test_no_failure_after_a_command_is_called_definite(self):
+        self.assert_says_it_ran(self.ctl("update", "k", "--", "false"), 1)
+        for flags, script, code in ((["--repeat", "--try"], "true", 3), (["--repeat", "--wait", "0"], "true", 3),
+                                    ([], 'conclavectl lease revoke "${CONCLAVE_GUARD%%:*}"', 1)):
+            self.out("queue", "push", "after", "x")
+            self.assert_says_it_ran(self.ctl("queue", "pop", "after", *flags, "--", "sh", "-c", script), code)
+
+    def test_an_acknowledgement_is_retried_while_its_claim_lasts(self):
+        with MemberGroup(self.programs, http_host=None) as group:
+            member = group.add("default")
+            member.start()
+            pop = ("--endpoints", member.endpoint, "--timeout", "1s", "queue", "pop", "q")
+            group.ctl("queue", "push", "q", "x")
+            worker = self.start(*pop, "--ttl", "5m", "--", "kill", "-KILL", member.pid, stderr=subprocess.PIPE)
+            self.assertTrue(any(b"retrying while its claim lasts" in line for line in worker.stderr))
+            member.process.wait()
+            member.start()
+            self.assertEqual(worker.wait(30), 0)
+            self.assertEqual(group.json("queue", "list", "q")["items"], [])
+            group.ctl("queue", "push", "q", "x")
+            self.assert_says_it_ran(self.ctl(*pop, "--ttl", "2s", "--", "kill", "-KILL", str(member.pid)), 1)
+
+    def test_del_and_undo_spare_locks_and_finished_work_unless_they_name_them(self):
+        with MemberGroup(self.programs, http_host=None) as group:
+            member = group.add("default")
+            member.start()
+            group.ctl("user", "add", "bo", "--no-password")
+            group.ctl("user", "home", "bo", "blue/")
+
+            def keys():
+                return group.ctl("get", "", "--prefix", "--keys-only").stdout.split()
+
+            group.ctl("queue", "push", "q", "x")
+            first = group.json("put", "/a", "1")["header"]["revision"]
+            group.ctl("queue", "pop", "q", "--", "true")
+            self.start("--endpoints", member.endpoint, "lock", "held", "--ttl", "10m", stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+            wait_for("the lock", lambda: "holds" in group.ctl("lock", "held", "--show").stdout)
+            group.ctl("put", "blue//conclave/counter/c", "1")
+            spared = [key for key in keys() if key != "/a"]
+            last = group.json("put", "z", "1")["header"]["revision"]
+            undone = group.ctl("undo", f"{first}..{last}")
+            self.assertEqual((undone.stdout, keys()), ("deleted /a\ndeleted z\n", spared))
+            self.assertIn("left the keys under '/conclave/' alone", undone.stderr)
+            for selection in (["", "--prefix"], ["/", "--from-key"], ["/", "{", "--if-revision", "0"]):
+                for key in ("/a", "/conclave0", "blue/a", "z"):
+                    group.ctl("put", key, "1")
+                deleted = group.ctl("del", *selection)
+                self.assertEqual((deleted.stdout, keys()), ("4\n", spared))
+                self.assertIn("left the keys under 'blue//conclave/' alone", deleted.stderr)
+            named = group.json("del", "/conclave/", "--prefix")["header"]["revision"]
+            self.assertEqual(keys(), ["blue//conclave/counter/c"])
+            group.ctl("undo", named, code=2)
+            group.ctl("undo", last - 1, "--prefix", "blue//conclave/")
+            self.assertEqual(keys(), [])
 
     def test_processes_that_end_while_proc_is_read_do_not_end_the_holder(self):
         """Each signal that is passed on makes conclavectl read /proc, where reading fails for a process that has just ended."""

@@ -85,8 +85,9 @@ int run_show(Session& session, const ElectFlags& flags) {
 int run_proclaim(Session& session, const ElectFlags& flags) {
   const auto leader = parse_guard(*flags.leader);
   if (!leader) return report(leader.error());
-  Election election(session.client(), flags.take.name);
   // No command is run here, so a word after "--" is the value.
+  if (flags.take.command.size() > (flags.value.empty() ? 1U : 0U)) return usage_error("--proclaim takes one VALUE and no COMMAND");
+  Election election(session.client(), flags.take.name);
   const std::string& value = flags.value.empty() && !flags.take.command.empty() ? flags.take.command.front() : flags.value;
   return told(session, election.proclaim(*leader, value, {session.timeout(), {}}), "proclaimed");
 }

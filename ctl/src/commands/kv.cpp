@@ -12,6 +12,7 @@
 #include "paged_delete.hpp"
 #include "past_events.hpp"
 #include "print.hpp"
+#include "recipe_keys.hpp"
 #include "txn_input.hpp"
 
 namespace conclave::ctl {
@@ -86,6 +87,8 @@ int run_put(Session& session, const PutFlags& flags) {
   } else if (!flags.ignore_value) {
     auto input = program::read_input("-", value_bytes_max);
     if (!input) return report(input.error());
+    // `put KEY $UNSET` looks like this.
+    if (input->empty()) return usage_error("no VALUE was given, and standard input is empty; to store an empty value, pass \"\"");
     op.value = std::move(*input);
   }
   op.lease = LeaseId(flags.lease);
@@ -198,22 +201,45 @@ int print_del(Session& session, const Answer<DeleteResult>& answer) {
   return exit_ok;
 }
 
+/// Deletes all `ranges` in one transaction. Nothing if a condition is false.
+Result<std::optional<Answer<DeleteResult>>> delete_ranges(Session& session, const DelFlags& flags, const std::vector<Keys>& ranges,
+                                                          const std::vector<Guard>& guards) {
+  Txn txn{flags.conditions.compares(flags.key), {}, {}};
+  if (txn.compares.empty() && ranges.size() == 1)
+    return session.client().erase(ranges.front(), flags.previous, session.call(guards));
+  for (const Keys& range : ranges) txn.then(DeleteOp{range, flags.previous});
+  auto answer = session.client().txn(std::move(txn), session.call(guards));
+  if (!answer) return fail(answer.error());
+  if (!answer->succeeded) return std::nullopt;
+  Answer<DeleteResult> all{{}, answer->header};
+  for (OpResult& result : answer->results) {
+    auto& erased = std::get<DeleteResult>(result.body);
+    all.deleted += erased.deleted;
+    std::ranges::move(erased.previous, std::back_inserter(all.previous));
+  }
+  return all;
+}
+
 int run_del(Session& session, const DelFlags& flags) {
-  auto guards = parse_guards(flags.conditions.guards);
+  const auto guards = parse_guards(flags.conditions.guards);
   if (!guards) return report(guards.error());
   const Keys keys = select_keys(flags.key, flags.range_end, flags.prefix, flags.from_key);
-  const auto compares = flags.conditions.compares(flags.key);
-  if (compares.empty()) {
-    auto answer = session.client().erase(keys, flags.previous, session.call(*guards));
-    const bool many = keys.kind != Keys::Kind::single && !answer && answer.error().code == Errc::too_large;
-    if (many) answer = delete_in_pages(session, keys, flags.previous, *guards);
-    if (!many && answer) advise_undo_if_large(keys, *answer);
-    return answer ? print_del(session, *answer) : report(answer.error());
-  }
-  const auto answer = session.client().txn(Txn{compares, {DeleteOp{keys, flags.previous}}, {}}, session.call(std::move(*guards)));
+  const auto spared = spared_prefixes(session, keys);
+  if (!spared) return report(spared.error());
+  const std::vector<Keys> ranges = without_prefixes(keys, *spared);
+  auto answer = delete_ranges(session, flags, ranges, *guards);
+  const bool may_page = keys.kind != Keys::Kind::single && flags.conditions.compares(flags.key).empty();
+  if (may_page && !answer && answer.error().code == Errc::too_large)
+    answer = delete_in_pages(session, keys, ranges, {flags.previous, *guards});
+  else if (answer && *answer)
+    advise_undo_if_large(keys, **answer);
   if (!answer) return report(answer.error());
-  if (!answer->succeeded) return condition_failed(flags.key);
-  return print_del(session, {std::get<DeleteResult>(answer->results.front().body), answer->header});
+  if (!*answer) return condition_failed(flags.key);
+  for (const std::string& prefix : *spared) {
+    const auto left = session.client().range({.keys = Keys::prefix(prefix), .limit = 1, .keys_only = true}, {}, session.call());
+    if (!left || !left->kvs.empty()) note_spared(prefix);
+  }
+  return print_del(session, **answer);
 }
 
 // --- txn
@@ -246,7 +272,7 @@ void add_put(CLI::App& app, Run& run) {
   auto flags = std::make_shared<PutFlags>();
   CLI::App* put = add_verb(app, run, "put", "Set the value of a key", flags, run_put);
   put->add_option("KEY", flags->key, "Key to set")->required();
-  put->add_option("VALUE", flags->value, "New value (default: read from standard input)");
+  put->add_option("VALUE", flags->value, "New value (default: read from standard input, which must not be empty)");
   put->add_option("--lease", flags->lease, "Attach the key to the lease with this ID");
   put->add_flag("--prev-kv", flags->previous, "Also print the previous key and value");
   put->add_flag("--ignore-value", flags->ignore_value, "Keep the key's current value");
@@ -288,6 +314,7 @@ void add_get(CLI::App& app, Run& run) {
 void add_del(CLI::App& app, Run& run) {
   auto flags = std::make_shared<DelFlags>();
   CLI::App* del = add_verb(app, run, "del", "Delete a key or a range of keys and print the number deleted", flags, run_del);
+  del->footer("Locks, queues and the other keys under /conclave/ are deleted only if KEY begins with /conclave/.");
   del->add_option("KEY", flags->key, "Key, or start of the key range")->required();
   del->add_option("END,--range-end", flags->range_end, "End of the key range (exclusive); may be given as --range-end END");
   del->add_flag("--prefix", flags->prefix,
@@ -304,6 +331,7 @@ void add_txn(CLI::App& app, Run& run) {
       "Input: comparisons, a blank line, operations to run if all are true, a blank line, operations to run otherwise.\n"
       "  comparisons: mod(\"k\") = \"3\"   also create, version, value, lease, exists; =, !=, <, >\n"
       "  operations:  put k v [--lease=N]   get k [END] [--prefix] [--limit=N]   del k [END] [--prefix]\n"
+      "The line 'else' may replace the second blank line. It must, if no operation comes before it.\n"
       "It prints SUCCESS or FAILURE for the branch that ran, and exits with 0 after either.");
   txn->add_option("--guard", *guards,
                   "Run only while the lock with this guard is held; otherwise exit with code 3. A guard is "

@@ -1,6 +1,5 @@
 #include <absl/strings/str_join.h>
 #include <signal.h>
-#include <sys/wait.h>
 
 #include <algorithm>
 #include <cstdio>
@@ -10,7 +9,7 @@
 
 #include "commands.hpp"
 #include "conclave/command_line/output.hpp"
-#include "conclave/program/process.hpp"
+#include "conclave/program/kept_command.hpp"
 #include "conclave/recipes/partitions.hpp"
 #include "held.hpp"
 
@@ -30,35 +29,36 @@ struct PartitionFlags {
   std::string member_id;
 };
 
+using PartCommand = std::optional<program::KeptCommand>;
+
 /// An owned part, and the command that works on it in a process group of its own.
 class PartWorker {
  public:
-  PartWorker(recipes::Part part, ::pid_t pid) : part_(std::move(part)), pid_(pid), group_(pid) {}
-  ~PartWorker() { signal(SIGKILL); }
+  PartWorker(recipes::Part part, PartCommand command)
+      : part_(std::move(part)), command_(std::move(command)), has_command_(command_.has_value()) {}
   PartWorker(const PartWorker&) = delete;
   PartWorker& operator=(const PartWorker&) = delete;
 
   [[nodiscard]] const recipes::Part& part() const { return part_; }
 
   /// SIGSTOP, because a command that ignored SIGTSTP would work on after the lease has expired.
-  void suspend() const { signal(SIGSTOP); }
+  void suspend() { signal(SIGSTOP); }
   /// A command whose part was lost meanwhile must not run again.
-  void resume() const { signal(part_.is_held() ? SIGCONT : SIGKILL); }
+  void resume() { signal(part_.is_held() ? SIGCONT : SIGKILL); }
 
   /// Stops the command in time. Returns true once the part can be given up.
   bool step(milliseconds grace, bool is_ending) {
     const auto now = PartClock::now();
     const milliseconds left = part_.certain_for();
-    const bool must_stop = is_ending || part_.stop_token().stop_requested() || (group_ != 0 && left <= grace);
-    if (pid_ != 0 && has_exited()) {
-      signal(SIGKILL);  // whatever it has left in the background; its group exists until it is collected
-      int status = 0;
-      ::waitpid(std::exchange(pid_, 0), &status, 0);
+    const bool must_stop = is_ending || part_.stop_token().stop_requested() || (has_command_ && left <= grace);
+    if (const auto status = command_ ? command_->status() : std::nullopt) {
+      command_->kill();  // whatever it has left in the background
+      command_.reset();
       restart_at_ = now + part_restart_pause;
       if (!kill_at_)
-        program::print_error("conclavectl", "the command for part '" + part_.name() + "' " + program::describe_exit(status));
+        program::print_error("conclavectl", "the command for part '" + part_.name() + "' " + program::describe_exit(*status));
     }
-    if (pid_ == 0) return must_stop || (restart_at_ && (kill_at_ || now >= *restart_at_));
+    if (!command_) return must_stop || (restart_at_ && (kill_at_ || now >= *restart_at_));
     if (must_stop && !kill_at_) {
       kill_at_ = now + (left > milliseconds::zero() ? std::min(grace, left - 2 * part_poll_interval) : grace);
       signal(SIGTERM);
@@ -68,17 +68,13 @@ class PartWorker {
   }
 
  private:
-  [[nodiscard]] bool has_exited() const {
-    siginfo_t info{};
-    return ::waitid(P_PID, static_cast<id_t>(pid_), &info, WEXITED | WNOHANG | WNOWAIT) == 0 && info.si_pid != 0;
-  }
-  void signal(int number) const {
-    if (pid_ != 0) ::kill(-group_, number);
+  void signal(int number) {
+    if (command_) command_->signal(number);
   }
 
   recipes::Part part_;
-  ::pid_t pid_;  ///< zero: no command runs
-  ::pid_t group_;
+  PartCommand command_;  ///< nothing: no command runs
+  bool has_command_;
   std::optional<PartClock::time_point> kill_at_, restart_at_;
 };
 
@@ -87,15 +83,17 @@ void print_part(const Session& session, const char* event, const recipes::Part& 
   std::printf("%s\t%s\t%s\n", event, part.name().c_str(), guard_text(part.guard()).c_str());
 }
 
-Result<::pid_t> start_part(const Session& session, const TakeFlags& flags, const recipes::Part& part) {
-  if (flags.command.empty()) return print_part(session, "assigned", part), 0;
-  return program::spawn({.command = flags.command,
-                         .variables = {{"CONCLAVE_NAME", flags.name},
-                                       {"CONCLAVE_PART", part.name()},
-                                       {"CONCLAVE_TOKEN", to_string(part.token())},
-                                       {"CONCLAVE_GUARD", guard_text(part.guard())}},
-                         .input = program::null_device,
-                         .die_with_parent = true});
+Result<PartCommand> start_part(const Session& session, const TakeFlags& flags, const recipes::Part& part) {
+  if (flags.command.empty()) return print_part(session, "assigned", part), PartCommand();
+  auto command = program::KeptCommand::start({.command = flags.command,
+                                              .variables = {{"CONCLAVE_NAME", flags.name},
+                                                            {"CONCLAVE_PART", part.name()},
+                                                            {"CONCLAVE_TOKEN", to_string(part.token())},
+                                                            {"CONCLAVE_GUARD", guard_text(part.guard())}},
+                                              .input = program::null_device});
+  if (!command) return fail(command.error());
+  note_that_command_ran();
+  return PartCommand(std::move(*command));
 }
 
 int show_partitions(const Session& session, const std::string& name, const std::vector<recipes::PartitionOwner>& owners) {
@@ -128,17 +126,17 @@ int work_on_parts(const Session& session, const EventsPtr& events, const TakeFla
   while (!code || !workers.empty()) {
     const int signal = events->next(workers.empty() ? for_long : part_poll_interval).number;
     if (signal == SIGTSTP) {
-      for (const PartWorker& worker : workers) worker.suspend();
+      for (PartWorker& worker : workers) worker.suspend();
       suspend();
-      for (const PartWorker& worker : workers) worker.resume();
+      for (PartWorker& worker : workers) worker.resume();
     }
     if (asks_to_end(signal) && !code) code = exit_ok;
     if (!code && next.wait_for(milliseconds::zero()) == std::future_status::ready) {
       Result<recipes::Part> part = next.get();
-      const Result<::pid_t> pid = part ? start_part(session, flags, *part) : fail(part.error());
-      if (pid) workers.emplace_back(std::move(*part), *pid);
-      if (pid) next = ask_for_part(group, events);
-      if (!pid) code = report(pid.error());
+      Result<PartCommand> command = part ? start_part(session, flags, *part) : fail(part.error());
+      if (command) workers.emplace_back(std::move(*part), std::move(*command));
+      if (command) next = ask_for_part(group, events);
+      if (!command) code = report(command.error());
     }
     if (code) group.leave([](const Result<void>&) {}, {milliseconds::zero(), {}});  // or the parts would come back
     workers.remove_if([&](PartWorker& worker) {

@@ -74,6 +74,7 @@ int run_push(Session& session, PushFlags flags) {
   if (!flags.body) {
     auto input = program::read_input("-", value_bytes_max);
     if (!input) return report(input.error());
+    if (input->empty()) return usage_error("no BODY was given, and standard input is empty; to add an empty item, pass \"\"");
     flags.body = std::move(*input);
   }
   WorkQueue queue(session.client(), flags.name);
@@ -128,6 +129,19 @@ Held item_held(const std::string& name, const std::shared_ptr<WorkItem>& item) {
           [item](std::function<void()> handler) { item->on_lost(std::move(handler)); }, [](const Wait&) { return Result<void>{}; }};
 }
 
+/// Retries while the claim lasts, because the finished item would otherwise run again. A signal that asks to end stops the retries,
+/// and is stored in `asked`.
+Result<void> acknowledge_while_held(const Session& session, const Events& events, WorkItem& item, int& asked) {
+  constexpr milliseconds retry_pause{200};
+  for (bool is_first = true;; is_first = false) {
+    auto done = item.acknowledge({}, {session.timeout(), {}});
+    if (done || done.error().code == Errc::fenced || !item.is_held()) return done;
+    if (is_first)
+      print_failure("cannot acknowledge item '" + item.id() + "' yet, retrying while its claim lasts: " + reason_of(done.error()));
+    if (const int signal = events.wait(retry_pause); asks_to_end(signal)) return asked = signal, done;
+  }
+}
+
 /// Acknowledged if the command ends with 0, else rejected. `code` of what this gives is the exit code.
 Ended work_on(Session& session, const EventsPtr& events, const PopFlags& flags, const TakeTimes& times, WorkItem taken) {
   const auto item = std::make_shared<WorkItem>(std::move(taken));
@@ -139,18 +153,20 @@ Ended work_on(Session& session, const EventsPtr& events, const PopFlags& flags, 
                              item->body()};
   Ended ended = run_command_under(events, held, options, times.grace);
   if (ended.lost) {
-    std::fprintf(stderr, "conclavectl: lost the claim on item '%s'; another consumer will get it\n", item->id().c_str());
+    print_failure("lost the claim on item '" + item->id() + "'; another consumer will get it");
     ended.code = exit_error;
     return ended;
   }
   const Wait patience{session.timeout(), {}};
   // A worker that is shut down has found nothing wrong with the item.
-  const auto settled = ended.code == 0    ? item->acknowledge({}, patience)
+  const auto settled = ended.code == 0    ? acknowledge_while_held(session, *events, *item, ended.asked)
                        : ended.asked != 0 ? item->release(patience)
                                           : item->reject("exit code " + std::to_string(ended.code), flags.retry_after, patience);
   if (settled) return ended;
-  const int failed = report(settled.error());
-  if (ended.code == 0) ended.code = failed;
+  print_failure(std::string(ended.code == 0 ? "cannot acknowledge" : "cannot reject") + " item '" + item->id() +
+                    "', so it may be delivered again: " + reason_of(settled.error()),
+                settled.error().certainty());
+  if (ended.code == 0) ended.code = exit_error;
   return ended;
 }
 
@@ -164,7 +180,7 @@ int run_pop(Session& session, const PopFlags& flags) {
   // Waiting has no end of its own: that no member answers is to be told at once.
   if (!flags.take.try_only)
     if (const auto answer = queue.counts({session.timeout_of_first(times->wait), {}}); !answer) return report(answer.error());
-  while (true) {
+  for (bool is_first = true;; is_first = false) {
     auto got = await_result<MaybeItem>(
         events,
         [&](std::function<void(Result<MaybeItem>)> done, Wait wait) {
@@ -174,7 +190,8 @@ int run_pop(Session& session, const PopFlags& flags) {
         },
         flags.take.try_only ? session.timeout() : times->wait);
     if (!got.result) return not_taken(got.result.error(), got.signal, "an item in queue '" + flags.take.name + "'");
-    if (!*got.result) return nothing_to_take("no item is ready in queue '" + flags.take.name + "'");
+    if (!*got.result && is_first) return nothing_to_take("no item is ready in queue '" + flags.take.name + "'");
+    if (!*got.result) return print_failure("no further item is ready in queue '" + flags.take.name + "'"), exit_condition;
     if (got.signal != 0) {
       recipes::give_back_unseen(*got.result);
       return exit_of_signal + got.signal;
@@ -329,7 +346,8 @@ void add_push(CLI::App& queue, Run& run) {
   auto flags = std::make_shared<PushFlags>();
   CLI::App* push = queue.add_subcommand("push", "Add an item to a queue and print its ID");
   push->add_option("NAME", flags->name, "Queue name")->required();
-  auto* body = push->add_option("BODY", flags->body, "Content of the item (default: read from standard input)");
+  auto* body = push->add_option("BODY", flags->body,
+                                "Content of the item (default: read from standard input, which must not be empty)");
   push->add_flag("--lines", flags->lines,
                  "Add one item for each non-empty line of standard input, once that has ended; with --id, the IDs are ID-1, ID-2 and so on")
       ->excludes(body);

@@ -5,6 +5,7 @@
 #include "paged_delete.hpp"
 #include "past_events.hpp"
 #include "print.hpp"
+#include "recipe_keys.hpp"
 #include "undo_plan.hpp"
 
 namespace conclave::ctl {
@@ -80,8 +81,10 @@ int run_undo(Session& session, const UndoFlags& flags) {
   if (range->last > now->revision) return usage_error("there is no revision " + to_string(range->last) + " yet");
   auto plan = plan_undo(session, *range, flags.prefix);
   if (!plan) return report(plan.error());
+  for (const std::string& prefix : plan->spared) note_spared(prefix);
   if (plan->keys() == 0)
-    return usage_error(text_of(*range) + " changed no key" + (flags.prefix.empty() ? "" : " under '" + flags.prefix + "'"));
+    return usage_error(text_of(*range) + (plan->spared.empty() ? " changed no key" : " changed no other key") +
+                       (flags.prefix.empty() ? "" : " under '" + flags.prefix + "'"));
   const bool is_single = flags.revisions.find("..") == std::string::npos;
   if (is_single && plan->deletes_only) warn_of_other_pages(session, flags, range->first, now->revision);
 
@@ -109,7 +112,9 @@ int run_undo(Session& session, const UndoFlags& flags) {
 void add_undo(CLI::App& app, Run& run) {
   auto flags = std::make_shared<UndoFlags>();
   CLI::App* undo = add_verb(app, run, "undo", "Revert the key changes of a revision or a range of revisions", flags, run_undo);
-  undo->footer("Up to 128 keys are reverted atomically, more in batches. If undo is interrupted, run it again.");
+  undo->footer(
+      "Up to 128 keys are reverted atomically, more in batches. If undo is interrupted, run it again.\n"
+      "Locks, queues and the other keys under /conclave/ are reverted only if --prefix begins with /conclave/.");
   undo->add_option("REVISION", flags->revisions, "Revision as printed by 'conclavectl log', or a range FIRST..LAST")->required();
   undo->add_option("--prefix", flags->prefix, "Revert only keys that start with this prefix");
   undo->add_flag("--dry-run", flags->dry_run, "List the keys that would be reverted, without changing them");

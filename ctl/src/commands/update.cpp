@@ -1,7 +1,6 @@
 #include "conclave/recipes/update.hpp"
 
 #include <sys/mman.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -31,10 +30,12 @@ Result<program::Finished> run_filter(const UpdateFlags& flags, const std::option
   auto finished =
       program::run({.command = flags.command,
                     .variables = {{"CONCLAVE_KEY_VERSION", std::to_string(present ? present->version : 0)}},
-                    .input = file,
-                    .die_with_parent = true},
-                   {.timeout = std::max(flags.wait, std::chrono::milliseconds(1000)), .capture_bytes_max = value_bytes_max});
+                    .input = file},
+                   {.timeout = std::max(flags.wait, std::chrono::milliseconds(1000)),
+                    .capture_bytes_max = value_bytes_max,
+                    .with_keeper = true});
   ::close(file);
+  if (finished || finished.error().code != Errc::io_error) note_that_command_ran();
   if (finished) return finished;
   return fail(finished.error().code == Errc::timeout ? recipes::timed_out : finished.error().code, finished.error().context);
 }
@@ -62,11 +63,11 @@ int run_update(Session& session, const UpdateFlags& flags) {
   if (const auto answer = session.client().get(flags.key, {.keys_only = true}, session.call()); !answer)
     return report(answer.error());
   const auto revision = recipes::update(session.client(), std::move(change), {flags.wait, {}});
-  if (!revision && revision.error().code == recipes::timed_out) return nothing_to_take(revision.error().context);
+  if (!revision && revision.error().code == recipes::timed_out) return print_failure(revision.error().context), exit_condition;
   if (!revision) return report(revision.error());
   if (status != 0) {
-    program::print_error("conclavectl", "the command " + program::describe_exit(status) + "; nothing was written (definite)");
-    return WIFEXITED(status) ? WEXITSTATUS(status) : exit_of_signal + WTERMSIG(status);
+    program::print_error("conclavectl", "the command ran and " + program::describe_exit(status) + "; nothing was written");
+    return exit_code_of(status);
   }
   if (session.json())
     print_json({{"key", to_base64(flags.key)}, {"value", to_base64(value)}, {"revision", revision->value()}});

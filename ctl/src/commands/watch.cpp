@@ -93,6 +93,7 @@ int run_command(const Session& session, const Events& events, const std::vector<
   (void)command_line::flush_output();
   auto child = Child::start(options_for(session, command, event));
   if (!child) return report(child.error()), 0;
+  if (child->could_run()) note_that_command_ran();
   const Ended ended = supervise(events, *child, std::nullopt);
   if (ended.code == 0) return ended.asked;
   std::fprintf(stderr, "conclavectl: the command exited with code %d for the event at revision %s\n", ended.code,

@@ -21,7 +21,9 @@ void must_succeed(const std::vector<std::string>& command) {
 }
 
 /// The tests come in any order, and each program expects a store in which nobody wrote before.
-void empty_the_store() { REQUIRE(cluster().ctl({"del", "!", "--from-key"}).code == 0); }
+void empty_the_store() {
+  for (const char* first : {"!", "/conclave/"}) REQUIRE(cluster().ctl({"del", first, "--from-key"}).code == 0);
+}
 
 void must_succeed_with_cluster(const std::string& name) {
   empty_the_store();

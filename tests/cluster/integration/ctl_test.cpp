@@ -59,6 +59,19 @@ TEST_CASE("conclavectl: conditions, guards, transactions and their exit codes") 
     CHECK(ctl({"txn"}, "mod(\"k\") = \"1\"\n\nput k x\n\nget k\n").out == "FAILURE\n\nk\nnew value\n");
     CHECK(ctl({"txn"}, "mod k = 1\n\nput k x\n").code == 2);
   }
+  SECTION("txn ignores no line, and guesses no else branch") {
+    for (const char* input : {"exists(\"k\") = \"0\"\n\nput k 1\n\nget k\n\nput l 2\n", "exists(\"k\") = \"1\"\n\n\nput k 1\n",
+                              "\nput k 1\n\nput l 2\n", "\nput k 1\ndel a b --prefix\n", "\nput k 1\ndel / --prefix\n"}) {
+      CAPTURE(input);
+      const Ran refused = ctl({"txn"}, input);
+      CHECK(refused.code == 2);
+      CHECK(refused.err.find("line ") != std::string::npos);
+      CHECK(ctl({"get", "k", "--exists"}).code == 3);
+    }
+    CHECK(ctl({"txn"}, "exists(\"k\") = \"1\"\n\nelse\nput k 1\n\n\n\n").out == "FAILURE\n\nOK\n");
+    CHECK(ctl({"txn"}, "exists(\"k\") = \"0\"\n\nput k 2\nelse\nget k\n").out == "FAILURE\n\nk\n1\n");
+    CHECK(ctl({"txn"}, "\nput /conclave/x 1\ndel \"\\x00\" /\ndel k --prefix\n").code == 0);
+  }
   SECTION("JSON has etcdctl's names") {
     CHECK(ctl({"put", "k", "v"}).code == 0);
     const auto got = nlohmann::json::parse(ctl({"get", "k", "-w", "json"}).out);
