@@ -66,6 +66,17 @@ class Snapshots(TransferCase):
             new.address = f"127.0.0.1:{port}"
             self.assertEqual((new.revision(), new.keys(2), new.events(2, last)), (last, old.keys(2), old.events(2, last)))
 
+    def test_a_root_password_closes_an_import_without_users(self):
+        _, old = self.etcd()
+        last = old.put(b"k")
+        (self.folder / "password").write_text("secret\n")
+        cluster = self.own(Cluster(self.programs, 1, ["--root-password-file", self.folder / "password"]))
+        self.restore(old.save(self.folder / "etcd.db"), "--data-dir", cluster[0].directory, "--name", "n1", "--members", cluster.member_list())
+        cluster.start()
+        self.assert_refused("user name is empty", self.client_of(cluster).keys)
+        root = self.client_of(cluster, ("root", "secret"))
+        self.assertEqual((root.revision(), root.keys()), (last, old.keys()))
+
     def test_a_margin_ends_old_watches(self):
         _, old = self.etcd()
         last = old.put(b"k")

@@ -38,9 +38,8 @@ bool Accounts::accepts_locally(ConnectionId connection, const LoginRequest& logi
 void Accounts::login(ConnectionId connection, RequestId request, LoginRequest login, bool locally) {
   if (!login.token.empty()) return login_by_token(connection, request, std::move(login.token));
   if (login.user.empty()) return reply_current_user(connection, request);
-  // If access control was never configured, the password is ignored even without a leader.
-  if (context_.machine->access().revision == 0 && !context_.core.leader())
-    return accept_unverified(connection, request, login.user);
+  // If access control was never configured, the login succeeds even without a leader.
+  if (context_.machine->access().revision == 0 && !context_.core.leader()) return check_password(connection, request, login, false);
   // A password that has since been changed gains only this member's old state: every later request is checked against the
   // credential, and whatever needs a leader is checked on a current state.
   const bool cannot_read = (context_.health.is_leaderless() && !context_.core.leader()) || proposals_.is_quorum_exhausted();
@@ -123,16 +122,20 @@ void Accounts::tick(const WatchFeed& watches) {
 }
 
 void Accounts::check_password(ConnectionId connection, RequestId request, const LoginRequest& login, bool stale) {
-  const mvcc::UserRow* user = context_.machine->user(login.user);
+  const mvcc::UserRow* user = tokens_.find_user(login.user);
   if (user == nullptr && !context_.machine->access().enabled) return accept_unverified(connection, request, login.user);
   const bool shown_by_certificate = login.password.empty() && certificates_.logs_in_as(connection, login.user);
   if (user != nullptr && shown_by_certificate)  // the client only wants its namespace
     return context_.reply(connection, request, LoggedIn{user->name, {}, user->home, context_.machine->access().enabled});
   // An unknown user takes as long as a wrong password, so that timing does not reveal which users exist.
   Waiting waiting{connection, request, login.user, user == nullptr ? 0 : user->credential, {}, true, stale};
+  // The configured password has no verifier. Its check waits for a hash all the same, so that guessing it is no faster.
+  const bool is_configured = tokens_.is_configured_root(user);
+  const auto digest = [this](ByteView password) { return context_.ports.passwords.sign(context_.config.login_secret, password); };
+  waiting.has_configured_password = is_configured && digest(login.password) == digest(context_.config.root_password);
   context_.ports.passwords.check(
       await_password(std::move(waiting)),
-      {login.user, addresses_[connection], user == nullptr ? std::string() : user->verifier, login.password});
+      {login.user, addresses_[connection], user == nullptr || is_configured ? std::string() : user->verifier, login.password});
 }
 
 std::uint64_t Accounts::await_password(Waiting waiting) {
@@ -146,7 +149,7 @@ void Accounts::accept_login(ConnectionId connection, RequestId request, Identity
   certificates_.forget(connection);
   client->second = std::move(identity);
   static_cast<void>(tokens_.use(client->second));
-  const mvcc::UserRow& user = *context_.machine->user(client->second.user);
+  const mvcc::UserRow& user = *tokens_.find_user(client->second.user);
   context_.reply(connection, request, LoggedIn{user.name, std::move(token), user.home, context_.machine->access().enabled});
 }
 
@@ -160,11 +163,11 @@ void Accounts::on_password_done(PasswordDone& done) {
     return context_.refuse(waiting.connection, waiting.request, done.error, "too many password checks are queued; retry later");
   if (!waiting.is_login) return submit(waiting.connection, waiting.request, waiting.change, done.verifier);
   with_timeline(waiting.connection, waiting.request,
-                [this, waiting, is_right = done.ok] { finish_password_login(waiting, is_right); });
+                [this, waiting, is_right = done.ok || waiting.has_configured_password] { finish_password_login(waiting, is_right); });
 }
 
 void Accounts::finish_password_login(const Waiting& waiting, bool is_right) {
-  const mvcc::UserRow* user = context_.machine->user(waiting.user);
+  const mvcc::UserRow* user = tokens_.find_user(waiting.user);
   const bool accepted = is_right && user != nullptr && user->credential == waiting.credential;
   if (!accepted && waiting.stale) return refuse_stale_login(waiting.connection, waiting.request);
   if (!is_right && !context_.machine->access().enabled) return accept_unverified(waiting.connection, waiting.request, waiting.user);

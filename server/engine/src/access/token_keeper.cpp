@@ -12,9 +12,25 @@ constexpr milliseconds token_idle_min = std::chrono::hours(1);
 constexpr Duration renewal_retry_pause = seconds(1);
 constexpr Duration renewal_refused_pause = std::chrono::minutes(5);
 
+/// No stored user has it, because credentials are revisions of the rules. So such a login ends when access control is turned on.
+constexpr std::uint64_t credential_of_configured_root = mvcc::credential_of_member - 2;
+
 Unexpected invalid_token() { return fail(Errc::unauthenticated, std::string(mvcc::access_text::invalid_token)); }
 
 }  // namespace
+
+TokenKeeper::TokenKeeper(Context& context, Proposals& proposals, const LeaseKeeper& leases)
+    : context_(context), proposals_(proposals), leases_(leases) {
+  configured_root_.name = mvcc::root_name;
+  configured_root_.verifier = context.config.root_password;  // only part of the key that signs its tokens
+  configured_root_.credential = credential_of_configured_root;
+}
+
+const mvcc::UserRow* TokenKeeper::find_user(ByteView name) const {
+  if (const mvcc::UserRow* stored = context_.machine->user(name)) return stored;
+  const bool stands_in = name == mvcc::root_name && !context_.config.root_password.empty() && !context_.machine->access().enabled;
+  return stands_in ? &configured_root_ : nullptr;
+}
 
 std::string TokenKeeper::key_of(const mvcc::UserRow& user) const { return context_.timeline.login_secret + user.verifier; }
 
@@ -31,11 +47,12 @@ Result<Identity> TokenKeeper::verify(ByteView text) const {
                                            to_string(token->timeline) + ", and this cluster has timeline " +
                                            to_string(context_.timeline.id) + "; log in again");
   }
-  const mvcc::UserRow* user = context_.machine->user(token->user);
+  const mvcc::UserRow* user = find_user(token->user);
   if (user == nullptr || user->verifier.empty() || user->credential != token->credential) return invalid_token();
   if (!is_signed(text, key_of(*user), context_.ports.passwords)) return invalid_token();
   const ClusterTime until = context_.machine->token_expiry(user->name, token->until);
   if (until <= leases_.time()) return invalid_token();
+  if (is_configured_root(user)) return Identity{user->name, user->credential};  // the state machine renews no such token
   return Identity{user->name, user->credential, until, token->until, Identity::Proof::token};
 }
 

@@ -17,8 +17,12 @@ namespace conclave::engine {
 /// because it is in every backup. Using a token extends it through the log, so that every member knows the new expiry.
 class TokenKeeper {
  public:
-  TokenKeeper(Context& context, Proposals& proposals, const LeaseKeeper& leases)
-      : context_(context), proposals_(proposals), leases_(leases) {}
+  TokenKeeper(Context& context, Proposals& proposals, const LeaseKeeper& leases);
+
+  /// The user that a login names, or null. While access control is off and the state has no user root, Config::root_password logs in
+  /// as root. Otherwise a member that demands a certificate or a password would lock out the operator who wants to add that user.
+  [[nodiscard]] const mvcc::UserRow* find_user(ByteView name) const;
+  [[nodiscard]] bool is_configured_root(const mvcc::UserRow* user) const { return user == &configured_root_; }
 
   /// The timeline is not applied yet. No token can be issued or verified meanwhile.
   [[nodiscard]] bool awaits_timeline() const { return context_.timeline.id.is_zero(); }
@@ -45,6 +49,7 @@ class TokenKeeper {
   Context& context_;
   Proposals& proposals_;
   const LeaseKeeper& leases_;
+  mvcc::UserRow configured_root_;
   std::map<TokenId, Renewal> renewals_;
   Instant next_retries_{};
 };
