@@ -57,7 +57,7 @@ def main() -> None:
     try:
         with Group[Process]() as group:
             files = Certificates(group.directory, "member")
-            cluster = Cluster(build / "bin", flags=files.member_flags("member"))
+            cluster = Cluster(build / "bin", flags=files.encryption_flags("member"))
             cluster.tls = files.client_context()
             commands, numbers = {name: driver_command(name, build, False) for name in LANGUAGES}, itertools.count()
             with cluster:

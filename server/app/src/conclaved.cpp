@@ -200,6 +200,7 @@ class Member final : public lifecycle::RunningMember {
   ApplyWorker worker_{[this](engine::Event event) { relay_.post(std::move(event)); }};
   std::unique_ptr<AuditLog> audit_log_;  // null: without one
   std::unique_ptr<AuditTap> audit_;      // likewise
+  std::unique_ptr<StrangerGate> gate_;   // null: unless options::demands_certificate_or_password()
   std::unique_ptr<engine::Engine> engine_;
   LoopThreads threads_;
   std::unique_ptr<EngineDriver> driver_;
@@ -255,6 +256,13 @@ Result<void> Member::start(Index backup_end) {
     audit_ = std::make_unique<AuditTap>(*audit_log_, *measured);
     measured = audit_.get();
   }
+  if (options::demands_certificate_or_password(options_)) {
+    gate_ = std::make_unique<StrangerGate>(
+        *measured, StrangerGate::Ports{[this](engine::Event event) { engine_->deliver(std::move(event)); },
+                                       [this] { return engine_->header(); },
+                                       std::bind_front(&transport::Transport::has_certificate, transport_.get())});
+    measured = gate_.get();
+  }
   passwords_ = std::make_unique<PasswordWorker>([this](engine::Event event) { transport_->post(std::move(event)); });
   const engine::Ports ports{meter_.around(storage_->log()),
                             storage_->state(),
@@ -277,6 +285,7 @@ Result<void> Member::start(Index backup_end) {
   // etcd's test harness and many scripts wait for these words.
   if (options_.as_etcd) driver_->when_serving([this] { log_.info("ready to serve client requests"); });
   if (audit_ != nullptr) driver_->audit(*audit_);
+  if (gate_ != nullptr) driver_->guard(*gate_);
   if (gateway_ != nullptr) {
     add_pages();
     driver_->serve(*gateway_);

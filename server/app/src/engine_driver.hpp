@@ -16,6 +16,7 @@
 #include "loop_threads.hpp"
 #include "memory_guard.hpp"
 #include "revoked_keys.hpp"
+#include "stranger_gate.hpp"
 
 namespace conclave::app {
 
@@ -42,6 +43,9 @@ class EngineDriver final : public transport::Driven {
   /// From now on it sees what clients ask; it outlives this.
   void audit(AuditTap& tap) { audit_ = &tap; }
 
+  /// From now on events reach the engine through it; it outlives this.
+  void guard(StrangerGate& gate) { gate_ = &gate; }
+
   /// From now on it is flushed after each pass; it outlives this.
   void serve(gateway::Gateway& gateway) { gateway_ = &gateway; }
 
@@ -53,7 +57,7 @@ class EngineDriver final : public transport::Driven {
     meter_.saw(event);
     if (audit_ != nullptr) audit_->saw(event);
     read_asked_ = read_asked_ || asks_to_read(event);
-    engine_.deliver(std::move(event));
+    gate_ == nullptr ? engine_.deliver(std::move(event)) : gate_->deliver(std::move(event));
   }
   void run_once(Instant now) override {
     if (started_) std::exchange(started_, nullptr)();
@@ -106,6 +110,7 @@ class EngineDriver final : public transport::Driven {
   storage::Storage& storage_;
   LoopThreads& threads_;
   AuditTap* audit_ = nullptr;  // null: there is no audit log
+  StrangerGate* gate_ = nullptr;  // null: strangers are admitted, or fail the TLS handshake
   monitoring::Meter& meter_;
   MemoryGuard memory_;
   net::ClientMemory& client_memory_;

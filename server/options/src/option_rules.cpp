@@ -146,6 +146,8 @@ Result<void> check_tls_rules(const Options& options) {
     if (!clients.allowed_common_names.empty()) return invalid("--client-cert-allowed-cn requires --client-cert-auth");
     if (!clients.allowed_hosts.empty()) return invalid("--client-cert-allowed-hostname requires --client-cert-auth");
   }
+  if (!options.client_tls.trusted_ca_file.empty() && options.client_tls.cert_file.empty())
+    return invalid("--trusted-ca-file requires --cert-file: without TLS, no client can present a certificate");
   if (options.peer_tls.cert_file.empty()) {
     if (!peers.crl_file.empty()) return invalid("--peer-crl-file requires --peer-cert-file");
     if (!peers.allowed_common_names.empty()) return invalid("--peer-cert-allowed-cn requires --peer-cert-file");
@@ -185,6 +187,10 @@ bool is_first_start(const std::string& data_dir) {
 bool advertises_tls(const Options& options) {
   const bool is_plain_url = options.advertise_http.starts_with("http://") || options.advertise_http.starts_with("unix://");
   return !options.client_tls.cert_file.empty() && !(options.listen_client.empty() && is_plain_url);
+}
+
+bool demands_certificate_or_password(const Options& options) {
+  return !options.client_tls.trusted_ca_file.empty() && !options.client_cert_auth;
 }
 
 Result<void> complete(Options& options, const std::map<std::string, std::string>& given) {

@@ -266,8 +266,8 @@ std::vector<OptionSpec> basic_options() {
                         &Options::backup_to),
                    "no backup"),
       text("root-password-file", "FILE",
-           "Give a new cluster the user root with the password in this file, and serve no client until access control is on; "
-           "never changes a cluster that has keys or users. Also the default login for joining",
+           "Give a new, restored or imported cluster that has no users the user root with the password in this file, and serve no "
+           "client until access control is on. Also the default login for joining",
            &Options::root_password_file),
   };
 }
@@ -324,7 +324,10 @@ std::vector<OptionSpec> tls_options() {
       with_default(file("cert-file", "Certificate chain (PEM) presented to clients", &Options::client_tls, &TlsPaths::cert_file),
                    "no TLS for clients"),
       file("key-file", "Private key (PEM) for --cert-file", &Options::client_tls, &TlsPaths::key_file),
-      file("trusted-ca-file", "CA certificates (PEM) that verify client certificates", &Options::client_tls, &TlsPaths::trusted_ca_file),
+      file("trusted-ca-file",
+           "CA certificates (PEM) that verify client certificates. A client then needs a certificate or a password, also while "
+           "access control is off",
+           &Options::client_tls, &TlsPaths::trusted_ca_file),
       flag("client-cert-auth", "Require clients to present a certificate signed by --trusted-ca-file", &Options::client_cert_auth),
       revocation_list("client-crl-file", "clients", &Options::client_tls),
       allowed_names("client-cert-allowed-cn", "Accept only clients whose certificate has one of these common names",

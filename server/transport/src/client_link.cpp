@@ -116,6 +116,9 @@ void ClientLink::greet(const protocol::Frame& frame) {
   hub_.emit(engine::ClientConnected{id_, ssl() == nullptr ? std::string() : verified_common_name(ssl()), remote()});
 }
 
+/// A certificate is requested only if there is a CA, and one that is not valid fails the handshake.
+bool ClientLink::has_certificate() const { return ssl() != nullptr && SSL_get0_peer_certificate(ssl()) != nullptr; }
+
 void ClientLink::serve_operator(const protocol::Frame& frame) {
   auto request = protocol::decode_operator_request(frame.payload);
   if (!request.has_value()) return refuse(refusal_of(request.error().code), request.error().context, request.error());
@@ -124,6 +127,7 @@ void ClientLink::serve_operator(const protocol::Frame& frame) {
   OperatorCall call{std::move(*request)};
   if (const X509* presented = ssl() == nullptr ? nullptr : SSL_get0_peer_certificate(ssl())) {
     call.certificate_name = verified_common_name(ssl());
+    call.has_certificate = true;
     call.has_own_certificate = X509_cmp(presented, SSL_get_certificate(ssl())) == 0;
   }
   operator_reply_ = call.reply.get_future();

@@ -66,7 +66,7 @@ class Testbed:
         certificates = Certificates(self.logs)
         certificates.issue("member", ",".join(f"IP:{address(host)}" for host in hosts))
         # With an authority for clients, etcd would demand a certificate of each.
-        return certificates.client_context(), [flag for flag in certificates.member_flags("member") if not flag.startswith("--trusted-ca-file")]
+        return certificates.client_context(), certificates.encryption_flags("member")
 
     def _command(self, host: int, hosts: range) -> list[str]:
         if not self.is_conclave:

@@ -227,7 +227,7 @@ class ClientCertificates(Scenario):
         (self.folder / "password").write_text("s3cret")
         for command in ("user add root --password-file password", "user grant root root",
                         "user add shop --no-password", "user grant shop root", "auth enable"):
-            self.cluster.ctl("--cacert", files.ca, *command.split(), cwd=self.folder)
+            self.cluster.ctl(*files.client_flags("shop"), *command.split(), cwd=self.folder)
 
     def login(self, name: str) -> dict[str, str]:
         return {"ca": self.files.ca, "cert": self.files.certificate(name), "key": self.files.key(name)}

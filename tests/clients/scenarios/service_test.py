@@ -15,7 +15,7 @@ class Service(Scenario):
     def setUp(self):
         super().setUp()
         self.files = Certificates(self.folder, "member", "shop")
-        self.start_cluster([*FAST, *self.files.member_flags("member")], tls=self.files.client_context())
+        self.start_cluster([*FAST, *self.files.encryption_flags("member")], tls=self.files.client_context())
 
     def check_bursts(self, ports, connections_max):
         count = 300 * SCALE

@@ -98,20 +98,21 @@ class SharedRecipes(Scenario):
     def test_tls_with_users_whose_tokens_end(self):
         """Hashing a password takes seconds on a busy machine, so the timeouts and the TTL are longer here."""
         def as_root(command):
-            self.cluster.ctl("--timeout", "100s", "--cacert", files.ca, *login, *command.split(), cwd=self.folder)
+            self.cluster.ctl("--timeout", "100s", *login, *command.split(), cwd=self.folder)
 
         def log_in(user):
             return {"Authorization": self.cluster.call(0, "/v3/auth/authenticate", {"name": user, "password": "s3cret"}, TIMEOUT)["token"]}
 
-        files, login = Certificates(self.folder, "member", "bo"), []
-        self.start_cluster(files.member_flags("member"), tls=files.client_context())
+        files = Certificates(self.folder, "member", "bo")
+        self.start_cluster(files.member_flags("member"), tls=files.client_context("bo"))
+        self.cluster.tls, login = files.client_context(), files.client_flags("bo")
         (self.folder / "password").write_text("s3cret")
         for command in ("user add root --password-file password", "user grant root root",
                         "user add ann --password-file password", "user add bo --no-password",
                         "role add app", *(f"role grant app readwrite --prefix {prefix}" for prefix in ("/conclave/", "count", "done/", "witness")),
                         "user grant ann app", "user grant bo app", "auth enable"):
             as_root(command)
-        login = ["--user", "root", "--password-file", "password"]
+        login = ["--cacert", files.ca, "--user", "root", "--password-file", "password"]
         self.cluster.headers = log_in("root")
 
         drivers = self.drivers(*THIN, "python", ttl=60, ca=files.ca, user="ann", password="s3cret")

@@ -53,7 +53,7 @@ class BlockedOutput(TestCase):
 class SlowLink(TestCase):
     def test_a_tls_handshake_may_outlast_the_connect_timeout(self):
         certificates = Certificates(self.folder, "member")
-        cluster = self.own(Cluster(self.programs, 1, ["--preallocate-bytes", "1MiB", *certificates.member_flags("member")], http_host=None))
+        cluster = self.own(Cluster(self.programs, 1, ["--preallocate-bytes", "1MiB", *certificates.encryption_flags("member")], http_host=None))
         cluster.start()
         network = self.enterContext(Network(latency=0.6))
         began = time.monotonic()

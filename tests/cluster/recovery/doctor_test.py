@@ -34,7 +34,7 @@ class Disasters(TestCase):
         self.group.flags += flags
         self.group.start(*self.members)
         for words in (["user", "add", "root", "--password-file", self.password], ["user", "grant", "root", "root"], ["auth", "enable"]):
-            self.group.ctl(*self.trust, *words)
+            self.group.ctl(*self.certificates.client_flags("member"), *words)
         self.write("early")
         self.await_healthy()
 

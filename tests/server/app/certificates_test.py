@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """certificates_test.py BIN_DIR: renewals in a running cluster, who a certificate logs in, and the steps for a lost root password."""
+import json
 import os
 import pathlib
 import re
@@ -11,6 +12,7 @@ import subprocess
 import tempfile
 import time
 import urllib.error
+import urllib.request
 
 from harness import ETCDCTL, TIMEOUT, Certificates, Cluster, Group, TestCase, encode, http_get, main, require, wait_for
 
@@ -22,7 +24,7 @@ class Renewal(TestCase):
     def start(self, members):
         self.old, self.new = (Certificates(tempfile.mkdtemp(dir=self.folder), "member") for _ in range(2))
         self.cluster = self.own(Cluster(self.programs, members, SMALL))
-        self.cluster.tls = self.old.client_context()
+        self.cluster.tls = self.old.client_context("member")
         for member in self.cluster.members:
             self.install(member, [self.old], self.old)
             member.flags = [flag.replace(str(self.old.directory), str(self.folder / member.name)) for flag in self.old.member_flags("member")]
@@ -81,13 +83,14 @@ class Renewal(TestCase):
             self.assert_serves(member, self.new)
         self.install(n3, [self.new], self.new)
         n3.launch()
-        self.cluster.ctl("--cacert", self.new.ca, "put", "a", "1", endpoints=n3.endpoint)
+        self.cluster.ctl(*self.new.client_flags("member"), "put", "a", "1", endpoints=n3.endpoint)
 
     def test_the_doctor_reports_refused_files_and_a_certificate_that_expires(self):
         member, = self.start(1)
+        self.old.issue("operator")
 
         def doctor():
-            return " ".join(self.cluster.ctl("--cacert", self.old.ca, "doctor", code=None).stdout.split())
+            return " ".join(self.cluster.ctl(*self.old.client_flags("operator"), "doctor", code=None).stdout.split())
 
         day = 86400
         self.set_validity(day, 2 * day)
@@ -106,7 +109,7 @@ class Renewal(TestCase):
         n1.stop()
         n1.flags.append(f"--client-crl-file={self.folder}/crl.pem")
         n1.start()
-        wait_for("the doctor names n2", lambda: "n2 lacks the newest revocation list" in self.cluster.ctl("--cacert", self.old.ca, "doctor", code=1).stdout)
+        wait_for("the doctor names n2", lambda: "n2 lacks the newest revocation list" in self.cluster.ctl(*self.old.client_flags("member"), "doctor", code=1).stdout)
 
     def test_the_health_checks_fail_while_the_certificate_has_expired(self):
         member, = self.start(1)
@@ -120,7 +123,7 @@ class Renewal(TestCase):
     def test_a_member_asks_the_others_with_the_certificate_in_force_and_not_with_refused_files(self):
         n1, _, _ = self.start(3)
         self.reload(n1, [self.new], self.new, "not reloaded")
-        report = self.cluster.ctl("--cacert", self.old.ca, "doctor", endpoints=n1.endpoint, code=None).stdout
+        report = self.cluster.ctl(*self.old.client_flags("member"), "doctor", endpoints=n1.endpoint, code=None).stdout
         self.assertRegex(report.partition("Problem: ")[2], "^n1 has refused its changed TLS files")
         self.assertNotIn("no response from", report)
 
@@ -153,7 +156,7 @@ class Logins(TestCase):
         return self.cluster.ctl("--timeout", f"{TIMEOUT}s", *self.trust, "--user", "root", "--password-file", self.password, *words, **how)
 
     def certificate_of(self, name):
-        return [*self.trust, "--cert", self.certificates.certificate(name), "--key", self.certificates.key(name)]
+        return self.certificates.client_flags(name)
 
     def assert_logs_in(self, name, expected):
         member, shown = self.cluster[0], self.certificate_of(name)
@@ -188,6 +191,59 @@ class Logins(TestCase):
         self.cluster[0].flags = ["--client-cert-auth"]
         self.cluster[0].launch()
         self.assert_logs_in("root", True)
+
+    def served_without_certificate(self, password):
+        """Which protocols serve a client that has no certificate, and logs in as root unless `password` is None."""
+        member, login, headers = self.cluster[0], [], {}
+        if password is not None:
+            (self.folder / "given").write_text(password)
+            login = ["--user", "root", "--password-file", self.folder / "given"]
+            headers = {"Authorization": "Basic " + encode(f"root:{password}")}
+
+        def is_served(path, body=None):
+            request = urllib.request.Request(member.url + path, body and json.dumps(body).encode(), headers)
+            try:
+                with urllib.request.urlopen(request, timeout=TIMEOUT, context=self.certificates.client_context()) as response:
+                    return response.status == 200
+            except urllib.error.HTTPError as refusal:
+                refusal.close()
+                return False
+
+        served = {words: self.cluster.ctl(*self.trust, *login, *words.split(), code=None).returncode == 0
+                  for words in ("get a", "put a 1", "member list", "clients")}
+        served |= {path: is_served(path) for path in ("/ui/state", "/ui/clients", "/v2/keys/", "/v2/members", "/v2/keys/w?wait=true&waitIndex=1")}
+        served |= {path: is_served(path, body) for path, body in (("/v3/kv/range", {"key": encode("a")}), ("/recipes/v1/lock/show", {"name": "a"}))}
+        command = ["etcdctl", "--endpoints", member.url, *self.trust, *([] if password is None else [f"--user=root:{password}"]), "put", "a", "1"]
+        served["gRPC"] = subprocess.run(command, env={**os.environ, **ETCDCTL}, capture_output=True, timeout=TIMEOUT, check=False).returncode == 0
+        return served
+
+    def test_a_stranger_gets_nothing_while_access_control_is_off(self):
+        require("etcdctl")
+        self.start(1, tls=True)
+        self.as_root("auth", "disable")
+        member = self.cluster[0]
+        self.cluster.tls = self.certificates.client_context("ann")
+        with urllib.request.urlopen(urllib.request.Request(member.url + "/v2/keys/w", b"value=1", method="PUT"), timeout=TIMEOUT, context=self.cluster.tls):
+            pass
+        for password, expected in (None, False), ("guess", False), ("secret", True):
+            served = self.served_without_certificate(password)
+            self.assertEqual(served, dict.fromkeys(served, expected), password)
+        self.assertIn("requires a client certificate or a password", self.cluster.ctl(*self.trust, "get", "a", code=1).stderr)
+        self.cluster.ctl(*self.trust, "--user", "nobody", "--password-file", self.password, "get", "a", code=1)
+        self.cluster.tls = self.certificates.client_context()
+        self.assertEqual({member.get(path)[0] for path in ("/livez", "/readyz", "/health", "/metrics", "/version")}, {200})
+        self.cluster.ctl(*self.trust, "status")
+        self.assert_logs_in("ann", True)
+        self.certificates.issue("nameless", subject="/O=shop")
+        for words in ("get a", "clients"):
+            self.cluster.ctl(*self.certificate_of("nameless"), *words.split())
+        self.as_root("user", "remove", "root")  # as in an open cluster that `setup` has adopted
+        for password, expected in ("guess", False), ("secret", True):
+            served = self.served_without_certificate(password)
+            self.assertEqual(served, dict.fromkeys(served, expected), password)
+        for words in (["user", "add", "root", "--password-file", self.password], ["user", "grant", "root", "root"], ["auth", "enable"]):
+            self.as_root(*words)
+        self.assert_logs_in("ann", False)
 
     def reset_password(self):
         """Runs the manual's commands, and does itself what they ask of systemd."""

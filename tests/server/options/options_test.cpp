@@ -79,6 +79,7 @@ TEST_CASE("a TLS rule that nothing would enforce is refused") {
       {{"--client-crl-file=f"}, "--client-crl-file requires"},
       {{"--trusted-ca-file=f", "--client-cert-allowed-cn=a"}, "--client-cert-allowed-cn requires --client-cert-auth"},
       {{"--trusted-ca-file=f", "--client-cert-allowed-hostname=a"}, "--client-cert-allowed-hostname requires --client-cert-auth"},
+      {{"--trusted-ca-file=f"}, "--trusted-ca-file requires --cert-file"},
       {{"--peer-crl-file=f"}, "--peer-crl-file requires"},
       {{"--peer-cert-allowed-cn=a"}, "--peer-cert-allowed-cn requires"},
       {{"--peer-cert-allowed-hostname=a"}, "--peer-cert-allowed-hostname requires"},

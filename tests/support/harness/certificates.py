@@ -48,6 +48,14 @@ class Certificates:
         files = {"cert-file": self.certificate(name), "key-file": self.key(name), "trusted-ca-file": self.ca}
         return [f"--{side}{flag}={file}" for side in ("", "peer-") for flag, file in files.items()]
 
+    def encryption_flags(self, name: str) -> list[str]:
+        """Like member_flags, but without a CA for clients, who then need neither a certificate nor a password."""
+        return [flag for flag in self.member_flags(name) if not flag.startswith("--trusted-ca-file")]
+
+    def client_flags(self, name: str) -> list[str]:
+        """The flags with which conclavectl and etcdctl present the certificate `name`."""
+        return ["--cacert", self.ca, "--cert", self.certificate(name), "--key", self.key(name)]
+
     def client_context(self, name: str | None = None) -> ssl.SSLContext:
         """Trusts the authority, and presents the certificate `name` if there is one."""
         context = ssl.create_default_context(cafile=self.ca)

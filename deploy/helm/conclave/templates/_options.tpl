@@ -30,7 +30,16 @@ number of members, or on whether this is an install or an upgrade; configmap.yam
 {{- if .Values.tls.enabled }}
 - {name: CONCLAVED_CERT_FILE, value: /etc/conclave/tls/tls.crt}
 - {name: CONCLAVED_KEY_FILE, value: /etc/conclave/tls/tls.key}
+{{- if or .Values.tls.clientCertAuth .Values.auth.enabled }}
 - {name: CONCLAVED_TRUSTED_CA_FILE, value: /etc/conclave/tls/ca.crt}
+{{- else }}
+# With a CA for clients, a member would demand a certificate or a password. Without one, a member that joins verifies the others with
+# OpenSSL's default authorities. The bucket still needs the public ones.
+- {name: SSL_CERT_FILE, value: /etc/conclave/tls/ca.crt}
+{{- if not .Values.backup.caSecret }}
+- {name: AWS_CA_BUNDLE, value: /etc/ssl/certs/ca-certificates.crt}
+{{- end }}
+{{- end }}
 {{- if .Values.tls.clientCertAuth }}
 - {name: CONCLAVED_CLIENT_CERT_AUTH, value: "true"}
 {{- end }}

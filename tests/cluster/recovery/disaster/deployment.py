@@ -100,9 +100,9 @@ class Deployment(MemberGroup):
         return self  # each round starts the members with its own flags
 
     def use_tls(self):
-        certificates = Certificates(self.folder, "member")
+        certificates = Certificates(self.folder, "member", "guest")
         self.flags += certificates.member_flags("member")
-        self.tls, self.tls_flags = certificates.client_context(), ["--cacert", certificates.ca]
+        self.tls, self.tls_flags = certificates.client_context("guest"), certificates.client_flags("guest")
 
     def write_file(self, name, text):
         (self.folder / name).write_text(text + "\n")

@@ -70,7 +70,7 @@ struct Options {
   std::string zone;                            ///< empty: unknown
   std::string join_user;                       ///< who asks at join_endpoints; empty: nobody, or the certificate's name
   std::string join_password_file;
-  std::string root_password_file;  ///< a new cluster gets the user root with this password, and access control; empty: neither
+  std::string root_password_file;  ///< a new timeline without users gets the user root with this password, and access control; empty: neither
   std::string kubernetes_node;     ///< its label gives `zone`, if that is empty
   std::string kubernetes_account_dir = "/var/run/secrets/kubernetes.io/serviceaccount";
   std::string cluster_token = "conclave";
@@ -126,6 +126,9 @@ inline constexpr int exit_usage = 2;
 
 /// Whether the native protocol has TLS at the address that this member advertises.
 [[nodiscard]] bool advertises_tls(const Options& options);
+
+/// Whether clients may connect without a certificate, but must then log in with a password, also while access control is off.
+[[nodiscard]] bool demands_certificate_or_password(const Options& options);
 
 /// Reads flags (without the program's name), the CONCLAVED_* variables among the NAME=VALUE entries of `environment`, and the file
 /// named by --config, in this order of precedence. A wrong value names the flag, its origin, the value and what is allowed, with

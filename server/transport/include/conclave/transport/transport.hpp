@@ -45,6 +45,7 @@ struct Waiting {
 struct OperatorCall {
   protocol::OperatorRequest request;
   std::string certificate_name{};    ///< the user in the caller's verified certificate; empty: none
+  bool has_certificate = false;      ///< a verified one, perhaps without a name
   bool has_own_certificate = false;  ///< the caller presents this member's own certificate
   std::promise<Result<protocol::OperatorReply>> reply{};  ///< any thread sets it, exactly once
   std::vector<std::string> tls_problems{};  ///< for a rehearsal: expiring certificates and refused files of this member
@@ -97,6 +98,8 @@ class Transport {
   void post(std::vector<engine::Event> events);
   /// Serves a client that the HTTP port has accepted, under the TLS rules of that port. For any thread.
   void adopt_client(std::shared_ptr<net::AcceptedConnection> connection);
+  /// Whether this connection of a native client is open, and has presented a verified certificate.
+  [[nodiscard]] bool has_certificate(engine::ConnectionId connection) const;
   /// Calls `handler` on the loop thread for each of these signals. At most once, before run().
   void on_signals(std::initializer_list<int> signals, std::function<void(int)> handler);
   /// Called on the loop thread when a peer says that this member may not go on.
