@@ -3,6 +3,7 @@
 #   ./dev image && docker load -i build/conclave-image.tar
 #   docker compose -f deploy/compose/compose.yaml up --wait
 #   docker compose -f deploy/compose/compose.yaml exec n1 conclavectl status
+#   docker compose -f deploy/compose/compose.yaml exec n1 conclavectl doctor --accept open-access --accept no-backup
 name: conclave
 
 x-member: &member

@@ -29,6 +29,8 @@ class Deployment(Group[Machine], abc.ABC):
         (self.directory / "backup").mkdir()
         self.backup_flags: list[object] = []  # what conclave-restore needs to read the backup
         self.accepted_risks = [] if self.backup else ["no-backup"]
+        if site.tls == "off" and site.users == "off":
+            self.accepted_risks.append("open-access")
         self.connection = self.directory / "connection.toml"  # the operator's
         self.application = self.directory / "shop"  # the folder with the application's connection file
         self.login: dict[str, str] = {}  # the application's ca, cert and key, or user and password

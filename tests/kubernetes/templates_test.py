@@ -129,6 +129,14 @@ class Templates(TestCase):
         policies = {name: secret["metadata"]["annotations"]["helm.sh/resource-policy"] for name, secret in found.items() if secret["kind"] == "Secret"}
         self.assertEqual(policies, {f"Secret/conclave-{name}": "keep" for name in ("ca", "tls", "client-tls", "root")})
 
+    def test_a_release_that_demands_nothing_of_clients_has_no_ca_for_them_and_passes_its_test(self):
+        for tls, auth, is_open in (({"enabled": False}, False, True), ({"clientCertAuth": False}, False, True),
+                                   ({"clientCertAuth": False}, True, False), ({}, False, False)):
+            secret = {} if "enabled" in tls else OWN_SECRETS["tls"]
+            found = render(tls={**secret, **tls}, auth=OWN_SECRETS["auth"] if auth else {"enabled": False})
+            self.assertEqual("CONCLAVED_TRUSTED_CA_FILE" not in variables(found), is_open)
+            self.assertEqual("--accept=open-access" in found["Pod/conclave-test"]["spec"]["containers"][0]["args"], is_open)
+
     def test_nothing_is_random_with_secrets_from_elsewhere(self):
         issued = {"tls": {"certManager": {"issuerRef": {"name": "ca"}}}}
         self.assertEqual(render(), render())

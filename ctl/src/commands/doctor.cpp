@@ -247,10 +247,11 @@ void add_doctor(CLI::App& app, Run& run) {
       ->type_name("FILE");
   doctor->add_option("--accept", flags->accepted, "Do not count this risk as a problem; may be repeated")
       ->type_name("RISK")
-      ->check(CLI::IsMember({"fewer-voters", "no-backup", "old-bundles", "zone-at-risk"}));
+      ->check(CLI::IsMember({"fewer-voters", "no-backup", "old-bundles", "open-access", "zone-at-risk"}));
   doctor->footer(
-      "It exits with code 0 only if each member serves, could rejoin, and could restore the current revision from the backup. It "
-      "ends within --timeout. Without that option, it waits up to an hour while the leader checks the backup.");
+      "It exits with code 0 only if each member serves, could rejoin, could restore the current revision from the backup, and "
+      "demands a login or a certificate beyond loopback. It ends within --timeout. Without that option, it waits up to an hour "
+      "while the leader checks the backup.");
   doctor->callback([flags, &app, &run] {
     run = [flags, &app](Session& session) {
       flags->has_timeout = app.count("--timeout") != 0;

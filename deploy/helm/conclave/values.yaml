@@ -65,7 +65,7 @@ tls:
   # More names for the members' certificate, such as that of a load balancer.
   extraDnsNames: []
 
-# Access control, with the user root. The chart turns it on only in a new cluster.
+# Access control, with the user root. It comes on in a new cluster, and in one that is restored or imported without users.
 auth:
   enabled: true
   # A Secret with root's password under the key `password`. Default: generated once and kept, like the certificates.

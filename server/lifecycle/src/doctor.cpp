@@ -94,7 +94,8 @@ Doctor::~Doctor() {
 Result<void> Doctor::authorize(const Task& task, const std::optional<Administrators>& administrators) const {
   const transport::OperatorCall& call = task.call;
   const protocol::OperatorRequest& request = call.request;
-  if (administrators && administrators->is_known && !administrators->access_control) return {};
+  const bool is_stranger = options::demands_certificate_or_password(options_) && !call.has_certificate;
+  if (administrators && administrators->is_known && !administrators->access_control && !is_stranger) return {};
   if (call.has_own_certificate) return {};
   if (request.user == mvcc::root_name && is_password_in(options_.root_password_file, request.password)) return {};
   if (request.user == options_.join_user && is_password_in(options_.join_password_file, request.password)) return {};
@@ -171,6 +172,7 @@ Result<std::string> Doctor::answer(const Task& task) {
     Rehearsal rehearsal = rehearse(options_, view);
     std::vector<std::string>& problems = rehearsal.problems;
     problems.insert(problems.begin(), task.call.tls_problems.begin(), task.call.tls_problems.end());
+    if (const auto problem = open_access_problem(options_, view)) rehearsal.risks["open-access"] = problems.emplace_back(*problem);
     const nlohmann::json found{{"problems", problems},
                                {"scrub", scrub_json(view.scrub)},
                                {"risks", rehearsal.risks},

@@ -60,6 +60,10 @@ class Doctor {
 [[nodiscard]] std::string diagnosis_json(const Options& options, const OwnView& view, const Findings& findings,
                                          const std::string& refusal = {});
 
+/// Names the client addresses beyond loopback at which this member demands neither a login nor a certificate. Nothing: it has none.
+/// Blocks while it resolves host names.
+[[nodiscard]] std::optional<std::string> open_access_problem(const Options& options, const OwnView& view);
+
 struct Rehearsal {
   std::vector<std::string> problems;         ///< one sentence for each
   std::map<std::string, std::string> risks;  ///< those of `problems` that an operator may accept, by the name for --accept

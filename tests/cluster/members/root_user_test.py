@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""--root-password-file with real members.
+"""--root-password-file with real members, and what the doctor says about a member that is open.
 
     root_user_test.py BIN_DIR
 """
@@ -91,20 +91,26 @@ class RootUserTest(TestCase):
         restored.ctl(*root, "put", "k", "v")
         self.assertIn("authentication failed", restored.ctl("--user", "root", "--password-file", second, "get", "k", code=1).stderr)
 
-    def test_a_cluster_that_is_restored_from_a_new_one_gets_root(self):
+    def test_a_cluster_that_is_restored_without_users_gets_root(self):
         source = self.group("")
         source.add("n1").start()
         source.await_ready()
-        source.ctl("snapshot", "save", self.folder / "snapshot")
+        source.ctl("snapshot", "save", self.folder / "empty")
+        source.ctl("put", "k", "v")
+        source.ctl("snapshot", "save", self.folder / "used")
         source.kill()
-        group = self.group(self.password_file("password", b"pw\n"))
-        member = group.add("n1", "--restore-from", self.folder / "snapshot")
-        group.flags += ["--members", group.member_list()]
-        member.launch()
-        self.await_ready_and_never_open(member)
-        self.assertGreater(member.metrics()["conclave_revision"], 10 ** 9)
+        password = self.password_file("password", b"pw\n")
+        for snapshot, names, expected in ("empty", ["n1"], []), ("used", ["n1", "n2", "n3"], ["k", "v"]):
+            group = self.group(password)
+            members = [group.add(name, "--restore-from", self.folder / snapshot) for name in names]
+            group.flags += ["--members", group.member_list()]
+            group.launch()
+            self.await_ready_and_never_open(*members)
+            self.assertEqual(group.ctl("--user", "root", "--password-file", password, "get", "k", code=None).stdout.split(), expected)
+            self.assertGreater(members[0].metrics()["conclave_revision"], 10 ** 9)
+            group.kill()
 
-    def test_a_cluster_with_keys_stays_open_and_says_so(self):
+    def test_a_cluster_in_use_is_not_locked_by_a_new_option(self):
         group = self.group("")
         member = group.add("n1")
         member.start()
@@ -116,6 +122,25 @@ class RootUserTest(TestCase):
         member.await_output(OFF)
         self.assertEqual(group.ctl("get", "k").stdout.split(), ["k", "v"])
         self.assertNotIn("root", group.ctl("user", "list").stdout)
+
+    def test_the_doctor_fails_an_open_member_beyond_loopback_unless_that_is_accepted(self):
+        def problems(*flags):
+            return group.json(*flags, "doctor", "--accept", "no-backup", code=None)["problems"]
+
+        group = self.group("")
+        member = group.add("n1")
+        member.start()
+        self.assertEqual(problems(), [])
+        group.kill()
+        group.http_host = "0.0.0.0"
+        member.flags = ["--advertise-http", f"127.0.0.1:{member.http}"]
+        member.start()
+        self.assertRegex(" ".join(problems()), f"^n1 lets anybody who reaches 0.0.0.0:{member.http} read and write")
+        self.assertEqual(group.json("doctor", "--accept", "no-backup", "--accept", "open-access")["accepted"], ["no-backup", "open-access"])
+        password = self.password_file("password", b"pw\n")
+        for words in (["user", "add", "root", "--password-file", password], ["user", "grant", "root", "root"], ["auth", "enable"]):
+            group.ctl(*words)
+        self.assertEqual(problems("--user", "root", "--password-file", password), [])
 
     def test_a_file_without_a_password_stops_the_start_before_anything_is_written(self):
         for file, reason in ((self.password_file("empty", b""), "is empty"), (self.password_file("blank", b"\r\n"), "is empty"),

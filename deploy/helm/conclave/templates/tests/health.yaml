@@ -8,6 +8,7 @@ env:
 volumeMounts: {{- include "conclave.loginSecrets" . | fromYaml | include "conclave.secretMounts" | indent 2 }}
 {{- end -}}
 
+{{- $isOpen := not (or .Values.auth.enabled (and .Values.tls.enabled .Values.tls.clientCertAuth)) -}}
 {{- $secrets := include "conclave.loginSecrets" . | fromYaml -}}
 # Taking a lock through the Service needs TLS, a login and a committed write, and leaves no key behind. `doctor` then checks every member.
 apiVersion: v1
@@ -23,7 +24,7 @@ spec:
   restartPolicy: Never
   activeDeadlineSeconds: 120
   {{- if .Values.auth.enabled }}
-  # A cluster that was restored from one without users serves everybody, and would pass the other check.
+  # While access control is off, any login succeeds, so a cluster that lacks root would pass the other check.
   initContainers:
     - name: root-exists
       command: [/usr/bin/conclavectl, user, show, root]
@@ -33,6 +34,6 @@ spec:
     - name: test
       command: [/usr/bin/conclavectl, lock, --wait, 30s, helm-test, --, /usr/bin/conclavectl, doctor]
       # The chart does not know how many zones there are. The log names the risks that it finds.
-      args: [--accept=zone-at-risk{{ if not .Values.backup.to }}, --accept=no-backup{{ end }}]
+      args: [--accept=zone-at-risk{{ if not .Values.backup.to }}, --accept=no-backup{{ end }}{{ if $isOpen }}, --accept=open-access{{ end }}]
       {{- include "conclave.testContainer" . | nindent 6 }}
   volumes: {{- include "conclave.secretVolumes" $secrets | indent 4 }}
