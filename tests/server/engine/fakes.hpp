@@ -27,7 +27,7 @@ class WordCodec final : public BatchCodec {
   [[nodiscard]] Bytes compact(Revision revision) const override { return Bytes("compact " + to_string(revision)); }
   [[nodiscard]] Bytes write(const mvcc::Op& op) const override {
     const auto* put = std::get_if<mvcc::PutOp>(&op.body);
-    return Bytes(put != nullptr ? "put " + std::string(put->key) + " x" : "del " + std::string(std::get<mvcc::DeleteOp>(op.body).keys.begin));
+    return Bytes(put != nullptr ? "put " + std::string(put->key) + " " + std::string(put->value) : "del " + std::string(std::get<mvcc::DeleteOp>(op.body).keys.begin));
   }
   [[nodiscard]] Bytes set_machine_version(MachineVersion version) const override { return Bytes("version " + to_string(version)); }
   [[nodiscard]] Bytes access_change(const mvcc::AccessChange& change) const override {
@@ -85,6 +85,7 @@ class FakeState final : public StateStore {
   void read_overlay(std::uint64_t, mvcc::OverlayQuery) override {}
   [[nodiscard]] std::size_t backlog_bytes() const override { return backlog; }
   [[nodiscard]] std::uint64_t log_room_bytes() const override { return log_room; }
+  [[nodiscard]] PurgeNeeds purge_needs() const override { return purge; }
   void read_times(std::uint64_t token, Revision from) override { times_reads.emplace_back(token, from); }
   struct HistoryAsk {
     std::uint64_t token;
@@ -94,6 +95,7 @@ class FakeState final : public StateStore {
   int checkpoints = 0;
   std::size_t backlog = 0;
   std::uint64_t log_room = UINT64_MAX;
+  PurgeNeeds purge;
   std::vector<HistoryAsk> history_reads;
   std::vector<std::pair<std::uint64_t, Revision>> times_reads;
 };

@@ -31,9 +31,9 @@ TEST_CASE("the history from before a start counts, by its age and by its size") 
   CHECK(bench[0].engine->machine().compacted() == Revision(3));
 }
 
-TEST_CASE("a new cluster compacts old history only for its size, for a given retention, or on request") {
-  enum class Reason : std::uint8_t { none, size, retention, request };
-  const Reason reason = GENERATE(Reason::none, Reason::size, Reason::retention, Reason::request);
+TEST_CASE("a new cluster compacts history of less than a week only for its size, for a given retention, or on request") {
+  enum class Reason : std::uint8_t { none, age, size, retention, request };
+  const Reason reason = GENERATE(Reason::none, Reason::age, Reason::size, Reason::retention, Reason::request);
   const auto adjust = [&](Config& config) {
     if (reason == Reason::retention) config.history_retention = std::chrono::hours(1);
   };
@@ -42,9 +42,102 @@ TEST_CASE("a new cluster compacts old history only for its size, for a given ret
   for (int i = 0; i < 5; ++i) bench.write(0, "put a 1");
   if (reason == Reason::request) bench.write(0, "compact 3");
   const std::uint64_t bytes = reason == Reason::size ? bench[0].config.history_bytes_max : 1;
-  bench[0].engine->deliver(HistoryMeasured{Index(), {{Revision(3), 1, std::chrono::days(1000)}, {Revision(4), bytes}}});
+  const Duration age = std::chrono::hours(reason == Reason::age ? 7 * 24 : 7 * 24 - 1);
+  bench[0].engine->deliver(HistoryMeasured{Index(), {{Revision(3), 1, age}, {Revision(4), bytes}}});
   bench.run(bench[0].config.compaction_interval + seconds(1));
   CHECK(bench[0].engine->machine().compacted() == (reason == Reason::none ? Revision() : Revision(3)));
+}
+
+TEST_CASE("the seven days count from the upgrade, and a given retention does not") {
+  constexpr Duration week = std::chrono::days(7);
+  const bool is_given = GENERATE(false, true);
+  const auto adjust = [&](Config& config) {
+    if (is_given) config.history_retention = std::chrono::days(7);
+  };
+  Bench bench(1, adjust, 0, true);
+  bench.elect();
+  for (int i = 0; i < 5; ++i) bench.write(0, "put a 1");
+  const Duration interval = bench[0].config.compaction_interval;
+  bench[0].engine->deliver(HistoryMeasured{Index(), {{Revision(3), 1, std::chrono::days(1000)}}, week - 3 * interval / 2});
+  bench.run(interval + seconds(1));
+  CHECK(bench[0].engine->machine().compacted() == (is_given ? Revision(3) : Revision()));
+  bench.run(interval);
+  CHECK(bench[0].engine->machine().compacted() == Revision(3));
+}
+
+TEST_CASE("the value that the last write deleted expires, and a watch that begins in the quiet time keeps a whole retention") {
+  constexpr Duration retention = seconds(40);
+  Bench bench(1, [](Config& config) {
+    config.compaction_interval = seconds(1);
+    config.history_retention = seconds(40);
+  });
+  bench.elect();
+  bench.write(0, "put a secret");
+  bench.write(0, "del a");
+  bench.settle();
+  const mvcc::Machine& machine = bench[0].engine->machine();
+  const Revision deleted = machine.revision();
+  if (GENERATE(false, true)) bench.write(0, "compact " + to_string(deleted));
+  bench.run(retention / 4 + seconds(3));
+  const Revision passed = machine.revision();
+  CHECK(passed > deleted);
+  bench.run(retention - seconds(5));
+  CHECK(machine.compacted() == deleted);
+  bench.run(seconds(10));
+  CHECK(machine.compacted() == passed);
+  bench.run(2 * retention);
+  CHECK(machine.revision() == passed);
+  CHECK(machine.key_count() == 0);
+}
+
+TEST_CASE("a last write that is overdue at a start is compacted at once, if it has replaced a value") {
+  const bool replaces = GENERATE(true, false);
+  Bench bench(1);
+  bench.elect();
+  bench.write(0, "put a secret");
+  bench.write(0, replaces ? "put a 1" : "put b 1");
+  bench[0].engine->deliver(HistoryMeasured{Index(), {{Revision(2), 1, std::chrono::days(30)}}});
+  bench.run(bench[0].config.compaction_interval + seconds(1));
+  CHECK(bench[0].engine->machine().compacted() == Revision(replaces ? 3 : 2));
+  CHECK(bench[0].engine->machine().revision() == Revision(replaces ? 4 : 2));
+}
+
+TEST_CASE("a purge gets its checkpoints, and then the cut of the log, unless the backup lacks the entries") {
+  Bench bench(1);
+  bench.elect();
+  bench.write(0, "put a 1");
+  bench.settle();
+  Engine& engine = *bench[0].engine;
+  const raft::EntryId last{engine.machine().meta().applied_term, engine.machine().applied()};
+  bench[0].state.purge = GENERATE_COPY(PurgeNeeds{true}, PurgeNeeds{false, last.index});
+  bench.run(milliseconds(20));
+  REQUIRE(bench[0].state.checkpoints == 1);
+  bench[0].state.purge = {false, last.index};
+  engine.deliver(CheckpointDone{last});
+  engine.deliver(BackupNews{seconds(1), last.index.prev()});
+  bench.run(seconds(10));
+  CHECK(bench[0].log.cut_to.index.is_zero());
+  engine.deliver(BackupNews{seconds(1), last.index});
+  bench.run(seconds(3));
+  CHECK(bench[0].log.cut_to == last);
+  CHECK(bench[0].state.checkpoints == 1);
+}
+
+TEST_CASE("a purge keeps the log for an absent member, on the leader and on a follower, but for an hour at most") {
+  Bench bench(2, {}, 1);
+  const std::size_t leader = bench.elect();
+  bench.write(leader, "put a 1");
+  bench.run(seconds(1));
+  const mvcc::Machine& machine = bench[leader].engine->machine();
+  const raft::EntryId last{machine.meta().applied_term, machine.applied()};
+  for (std::size_t node = 0; node < 2; ++node) {
+    bench[node].state.purge.log_until = last.index;
+    bench[node].engine->deliver(CheckpointDone{last});
+  }
+  for (const bool is_over : {false, true}) {
+    bench.run(is_over ? seconds(70) : seconds(3540));
+    for (std::size_t node = 0; node < 2; ++node) CHECK(bench[node].log.cut_to.index == (is_over ? last.index : Index()));
+  }
 }
 
 TEST_CASE("a cluster that began under machine version 6 keeps its hour after the upgrade") {

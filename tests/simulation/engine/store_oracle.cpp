@@ -153,7 +153,8 @@ void StoreOracle::take(const mvcc::EventBatch& batch, const mvcc::MetaRow& meta)
     if (put) world_.trace().note("key value", event.kv->value());
     applied.changes.emplace_back(watched.events.back().key,
                                  put ? std::optional<std::string>(watched.events.back().row.value) : std::nullopt);
-    applied.by_the_store = applied.by_the_store || (!put && event.cause != mvcc::EventCause::request);
+    applied.by_the_store = applied.by_the_store || (!put && event.cause != mvcc::EventCause::request) ||
+                           event.kv->key().starts_with("/conclave/compaction/");
     leased.changes.push_back({watched.events.back().key, kind_of(event), put ? event.kv->lease() : LeaseId()});
   }
   reference_.push_back(std::move(watched));

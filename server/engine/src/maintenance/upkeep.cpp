@@ -14,6 +14,13 @@ constexpr std::uint64_t row_bytes_max = 1024;
 constexpr Duration low_disk_checkpoint_pause = seconds(2);
 constexpr std::uint64_t checkpoint_log_bytes_min = 8 << 20;
 constexpr std::uint64_t large_revision_bytes = 1 << 20;
+/// A follower cannot see what the others have stored, so it gives them this time before it cuts its log for a purge.
+constexpr Duration purge_look_interval = seconds(2);
+/// A member that returns within this time gets the log, not a snapshot.
+constexpr Duration purge_absence_max = std::chrono::hours(1);
+constexpr Duration default_retention = std::chrono::days(7);
+/// See HistoryKeeper::pass_quiet_revision().
+constexpr Duration quiet_revision_max = std::chrono::hours(1);
 }  // namespace
 
 // --- Checkpoints
@@ -28,11 +35,13 @@ CheckpointKeeper::CheckpointKeeper(Context& context, const std::optional<raft::E
 
 void CheckpointKeeper::tick() {
   if (context_.machine->applied() <= last_.index) new_since_ = context_.now;
+  cut_for_purge();
 }
 
 bool CheckpointKeeper::due() const {
   if (running_) return false;
-  if (context_.health.current().disk_space.low && context_.now - done_at_ >= low_disk_checkpoint_pause) return true;
+  const bool frees_files = context_.health.current().disk_space.low || purge_needs_checkpoint();
+  if (frees_files && context_.now - done_at_ >= low_disk_checkpoint_pause) return true;
   if (context_.machine->applied() <= last_.index) return false;
   if (log_bytes_ >= std::max(context_.ports.state.log_room_bytes(), checkpoint_log_bytes_min)) return true;
   const std::uint64_t entries = context_.machine->applied().minus(last_.index);
@@ -64,14 +73,14 @@ void CheckpointKeeper::on_done(const CheckpointDone& done) {
   ++context_.counters.checkpoints;
   context_.db_size = done.db_size;
   if (done.applied.index > last_.index) last_ = done.applied;
-  cut();
+  cut(cut_limit());
 }
 
 void CheckpointKeeper::on_chunk_read(const SnapshotChunkRead& read) {
   if (!read.chunk) return;
   const raft::SnapshotMeta& meta = read.chunk->meta;
   if (std::exchange(transfers_[read.peer], meta.last.index) == meta.last.index) return;
-  context_.log.info("sending a snapshot", {{"to", read.peer.value()},
+  context_.log.info("sending a snapshot", {{"to", to_string(read.peer)},
                                            {"name", member_name(context_.core.membership(), read.peer)},
                                            {"index", meta.last.index.value()},
                                            {"bytes", meta.total_bytes}});
@@ -129,8 +138,44 @@ Index CheckpointKeeper::cut_limit() {
   return cut;
 }
 
-void CheckpointKeeper::cut() {
-  const Index to = cut_limit();
+bool CheckpointKeeper::purge_needs_checkpoint() const {
+  const PurgeNeeds needs = context_.ports.state.purge_needs();
+  return needs.checkpoint || (last_.index < needs.log_until && needs.log_until <= context_.machine->applied());
+}
+
+/// cut_limit() keeps thousands of entries just in case, which in a quiet cluster are those of years. A purge keeps only what
+/// somebody is known to need.
+void CheckpointKeeper::cut_for_purge() {
+  if (context_.now < next_purge_look_) return;
+  // A cut that waits is not replaced by a later one, which would inherit its time.
+  if (purge_until_ <= cut_ || !context_.core.term_at(purge_until_)) {
+    const Index until = context_.ports.state.purge_needs().log_until;
+    if (until <= purge_until_ || until > last_.index) return;
+    purge_until_ = until;
+    purge_waits_since_ = context_.now;
+  } else if (!is_log_needed(purge_until_, context_.now - purge_waits_since_ < purge_absence_max)) {
+    cut(purge_until_);
+  }
+  next_purge_look_ = context_.now + purge_look_interval;
+}
+
+/// A follower waits too, because it may lead when an absent member returns. It does not see how far the backup is, so the backup
+/// counts as absent.
+bool CheckpointKeeper::is_log_needed(Index until, bool waits_for_absent) const {
+  if (context_.backup_shipped.value_or(until) < until) return true;
+  if (std::ranges::any_of(transfers_, [&](const auto& transfer) { return transfer.second < until; })) return true;
+  if (context_.core.is_leader()) {
+    return std::ranges::any_of(context_.core.status().peers,
+                               [&](const auto& peer) { return peer.match < until && (peer.active || waits_for_absent); });
+  }
+  const raft::Membership& membership = context_.core.membership();
+  const auto is_absent = [this](const raft::Member& member) {
+    return member.id != context_.config.self && !context_.peers[member.id].connected;
+  };
+  return waits_for_absent && (!membership.timeline.backup_place.empty() || std::ranges::any_of(membership.members, is_absent));
+}
+
+void CheckpointKeeper::cut(Index to) {
   if (to <= cut_ || to.is_zero()) return;
   const auto term = context_.core.term_at(to);
   if (!term) return;
@@ -161,6 +206,7 @@ void HistoryKeeper::on_measured(const HistoryMeasured& measured) {
   if (measuring_ != measured.applied) return;  // of the state before a snapshot
   measuring_.reset();
   measured_at_ = context_.now;
+  if (measured.since_upgrade) upgraded_at_ = context_.now - *measured.since_upgrade;
   std::vector<Sample> older;
   std::uint64_t bytes = 0;
   for (const auto& span : measured.spans) older.push_back({context_.now - span.age, span.last, bytes += span.bytes});
@@ -170,10 +216,20 @@ void HistoryKeeper::on_measured(const HistoryMeasured& measured) {
   if (!newest_is_large_) newest_is_large_ = !older.empty();  // the spans do not show what a delete has replaced
 }
 
-std::optional<Duration> HistoryKeeper::retention() const {
-  if (const auto given = context_.given_retention()) return given;
-  if (context_.machine->meta().default_retention == mvcc::DefaultRetention::unlimited) return std::nullopt;
-  return std::chrono::hours(1);
+/// The state says only whether the cluster began with the hour. What the others get is the leader's policy, and may differ between
+/// members of two versions.
+Duration HistoryKeeper::retention() const {
+  if (const auto given = context_.given_retention()) return *given;
+  const bool has_hour = context_.machine->meta().default_retention == mvcc::DefaultRetention::one_hour;
+  return has_hour ? Duration(std::chrono::hours(1)) : default_retention;
+}
+
+Duration HistoryKeeper::age_of(const Sample& sample) const {
+  // A member that started with its clock ahead takes all of its history for old.
+  Instant at = context_.health.clocks().was_wrong() ? std::max(sample.at, measured_at_) : sample.at;
+  // 0.6.0 had no default limit, and its users get the seven days to configure another.
+  if (upgraded_at_ && !context_.given_retention() && retention() == default_retention) at = std::max(at, *upgraded_at_);
+  return context_.now - at;
 }
 
 /// A compaction can be late by the gap between two samples, and a history may grow for years before its first one. So a sample goes
@@ -192,7 +248,7 @@ void HistoryKeeper::thin_samples() {
 }
 
 void HistoryKeeper::add_sample() {
-  while (!samples_.empty() && samples_.front().revision <= context_.machine->compacted()) samples_.pop_front();
+  while (!samples_.empty() && samples_.front().revision < context_.machine->compacted()) samples_.pop_front();
   if (samples_.size() >= samples_max) thin_samples();
   samples_.push_back({context_.now, context_.machine->revision(), bytes_});
 }
@@ -209,12 +265,9 @@ void HistoryKeeper::on_applied(std::uint64_t history_bytes) {
 }
 
 std::optional<Revision> HistoryKeeper::wanted() const {
-  const Duration age_max = retention().value_or(Duration::max());
   std::optional<Revision> to;
   for (const Sample& sample : samples_) {
-    // A member that started with its clock ahead takes all of its history for old.
-    const Instant at = context_.health.clocks().was_wrong() ? std::max(sample.at, measured_at_) : sample.at;
-    const bool old = context_.now - at >= age_max;
+    const bool old = age_of(sample) >= retention();
     const bool much = bytes_ - sample.bytes >= context_.history_bytes_max();
     if (!old && !much) break;
     to = sample.revision;
@@ -229,6 +282,7 @@ void HistoryKeeper::propose_if_due() {
   next_ = context_.now + context_.config.compaction_interval;
   add_sample();
   if (!context_.core.is_leader() || proposed_) return;
+  pass_quiet_revision();
   const auto to = wanted();
   if (!to) return;
   warn_if_short(*to);
@@ -242,7 +296,7 @@ void HistoryKeeper::warn_if_short(Revision oldest) {
   const auto sample = std::ranges::find(samples_, oldest, &Sample::revision);
   if (sample == samples_.end() || context_.now < next_warning_) return;
   const Duration kept = context_.now - sample->at;
-  if (kept >= std::min(hour, retention().value_or(hour))) return;
+  if (kept >= std::min(hour, retention())) return;
   next_warning_ = context_.now + hour;
   context_.log.warning("the history is limited by its size", {{"kept_seconds", static_cast<std::uint64_t>(std::max(kept, Duration()) / seconds(1))},
                                                               {"history_bytes", context_.history_bytes_max()}});
@@ -252,10 +306,38 @@ void HistoryKeeper::pass_compacted_revision() {
   const Revision revision = context_.machine->revision();
   if (!context_.core.is_leader() || newest_is_large_ != true || context_.machine->compacted() != revision || context_.now < next_pass_) return;
   next_pass_ = context_.now + 5 * context_.config.election_timeout;  // the entry may be lost
+  propose_empty_change(true);
+}
+
+bool HistoryKeeper::newest_has_replaced_values() const {
+  const mvcc::Machine& machine = *context_.machine;
+  if (machine.window_start() > machine.revision()) return bytes_ != 0;  // it is too large for the window, or has no events
+  return std::ranges::any_of(machine.events_from(machine.revision(), 1).front()->events,
+                             [](const mvcc::Event& event) { return event.prev && !event.prev->value().empty(); });
+}
+
+/// A compaction keeps the events of its own revision, with the values that they replaced. So those values can expire only through
+/// a later revision, which the leader makes if no client does. It does so long before they expire, because a watch of etcd's client
+/// that has had no event resumes at the very revision at which it began, and that must stay for a whole retention.
+void HistoryKeeper::pass_quiet_revision() {
+  const auto first = std::ranges::find(samples_, context_.machine->revision(), &Sample::revision);
+  const Duration quiet_max = std::min(retention() / 4, quiet_revision_max);
+  if (first == samples_.end() || age_of(*first) < quiet_max || !newest_has_replaced_values()) return;
+  const bool is_overdue = age_of(*first) >= retention() + quiet_max;  // as after a long stop
+  propose_empty_change(is_overdue && !watches_.oldest_needed());
+}
+
+/// Puts and deletes a key without a value. `compacts`: the history then begins with that put.
+void HistoryKeeper::propose_empty_change(bool compacts) {
   const BatchCodec& codec = context_.ports.batches;
   const std::string key = "/conclave/compaction/" + std::to_string(context_.prng.next());  // none that a client has
-  proposals_.propose_ahead({codec.write({mvcc::PutOp{key, {}, {}}}), codec.write({mvcc::DeleteOp{{mvcc::KeySelector::Kind::single, key, {}}}}),
-                            codec.compact(revision.next())});
+  const Bytes put = codec.write({mvcc::PutOp{key, {}, {}}});
+  const Bytes erase = codec.write({mvcc::DeleteOp{{mvcc::KeySelector::Kind::single, key, {}}}});
+  if (compacts) {
+    proposals_.propose_ahead({put, erase, codec.compact(context_.machine->revision().next())});
+  } else {
+    proposals_.propose_ahead({put, erase});
+  }
 }
 
 // --- Hashes
@@ -315,7 +397,7 @@ void HashKeeper::judge() {
   for (const auto& [hash, count] : counts) {
     if (hash == own->second || count <= members / 2) continue;
     context_.log.error("the state differs from the majority's",
-                       {{"applied", subject_.value()}, {"own", own->second}, {"theirs", hash}});
+                       {{"applied", subject_.value()}, {"own", std::to_string(own->second)}, {"theirs", std::to_string(hash)}});
     context_.finished = Error{Errc::corruption, "the state at index " + to_string(subject_) + " differs from the majority's"};
   }
 }

@@ -35,7 +35,10 @@ class CheckpointKeeper {
   [[nodiscard]] std::uint64_t log_bytes_max() const;
   [[nodiscard]] Index kept_before(Index limit, std::uint64_t entries, std::uint64_t bytes) const;
   [[nodiscard]] Index cut_limit();
-  void cut();
+  void cut(Index to);
+  [[nodiscard]] bool purge_needs_checkpoint() const;
+  void cut_for_purge();
+  [[nodiscard]] bool is_log_needed(Index until, bool waits_for_absent) const;
 
   Context& context_;
   bool running_ = false;
@@ -50,6 +53,9 @@ class CheckpointKeeper {
   std::map<Index, std::uint64_t> bytes_until_;  ///< committed_bytes_ at some of the entries after cut_
   std::map<MemberId, Index> transfers_;  ///< the snapshot each peer is being sent
   std::map<MemberId, std::uint64_t> extra_entries_;  ///< that are kept for a peer from its snapshot until it has caught up
+  Index purge_until_;  ///< the cut that a purge waits for
+  Instant purge_waits_since_{};
+  Instant next_purge_look_{};
 };
 
 /// The leader's compaction of history by age and size: a command that names a revision. It never passes a young catching-up watch
@@ -74,8 +80,11 @@ class HistoryKeeper {
     std::uint64_t bytes = 0;  ///< of all events up to then
   };
   [[nodiscard]] std::optional<Revision> wanted() const;
-  /// Nothing: only its size limits the history.
-  [[nodiscard]] std::optional<Duration> retention() const;
+  [[nodiscard]] Duration retention() const;
+  [[nodiscard]] Duration age_of(const Sample& sample) const;
+  [[nodiscard]] bool newest_has_replaced_values() const;
+  void pass_quiet_revision();
+  void propose_empty_change(bool compacts);
   void add_sample();
   void thin_samples();
   void warn_if_short(Revision oldest);
@@ -89,6 +98,7 @@ class HistoryKeeper {
   Instant next_pass_{};
   Instant next_warning_{};
   Instant measured_at_{};  // earlier samples are dated by the time of day
+  std::optional<Instant> upgraded_at_;
   bool proposed_ = false;
   std::optional<Index> measuring_;
   std::optional<bool> newest_is_large_;  ///< of the events of the newest revision

@@ -104,6 +104,8 @@ struct HistoryMeasured {
   };
   Index applied;            ///< of the state that was measured
   std::vector<Span> spans;  ///< ascending
+  /// Since a program that has the default retention of seven days first opened the store.
+  std::optional<Duration> since_upgrade{};
 };
 struct TimesRead {
   std::uint64_t token = 0;

@@ -38,6 +38,12 @@ struct HistoryLimits {
   EventPosition start{};                      ///< in the first revision: a HistoryRead::rest
 };
 
+/// What the stores wait for while they purge, that is, remove compacted values from their files (docs/decisions/0330).
+struct PurgeNeeds {
+  bool checkpoint = false;  ///< a purge begins or ends with the next one
+  Index log_until{};        ///< the log's files hold such values until it is cut up to here
+};
+
 /// The durable form of the state machine: rows, and the applied index they belong to, in one transaction. A crash returns to some
 /// earlier consistent point that is not before the last checkpoint reported. It never holds anything beyond the index given to
 /// set_durable.
@@ -61,6 +67,8 @@ class StateStore {
   [[nodiscard]] virtual std::size_t backlog_bytes() const { return 0; }
   /// The disk space that the log may take before the last checkpoint, and again after it. It does not wait.
   [[nodiscard]] virtual std::uint64_t log_room_bytes() const { return UINT64_MAX; }
+  /// It does not wait.
+  [[nodiscard]] virtual PurgeNeeds purge_needs() const { return {}; }
   /// Answered by HistoryMeasured, if the store knows sizes and times.
   virtual void measure_history() {}
   /// When revisions came, about one note a second while they do, from the last one at or before `from` on. They are notes of this
