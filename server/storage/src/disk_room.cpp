@@ -29,6 +29,7 @@ DiskRoom divide_disk(const DiskFacts& facts, const DiskRoom& before) {
   room.for_accepted = std::max(bytes_above(with_reserve, std::max(facts.full_mark / 4, facts.next_segment)),
                                std::min(with_reserve / 2, small_checkpoint_bytes));
   room.for_log = bytes_above(unclaimed + facts.log, low_mark) / 4;
+  room.for_purge = room.low ? 0 : bytes_above(unclaimed, low_mark) / 2;
   return room;
 }
 

@@ -32,6 +32,7 @@ struct DiskRoom {
   std::uint64_t for_reclaim = unlimited;   ///< work that ends by freeing more than it wrote
   std::uint64_t for_log = unlimited;       ///< the log behind the last checkpoint, and as much again after it
   std::uint64_t for_accepted = unlimited;  ///< the rest of work that was accepted when there was more room
+  std::uint64_t for_purge = unlimited;     ///< copies that only leave old values behind, and must not make the disk low
 };
 
 /// Pure. `before` is the previous result, because an alarm ends only with some room to spare.

@@ -335,8 +335,12 @@ Result<void> Storage::Parts::build(const Options& options, Found& found, LogSink
   memberships.forget_before(found.checkpoint.index);
   auto times = RevisionTimes::open(ground.directory.root);
   if (!times.has_value()) return fail(times.error());
+  const auto seal_log = [this](FileLogStore::Sealed done) {
+    const std::scoped_lock lock(log_mutex);
+    if (log != nullptr) log->seal(std::move(done));
+  };
   state.emplace(WtStateStore::Parts{std::move(*found.state), ground.directory.root, options.dirty_bytes_max, options.chunk_bytes,
-                                    std::move(*times)},
+                                    std::move(*times), options.purge_pause, seal_log},
                 progress, ground.disk, thread, completions);
   snapshots.emplace(WtSnapshotStore::Parts{ground.directory.root, options.machine, options.chunk_bytes,
                                            found.next_generation, std::move(memberships), [this] { return scrubber->lacks_history(); },
@@ -365,6 +369,7 @@ Result<void> Storage::Parts::tick() {
   if (auto done = snapshots->tick(); !done.has_value()) return done;
   // A member may load its data only to find its timeline replaced. Its last writes must not get the time of that start.
   if (state->writer().handed().applied != loaded || std::chrono::steady_clock::now() >= loaded_at + seconds(10)) state->note_time();
+  state->look_for_purge();
   state->write_if_due();  // an engine that waits for the backlog to shrink hands over nothing that would start it
   return ground.mark.sync();
 }

@@ -147,11 +147,13 @@ class Damage(TestCase):
     def test_a_leader_gets_old_versions_from_its_only_peer_for_a_member_that_has_lost_its_disk(self):
         self.deploy()
         self.forget_history()
-        self.cluster.ctl("compact", 5)  # within the oldest row
+        # The first compaction is purged at once, with the log. The second waits for its purge, and so stays within the oldest row.
+        self.cluster.ctl("compact", 3)
+        wait_for("the purge", lambda: not any((member.directory / f"log/{1:016x}.segment").exists() for member in self.cluster.members))
+        self.cluster.ctl("compact", 5)
         self.cluster.move_leader(0)
         for path in [*self.cluster[0].directory.glob("db/history/*"), *self.cluster[0].directory.glob("db/values/*")]:
             path.unlink()
-        self.spoil(self.cluster[0], "<old-1>", "log/*")
         self.cluster.kill(2)
         subprocess.run(["rm", "-r", self.cluster[2].directory], check=True)
         self.cluster.start(2)

@@ -19,6 +19,7 @@ constexpr std::size_t place_bytes = 32;
 
 /// So many stay open for reading.
 constexpr std::size_t open_files_max = 16;
+constexpr std::uint64_t dead_piece_bytes_max = 256 << 10;
 
 }  // namespace
 
@@ -190,6 +191,63 @@ Result<void> HistoryFiles::patch(const HistoryPlace& place, ByteView bytes) {
   // A bad sector that cannot be written again is damage that only a new directory ends. A read tells it from a full disk.
   const auto read = patched_.read_at(place.offset, bytes.size());
   return read.has_value() ? written : fail(read.error());
+}
+
+Result<std::uint64_t> HistoryFiles::size_of(std::uint64_t number) const {
+  return File::open_expected(path_of(number), File::Mode::read).and_then(&File::size);
+}
+
+/// A damaged file may be shorter than its places, which a repair will fill again.
+Result<HistoryPlace> HistoryFiles::add_behind(std::span<const HistoryPlace> others, ByteView row) {
+  CONCLAVE_ASSERT(!others.empty());
+  CONCLAVE_ASSERT(added_.size() == 0);
+  const std::uint64_t number = others.front().file;
+  const auto size = size_of(number);
+  if (!size.has_value()) return fail(size.error());
+  std::uint64_t end = std::max(*size, is_appended_to(number) ? end_ : 0);
+  for (const HistoryPlace& other : others) end = std::max(end, other.offset + other.bytes);
+  end = (end + block_bytes - 1) / block_bytes * block_bytes;
+  DirectBuffer padded;
+  padded.append(row);
+  const ByteView blocks = padded.blocks();
+  if (auto done = patch({number, end, static_cast<std::uint32_t>(blocks.size())}, blocks); !done.has_value()) return fail(done.error());
+  if (is_appended_to(number)) end_ = end + blocks.size();
+  return HistoryPlace{number, end, static_cast<std::uint32_t>(row.size()), crc32c(row)};
+}
+
+Result<void> HistoryFiles::keep_only(std::uint64_t number, std::vector<HistoryPlace> places) {
+  const auto size = size_of(number);
+  if (!size.has_value()) return fail(size.error());
+  places.push_back({number, *size});
+  std::ranges::sort(places, {}, &HistoryPlace::offset);
+  dead_.clear();
+  std::uint64_t next = 0;
+  for (const HistoryPlace& place : places) {
+    for (; next < place.offset; next += dead_.back().bytes)
+      dead_.push_back({number, next, static_cast<std::uint32_t>(std::min(place.offset - next, dead_piece_bytes_max))});
+    next = std::max(next, place.offset + place.bytes);
+  }
+  return {};
+}
+
+/// Crash argument: no checkpoint that a crash can return to refers to these bytes, and their neighbours are as safe as in patch().
+/// Most of them are zeros already, from padding or an earlier purge, and are only read.
+Result<bool> HistoryFiles::zero_some(std::size_t bytes) {
+  if (dead_.empty()) return false;
+  // After an error the rest is left to the next purge.
+  std::deque<HistoryPlace> dead = std::exchange(dead_, {});
+  const auto file = File::open_expected(path_of(dead.front().file), File::Mode::read);
+  if (!file.has_value()) return fail(file.error());
+  for (std::size_t taken = 0; taken < bytes && !dead.empty(); dead.pop_front()) {
+    const auto old = file->read_at(dead.front().offset, dead.front().bytes);
+    if (!old.has_value() && old.error().code != Errc::corruption) return fail(old.error());
+    taken += std::max<std::size_t>(dead.front().bytes, block_bytes);
+    // A bad sector that nothing refers to is no damage.
+    if (!old.has_value() || old->find_first_not_of('\0') == std::string::npos) continue;
+    if (auto done = patch(dead.front(), std::string(old->size(), '\0')); !done.has_value()) return fail(done.error());
+  }
+  dead_ = std::move(dead);
+  return flush().transform([] { return true; });
 }
 
 void HistoryFiles::erase(std::uint64_t number) {

@@ -62,6 +62,13 @@ class HistoryFiles {
   /// Writes over a damaged place, and creates its file if that is missing. Durable with the next flush().
   [[nodiscard]] Result<void> patch(const HistoryPlace& place, ByteView bytes);
 
+  /// Writes a row at the end of an older file, behind all of `others`, which are the places in it. Durable with the next flush().
+  [[nodiscard]] Result<HistoryPlace> add_behind(std::span<const HistoryPlace> others, ByteView row);
+  /// Notes that all bytes of this file, as long as it is now, are dead but for these places.
+  [[nodiscard]] Result<void> keep_only(std::uint64_t number, std::vector<HistoryPlace> places);
+  /// Writes zeros over about `bytes` of those. After a checkpoint that refers to none of them. False: none were left.
+  [[nodiscard]] Result<bool> zero_some(std::size_t bytes);
+
   [[nodiscard]] const std::deque<std::uint64_t>& numbers() const { return files_; }
   [[nodiscard]] bool is_appended_to(std::uint64_t number) const { return out_.is_open() && files_.back() == number; }
   /// The next row begins a new file when the newest is so long.
@@ -78,6 +85,7 @@ class HistoryFiles {
   [[nodiscard]] std::filesystem::path path_of(std::uint64_t number) const;
   [[nodiscard]] Result<void> find(std::optional<std::uint64_t> newest);
   [[nodiscard]] Result<void> open_for_patches(std::uint64_t number);
+  [[nodiscard]] Result<std::uint64_t> size_of(std::uint64_t number) const;
 
   std::filesystem::path directory_;
   std::uint64_t generation_ = 0;
@@ -85,6 +93,7 @@ class HistoryFiles {
   std::uint64_t last_key_ = 0;
   std::deque<std::uint64_t> files_;  // their numbers, ascending
   std::vector<std::uint64_t> erased_;
+  std::deque<HistoryPlace> dead_;  // of one file, without checksums
   File out_;               // the newest of files_; none before the first row is written
   std::uint64_t end_ = 0;  // of it
   std::uint64_t file_bytes_ = 0;

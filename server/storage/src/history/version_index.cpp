@@ -42,6 +42,24 @@ void append_change(std::string& out, const codec::EventSpan& event, ByteView row
 
 Unexpected bad_index() { return fail(Errc::corruption, "a row of the index of versions is invalid"); }
 
+/// The offset of a change in a block; nothing: the block does not have it.
+std::optional<std::size_t> find_change(ByteView block, ByteView key, Revision revision) {
+  for (std::size_t at = 0; at + 8 <= block.size();) {
+    const std::size_t key_bytes = get_little_endian<std::uint32_t>(block, at);
+    const std::size_t bytes = get_little_endian<std::uint32_t>(block, at + 4);
+    const std::size_t changes_at = at + 8 + key_bytes;
+    if (block.size() < changes_at + bytes) break;
+    if (block.substr(at + 8, key_bytes) == key) {
+      const VersionIndex::Changes changes(block.substr(changes_at, bytes));
+      const std::size_t index = changes.first_after(revision.prev());
+      if (index == changes.size() || changes[index].revision != revision) break;
+      return changes_at + index * change_bytes;
+    }
+    at = changes_at + bytes;
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 std::size_t VersionIndex::Changes::size() const { return bytes_.size() / change_bytes; }
@@ -160,6 +178,33 @@ Result<void> VersionIndex::seal(WtSession& session, std::uint64_t history_bytes_
   open_offsets_ = {};
   open_history_bytes_ = 0;
   return {};
+}
+
+Result<void> VersionIndex::move_row(WtSession& session, ByteView row, const HistoryPlace& place) {
+  const auto events = codec::event_spans(row);
+  if (!events) return fail(events.error());
+  if (auto sealed = seal(session); !sealed) return sealed;  // so that all changes are in blocks
+  std::map<std::string, std::string> blocks;
+  for (const codec::EventSpan& event : *events) {
+    const auto segment = std::ranges::lower_bound(sealed_, event.revision, {}, &Segment::last);
+    if (segment == sealed_.end()) return bad_index();
+    std::string change;
+    append_change(change, event, row, place);
+    bool found = false;
+    for (const char kind : {resized, updated}) {
+      const std::string prefix = blocks_prefix(segment->number) + kind;
+      auto scanned = own_rows::scan(cursor_, prefix, event.key, [&](ByteView last_key, ByteView block) -> Result<bool> {
+        const auto at = find_change(block, event.key, event.revision);
+        if (at) blocks.try_emplace(prefix + std::string(last_key), block).first->second.replace(*at, change_bytes, change);
+        found = found || at.has_value();
+        return false;
+      });
+      if (!scanned) return scanned;
+    }
+    if (!found) return bad_index();
+  }
+  const std::vector<std::pair<std::string, std::string>> rows(blocks.begin(), blocks.end());
+  return own_rows::write(session, cursor_, rows, {});
 }
 
 Result<void> VersionIndex::clear(WtSession& session) {

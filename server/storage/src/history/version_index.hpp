@@ -63,6 +63,8 @@ class VersionIndex {
   /// Writes the segment in memory to the table, if it covers at least so many bytes of history. What is not written is indexed
   /// again after the next start.
   [[nodiscard]] Result<void> seal(WtSession& session, std::uint64_t history_bytes_min = 0);
+  /// A row that was added lies at `place` now, and may have lost its oldest revisions. It must have only whole revisions.
+  [[nodiscard]] Result<void> move_row(WtSession& session, ByteView row, const HistoryPlace& place);
   /// Forgets all rows.
   [[nodiscard]] Result<void> clear(WtSession& session);
   /// Removes the segments that have only revisions below this.

@@ -94,6 +94,26 @@ void FileLogStore::abandon(std::uint64_t segment) {
   cut({});
 }
 
+void FileLogStore::seal(Sealed done) {
+  {
+    const std::scoped_lock lock(read_mutex_);
+    seal_to_prepare_ = std::move(done);
+  }
+  wake_reader(spare_wanted_);
+}
+
+/// A spare file still has the entries of its last use. The reader reserves a new one, so that no write waits for that.
+void FileLogStore::prepare_seal(Sealed done) {
+  const bool renewed = directory_.renew_spares().has_value();
+  wake_reader(removal_wanted_);
+  if (!renewed) return done(std::nullopt);
+  {
+    const std::scoped_lock lock(write_mutex_);
+    to_seal_ = std::move(done);
+  }
+  cut({});
+}
+
 bool FileLogStore::is_little() const {
   std::size_t bytes = 0;
   for (const auto& write : writes_) {
@@ -177,12 +197,16 @@ bool FileLogStore::write_group() {
 bool FileLogStore::go_on_cutting() {
   std::optional<raft::EntryId> to;
   std::uint64_t abandoned = 0;
+  Sealed sealed;
   {
     const std::scoped_lock lock(write_mutex_);
     to = std::exchange(cut_to_, std::nullopt);
     abandoned = std::exchange(to_abandon_, 0);
+    sealed = std::exchange(to_seal_, nullptr);
   }
   if (!check(writer_.abandon(abandoned))) return false;
+  if (sealed && !check(writer_.seal().transform(sealed))) return false;
+  if (writer_.take_begun()) wake_reader(spare_wanted_);
   if (to) writer_.begin_cut(*to);
   if (!writer_.cutting()) return true;
   const bool good = check(writer_.cut_some());
@@ -219,7 +243,9 @@ void FileLogStore::run_reader() {
       lock.unlock();
       if (!answer(request)) return;
     } else if (std::exchange(spare_wanted_, false)) {
+      Sealed sealed = std::exchange(seal_to_prepare_, nullptr);
       lock.unlock();
+      if (sealed) prepare_seal(std::move(sealed));
       // No failure of the storage: the log thread makes the file itself, and says what is wrong if it cannot.
       static_cast<void>(directory_.prepare_spare());
     } else {

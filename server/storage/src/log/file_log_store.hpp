@@ -37,6 +37,11 @@ class FileLogStore final : public engine::LogStore {
   /// LogWriter::abandon(). Any thread.
   void abandon(std::uint64_t segment);
 
+  /// Gets the result of LogWriter::seal(), or nothing if no new file could be made; on one of the log's threads.
+  using Sealed = std::function<void(std::optional<Index>)>;
+  /// After a cut up to that index, no file of the log has anything that was written before this call. Any thread.
+  void seal(Sealed done);
+
   /// See Storage.
   [[nodiscard]] bool claim(bool has_time);
   void write_claimed();
@@ -58,6 +63,7 @@ class FileLogStore final : public engine::LogStore {
   /// Sets one of the flags that give the reader work.
   void wake_reader(bool& wanted);
   [[nodiscard]] bool await_reader_work(std::unique_lock<std::mutex>& lock);
+  void prepare_seal(Sealed done);
   [[nodiscard]] bool answer(const ReadRequest& request);
   [[nodiscard]] bool check(const Result<void>& done);
 
@@ -74,6 +80,7 @@ class FileLogStore final : public engine::LogStore {
   std::deque<raft::Write> writes_;
   std::optional<raft::EntryId> cut_to_;
   std::uint64_t to_abandon_ = 0;  // comes with cut_to_
+  Sealed to_seal_;                // likewise
   bool writing_ = false;
   bool quick_ = false;   // the last flush was
   bool broken_ = false;  // nothing is written any more
@@ -82,6 +89,7 @@ class FileLogStore final : public engine::LogStore {
   std::mutex read_mutex_;
   std::condition_variable read_wake_;
   std::deque<ReadRequest> reads_;
+  Sealed seal_to_prepare_;  // comes with spare_wanted_
   bool spare_wanted_ = true;
   bool removal_wanted_ = true;
   bool read_stop_ = false;

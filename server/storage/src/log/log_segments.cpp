@@ -106,7 +106,7 @@ Result<void> SegmentDirectory::retire(std::uint64_t number, bool reusable) {
     const std::scoped_lock lock(*mutex_);
     const auto place = find_spare(false);
     if (!place.has_value()) return fail(place.error());
-    if (*place) return rename_file(path_of(number), spare(**place));
+    if (*place && number >= reused_from_) return rename_file(path_of(number), spare(**place));
     if (gone().size() < gone_max) return rename_file(path_of(number), path_of(number).replace_extension(gone_extension));
   }
   return remove_file(path_of(number));
@@ -142,16 +142,41 @@ Result<void> SegmentDirectory::prepare_spare() {
     if (!place.has_value()) return fail(place.error());
     if (*place || !makes_spares_) return {};
   }
+  const auto beside = reserve_beside();
+  if (!beside.has_value()) return fail(beside.error());
+  const std::scoped_lock lock(*mutex_);
+  const auto place = find_spare(false);
+  if (!place.has_value()) return fail(place.error());
+  return *place ? rename_file(*beside, spare(**place)) : remove_file(*beside);
+}
+
+Result<std::filesystem::path> SegmentDirectory::reserve_beside() const {
   auto beside = spare(0);
   beside += ".new";
   if (auto done = make_file(beside, segment_bytes_); !done.has_value()) {
     static_cast<void>(remove_file(beside));  // what it reserved until the disk was full
-    return done;
+    return fail(done.error());
   }
+  return beside;
+}
+
+/// The new file comes first, so that a disk that has just filled does not cost the log its next segment.
+Result<void> SegmentDirectory::renew_spares() {
+  const auto beside = reserve_beside();
+  if (!beside.has_value()) return fail(beside.error());
   const std::scoped_lock lock(*mutex_);
-  const auto place = find_spare(false);
-  if (!place.has_value()) return fail(place.error());
-  return *place ? rename_file(beside, spare(**place)) : remove_file(beside);
+  for (std::size_t place = 0; place < spares_max; ++place) {
+    const auto there = is_there(spare(place));
+    if (!there.has_value()) return fail(there.error());
+    if (!*there) continue;
+    if (auto done = rename_file(spare(place), spare(place).concat(gone_extension)); !done.has_value()) return done;
+  }
+  return rename_file(*beside, spare(0)).transform([this] { reused_from_ = UINT64_MAX; });
+}
+
+void SegmentDirectory::reuse_from(std::uint64_t number) {
+  const std::scoped_lock lock(*mutex_);
+  reused_from_ = number;
 }
 
 void SegmentDirectory::drop_from_cache() const {

@@ -49,6 +49,11 @@ class SegmentDirectory {
   [[nodiscard]] Result<bool> remove_some();
   /// Reserves a spare file unless there is one, so that the log thread need not.
   [[nodiscard]] Result<void> prepare_spare();
+  /// Leaves one spare file that was never used, and passes the others to remove_some(). No segment becomes a spare file again
+  /// before reuse_from(). An error may leave old ones. For the thread of prepare_spare() only.
+  [[nodiscard]] Result<void> renew_spares();
+  /// Segments with lower numbers are not used again.
+  void reuse_from(std::uint64_t number);
   /// Removes all spare files but one, as far as it can.
   void drop_extra_spares();
   /// While false, prepare_spare() does nothing.
@@ -63,6 +68,8 @@ class SegmentDirectory {
   [[nodiscard]] std::filesystem::path spare(std::size_t place) const;
   /// The first place whose spare file can be used (`there`), or where none can; nothing: there is no such place.
   [[nodiscard]] Result<std::optional<std::size_t>> find_spare(bool there) const;
+  /// Reserves a file under a name that counts for nothing, and returns that.
+  [[nodiscard]] Result<std::filesystem::path> reserve_beside() const;
   /// False: there is no spare file with so much room.
   [[nodiscard]] Result<bool> take_spare(std::uint64_t number, std::size_t bytes);
 
@@ -70,6 +77,7 @@ class SegmentDirectory {
   std::size_t segment_bytes_;
   std::unique_ptr<std::mutex> mutex_;  // of the spare files' names
   bool makes_spares_ = true;           // under mutex_
+  std::uint64_t reused_from_ = 0;      // likewise
 };
 
 /// Reads the records of one segment in order.

@@ -132,7 +132,7 @@ void LogWriter::append(Draft& draft, const raft::Entry& entry) {
 /// Crash argument: the name of a new segment and the record that begins it are durable before the first write in it is
 /// acknowledged. Without them the segment counts as never begun, and the log ends where the one before it ends.
 Result<void> LogWriter::write_record(const Draft& draft) {
-  const bool full = tail_.end + record_.size() > segments().back()->bytes || segments().back()->number == abandoned_;
+  const bool full = tail_.end + record_.size() > segments().back()->bytes || segments().back()->number <= std::max(abandoned_, sealed_);
   if (full) {
     if (auto done = begin_segment(draft); !done.has_value()) return done;
   }
@@ -211,6 +211,13 @@ Result<void> LogWriter::abandon(std::uint64_t segment) {
   }
   begin_cut(segments().at(segment + 1 - segments().front()->number)->after);
   return {};
+}
+
+Result<Index> LogWriter::seal() {
+  sealed_ = segments().back()->number;
+  around_.directory.reuse_from(sealed_ + 1);
+  const raft::Write nothing;
+  return execute({&nothing, 1}).transform([this](std::size_t) { return head_.last.index; });
 }
 
 void LogWriter::begin_cut(raft::EntryId to) {

@@ -41,6 +41,8 @@ class LogWriter {
   void begin_cut(raft::EntryId to);
   /// Writes no more to this segment, and begins to cut it off if a checkpoint has all its entries.
   [[nodiscard]] Result<void> abandon(std::uint64_t segment);
+  /// Goes on in a new segment, and lets none of the earlier ones be used again. A cut up to the result removes them all.
+  [[nodiscard]] Result<Index> seal();
   [[nodiscard]] bool cutting() const { return segments().size() > 1 && segments()[1]->after.index <= cut_to_; }
   /// Takes the oldest segment away, if cutting().
   [[nodiscard]] Result<void> cut_some();
@@ -79,6 +81,7 @@ class LogWriter {
   raft::EntryId base_;  // where recovery or an installed snapshot says that the log starts
   Index cut_to_{0};
   std::uint64_t abandoned_ = 0;  // a segment
+  std::uint64_t sealed_ = 0;     // likewise
   Duration last_flush_{};
   bool begun_ = false;
 };

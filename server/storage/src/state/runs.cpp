@@ -182,8 +182,14 @@ std::size_t Runs::first_to_merge(std::uint64_t data_bytes) const {
   return all > old_bytes_min && all / bytes_factor > data_bytes ? 0 : first;
 }
 
+bool Runs::must_purge(const DiskRoom& room) const {
+  std::uint64_t bytes = 0;
+  for (const auto& run : runs_) bytes += run->info().index_offset;
+  return !runs_.empty() && runs_.front()->info().number < purged_below_ && bytes <= room.for_purge;
+}
+
 Result<bool> Runs::begin_merge(std::uint64_t data_bytes, const DiskRoom& room) {
-  const auto first = first_to_merge(data_bytes);
+  const auto first = must_purge(room) ? 0 : first_to_merge(data_bytes);
   const auto inputs = std::span(runs_).subspan(first);
   std::uint64_t output_bytes = 0;
   for (const auto& run : inputs) output_bytes += run->info().index_offset;

@@ -47,6 +47,9 @@ class Runs {
   /// much, all are merged.
   [[nodiscard]] Result<bool> merge(std::size_t bytes, std::uint64_t data_bytes, const DiskRoom& room = {});
 
+  /// Lets merge() merge all runs as soon as there is room, so that no row stays that a newer one replaces now.
+  void begin_purge() { purged_below_ = runs_.size() > 1 ? next_number_ : 0; }
+
   /// Visits rows from `from` on in the order of their keys, until `visit` says false. The views live for the call.
   using Visit = std::function<Result<bool>(ByteView key, ByteView value)>;
   struct Scanned {
@@ -80,6 +83,7 @@ class Runs {
   [[nodiscard]] Result<RunWriter> begin_run();
   [[nodiscard]] Result<std::shared_ptr<const Run>> finish(RunWriter writer);
   [[nodiscard]] std::size_t first_to_merge(std::uint64_t data_bytes) const;
+  [[nodiscard]] bool must_purge(const DiskRoom& room) const;
   [[nodiscard]] Result<bool> begin_merge(std::uint64_t data_bytes, const DiskRoom& room);
   [[nodiscard]] Result<void> discard_merge();
   [[nodiscard]] Result<void> merge_row();
@@ -88,6 +92,7 @@ class Runs {
   std::filesystem::path directory_;
   std::uint64_t generation_ = 0;
   std::uint64_t next_number_ = 1;
+  std::uint64_t purged_below_ = 0;  // the oldest run is to have at least this number
   std::vector<std::shared_ptr<const Run>> runs_;  // the oldest first
   std::optional<RunWriter> out_;
   std::optional<Merge> merge_;

@@ -5,6 +5,7 @@
 #include <limits>
 #include <utility>
 
+#include "conclave/base/assert.hpp"
 #include "conclave/base/crc32c.hpp"
 #include "conclave/base/parse_number.hpp"
 #include "generation_files.hpp"
@@ -235,7 +236,57 @@ Result<std::shared_ptr<const PinnedState>> StateTable::pin(Revision compacted, b
   return pinned;
 }
 
+bool StateTable::can_purge() const {
+  return !index_is_behind_ && std::ranges::all_of(pins_, [](const auto& pin) { return pin.expired(); });
+}
+
+/// Rows lie in their files in the order of their revisions, so only the file of the oldest row has both live and compacted ones.
+Result<void> StateTable::begin_purge(Revision compacted) {
+  CONCLAVE_ASSERT(can_purge());
+  values_.begin_purge();
+  std::string oldest;
+  std::vector<HistoryPlace> places;
+  auto done = scan_places(state_key(codec::Table::history, {}), {}, [&](ByteView key, Revision, const HistoryPlace& place) {
+    if (places.empty()) oldest = key;
+    const bool is_same_file = places.empty() || places.front().file == place.file;
+    if (is_same_file) places.push_back(place);
+    return is_same_file;
+  });
+  if (!done.has_value() || history_.numbers().empty()) return done;
+  const std::uint64_t file = places.empty() ? history_.numbers().back() : places.front().file;
+  history_.erase_below(file);
+  if (!places.empty()) done = trim_oldest_row(oldest, compacted, places);
+  return done.and_then([&] { return history_.keep_only(file, std::move(places)); });
+}
+
+/// The oldest row may begin with compacted revisions. `places` are those of its file, its own first. Crash argument: the rest of the
+/// row is written to a new place, so the old one stays whole until a checkpoint names the new one.
+Result<void> StateTable::trim_oldest_row(ByteView key, Revision compacted, std::span<HistoryPlace> places) {
+  auto decoded = history_.read(places.front()).and_then([&](const std::string& bytes) {
+    return codec::decode_stored_row(codec::Table::history, key, bytes);
+  });
+  if (!decoded.has_value()) return fail(decoded.error());
+  auto& row = std::get<mvcc::HistoryRow>(*decoded);
+  const auto kept = std::ranges::find_if(row.batches, [&](const mvcc::EventBatchPtr& batch) { return batch->revision >= compacted; });
+  if (kept == row.batches.begin() || kept == row.batches.end()) return {};
+  const std::vector<mvcc::EventBatchPtr> dropped(row.batches.begin(), kept);
+  row.batches.erase(row.batches.begin(), kept);
+  std::vector<mvcc::KeyValuePtr*> references;
+  find_references(*decoded, references);
+  std::string bytes = codec::encode_history(row).value;
+  if (!references.empty()) codec::mark_references(bytes);
+  const auto place = history_.add_behind(places, bytes);
+  if (!place.has_value()) return fail(place.error());
+  places.front() = *place;
+  const std::pair put(state_key(codec::Table::history, key), encode(*place));
+  auto done = index_.move_row(session_, bytes, *place).and_then([&] { return own_rows::write(session_, cursor_, {&put, 1}, {}); });
+  for (auto batch = dropped.begin(); done.has_value() && batch != dropped.end(); ++batch)
+    done = values_.release_early(session_, **batch, row.last);
+  return done;
+}
+
 Result<bool> StateTable::reclaim(std::size_t bytes, std::uint64_t data_bytes, Revision compacted, const DiskRoom& room) {
+  if (auto zeroed = history_.zero_some(bytes); !zeroed.has_value() || *zeroed) return zeroed;
   const auto more = runs_.merge(bytes, data_bytes, room);
   if (!more.has_value()) {
     runs_.abandon_merge();

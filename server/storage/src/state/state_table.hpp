@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <functional>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -43,7 +44,14 @@ class StateTable {
   [[nodiscard]] Result<void> import(std::vector<std::pair<std::string, std::string>> rows);
   /// The table must hold exactly one state, which is compacted up to `compacted`.
   [[nodiscard]] Result<std::shared_ptr<const PinnedState>> pin(Revision compacted, bool with_history);
-  /// One step of Runs::merge(), or else of ValueStore::collect(). False: there is nothing to do.
+  /// False while a snapshot may read compacted history, or while the index of versions is incomplete.
+  [[nodiscard]] bool can_purge() const;
+  /// Lets reclaim() remove the values that were replaced before `compacted` from the files of history and of values. The table must
+  /// hold exactly one state, and a checkpoint must follow at once, also after an error.
+  [[nodiscard]] Result<void> begin_purge(Revision compacted);
+  /// The same for the runs.
+  void begin_purge_of_keys() { runs_.begin_purge(); }
+  /// One step of HistoryFiles::zero_some(), of Runs::merge(), or else of ValueStore::collect(). False: there is nothing to do.
   [[nodiscard]] Result<bool> reclaim(std::size_t bytes, std::uint64_t data_bytes, Revision compacted, const DiskRoom& room);
   /// Removes all rows of history whose key is smaller than `below`.
   [[nodiscard]] Result<void> erase_history(ByteView below);
@@ -101,6 +109,7 @@ class StateTable {
  private:
   [[nodiscard]] Result<std::optional<std::uint64_t>> newest_history();
   [[nodiscard]] Result<Runs> open_runs(const std::filesystem::path& directory);
+  [[nodiscard]] Result<void> trim_oldest_row(ByteView key, Revision compacted, std::span<HistoryPlace> places);
   [[nodiscard]] Result<bool> show(const Visit& visit);
   [[nodiscard]] Result<void> scan_table(ByteView from, const Visit& visit);
   [[nodiscard]] Result<void> put_history(std::vector<Put>& puts, std::deque<std::string>& places);

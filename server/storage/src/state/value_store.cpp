@@ -97,6 +97,11 @@ Result<ValueStore> ValueStore::open(WtSession& session, const std::string& uri, 
     store.next_file_ = std::max(store.next_file_, number + 1);
     if (!store.usage_.contains(number)) store.files_.erase(number);
   }
+  // After a crash the newest file may end with values that the table does not know. One dead byte stands for them in a purge.
+  if (!store.usage_.empty()) {
+    ++store.usage_.rbegin()->second.total;
+    store.usage_changed_.insert(store.usage_.rbegin()->first);
+  }
   return store;
 }
 
@@ -271,6 +276,35 @@ Result<bool> ValueStore::release_some(WtSession& session, Revision compacted) {
   return count != 0;
 }
 
+Result<void> ValueStore::release_early(WtSession& session, const mvcc::EventBatch& batch, Revision row_last) {
+  std::vector<std::pair<std::string, std::string>> puts;
+  std::vector<std::string> removals;
+  for (const mvcc::Event& event : batch.events) {
+    if (!event.prev || !is_reference(*event.prev)) continue;
+    puts.emplace_back(release_key(batch.revision, *event.prev), "");
+    removals.push_back(release_key(row_last, *event.prev));
+  }
+  return own_rows::write(session, cursor_, puts, removals);
+}
+
+Result<void> ValueStore::note_files_to_purge() {
+  for (const auto& [number, usage] : usage_) {
+    if (usage.live < usage.total) to_purge_.insert(number);
+  }
+  return !to_purge_.empty() && files_.is_appended_to(*to_purge_.rbegin()) ? files_.end_file() : Result<void>();
+}
+
+std::set<std::uint64_t> ValueStore::files_to_purge(const DiskRoom& room) const {
+  std::set<std::uint64_t> files;
+  std::uint64_t bytes = 0;
+  for (const auto& [number, usage] : usage_) {
+    if (!to_purge_.contains(number) || bytes + usage.live > room.for_purge) continue;
+    files.insert(number);
+    bytes += usage.live;
+  }
+  return files;
+}
+
 std::set<std::uint64_t> ValueStore::files_to_evacuate(const DiskRoom& room) const {
   std::set<std::uint64_t> files;
   Usage chosen;
@@ -327,6 +361,7 @@ Result<bool> ValueStore::erase_empty_files(WtSession& session) {
     if (file.second.live != 0 || files_.is_appended_to(file.first)) return false;
     files_.erase(file.first);
     usage_changed_.erase(file.first);
+    to_purge_.erase(file.first);
     removals.push_back(own_rows::value_file + codec::sortable(file.first));
     return true;
   });
@@ -340,8 +375,12 @@ Result<bool> ValueStore::collect(WtSession& session, Revision compacted, std::si
     if (room.low && !usage_.empty() && usage_.rbegin()->second.live < usage_.rbegin()->second.total / 2) {
       if (auto ended = files_.end_file(); !ended) return fail(ended.error());
     }
+    if (std::exchange(purge_begins_, false)) {
+      if (auto noted = note_files_to_purge(); !noted) return fail(noted.error());
+    }
     if (auto erased = erase_empty_files(session); !erased || *erased) return erased;
-    std::set<std::uint64_t> files = files_to_evacuate(room);
+    std::set<std::uint64_t> files = files_to_purge(room);
+    if (files.empty()) files = files_to_evacuate(room);
     if (files.empty()) return false;
     evacuation_ = Evacuation{std::move(files)};
   }

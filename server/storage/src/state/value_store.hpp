@@ -68,6 +68,10 @@ class ValueStore {
   /// One step of about `bytes`: releases the values that history below `compacted` replaced, and moves the others out of files that
   /// are mostly dead. The table must hold no history below `compacted`, and all keys up to it. False: there is nothing to do.
   [[nodiscard]] Result<bool> collect(WtSession& session, Revision compacted, std::size_t bytes, const DiskRoom& room);
+  /// Lets collect() empty every file that has a dead value after the next releases, as far as there is room.
+  void begin_purge() { purge_begins_ = true; }
+  /// For a batch that is dropped from the stored row that ends with `row_last`: the values that it replaced need not wait for that row.
+  [[nodiscard]] Result<void> release_early(WtSession& session, const mvcc::EventBatch& batch, Revision row_last);
   /// Before a checkpoint.
   [[nodiscard]] Result<void> flush(WtSession& session);
   /// After one: the files that may go.
@@ -90,6 +94,8 @@ class ValueStore {
   [[nodiscard]] Result<std::optional<HistoryPlace>> find(const std::string& place_key);
   [[nodiscard]] Result<bool> release_some(WtSession& session, Revision compacted);
   [[nodiscard]] std::set<std::uint64_t> files_to_evacuate(const DiskRoom& room) const;
+  [[nodiscard]] Result<void> note_files_to_purge();
+  [[nodiscard]] std::set<std::uint64_t> files_to_purge(const DiskRoom& room) const;
   [[nodiscard]] Result<void> evacuate_some(WtSession& session, std::size_t bytes);
   [[nodiscard]] Result<bool> erase_empty_files(WtSession& session);
 
@@ -102,6 +108,8 @@ class ValueStore {
   std::map<std::string, std::string> unwritten_;  // rows of the table
   std::set<std::string> awaited_;                 // keys of places
   std::optional<Evacuation> evacuation_;
+  bool purge_begins_ = false;
+  std::set<std::uint64_t> to_purge_;  // files
 };
 
 }  // namespace conclave::storage

@@ -7,6 +7,7 @@
 #include "conclave/base/assert.hpp"
 #include "history_sizes.hpp"
 #include "overlay_reader.hpp"
+#include "upgrade_time.hpp"
 
 namespace conclave::storage {
 namespace {
@@ -51,7 +52,9 @@ class WtStateStore::CheckpointJob final : public Job {
     const auto more = store_.step_to_clean();
     if (!more.has_value() || *more) return more;
     const auto began = std::chrono::steady_clock::now();
-    if (auto done = store_.write_checkpoint(); !done.has_value()) return fail(done.error());
+    // Only the engine's checkpoints are made in turns.
+    purges_ = !done_ && store_.is_purge_due(store_.writer().meta());
+    if (auto done = purges_ ? store_.write_checkpoint_and_purge() : store_.write_checkpoint(); !done.has_value()) return fail(done.error());
     flush_ = std::chrono::steady_clock::now() - began;
     const auto& meta = store_.writer().meta();
     applied_ = {meta.applied_term, meta.applied};
@@ -86,9 +89,12 @@ class WtStateStore::CheckpointJob final : public Job {
     const auto more = writer.table().reclaim(store_.parts_.chunk_bytes, data_bytes_, compacted_, store_.room());
     if (!more.has_value() && !store_.completions_.survive(more.error())) return more;
     merged_ = merged_ || more.value_or(false);
+    if (purges_) store_.purges_.count(store_.parts_.chunk_bytes, PurgeSchedule::Clock::now());
     if (more.value_or(false)) return true;
     if (merged_ && writer.clean() && can_write()) {
       if (auto done = store_.write_checkpoint(); !done.has_value()) return fail(done.error());
+    } else if (merged_ && purges_) {
+      store_.purge_awaits_checkpoint_ = true;
     }
     stage_ = Stage::removes;
     return true;
@@ -111,6 +117,7 @@ class WtStateStore::CheckpointJob final : public Job {
   Revision compacted_;  // as of the checkpoint
   bool postponed_ = false;  // applied_ stays zero
   bool merged_ = false;
+  bool purges_ = false;
   bool wrote_ = false;  // in the last step, instead of merging
   bool early_ = false;  // rows or history that were too much are being written
 };
@@ -144,7 +151,14 @@ class WtStateStore::IndexJob final : public Job {
 };
 
 WtStateStore::WtStateStore(Parts parts, Progress& progress, DiskWatch& disk, StateThread& thread, Completions& completions)
-    : parts_(std::move(parts)), progress_(progress), disk_(disk), thread_(thread), completions_(completions) {
+    : parts_(std::move(parts)),
+      progress_(progress),
+      disk_(disk),
+      thread_(thread),
+      completions_(completions),
+      upgrade_millis_(note_upgrade_time(parts_.root, millis_since_epoch())),
+      purges_(parts_.writer.handed().compacted, parts_.purge_pause, PurgeSchedule::Clock::now()),
+      purged_generation_(parts_.writer.table().generation()) {
   thread_.post([this]() -> Result<void> {
     thread_.add(std::make_unique<IndexJob>(*this));
     return {};
@@ -198,6 +212,7 @@ void WtStateStore::measure_history() {
   thread_.post([this]() -> Result<void> {
     auto measured = storage::measure_history(writer(), parts_.times, millis_since_epoch());
     if (!measured.has_value()) return fail(measured.error());
+    measured->since_upgrade = milliseconds(std::max<std::int64_t>(0, millis_since_epoch() - upgrade_millis_));
     completions_.report(std::move(*measured));
     return {};
   });
@@ -281,6 +296,35 @@ Result<void> WtStateStore::write_checkpoint() {
   if (auto done = writer().table().session().checkpoint(); !done.has_value()) return done;
   progress_.checkpoint.raise(writer().meta().applied);
   writer().table().checkpointed();
+  purge_awaits_checkpoint_ = false;
+  return {};
+}
+
+bool WtStateStore::is_purge_due(const mvcc::MetaRow& state) {
+  StateTable& table = writer().table();
+  // A received snapshot has the sender's oldest row, which may begin with compacted revisions.
+  if (std::exchange(purged_generation_, table.generation()) != table.generation()) purges_.forget();
+  return purges_.is_due(state.compacted, PurgeSchedule::Clock::now()) && table.can_purge() && !room().low;
+}
+
+/// The log is sealed after the checkpoint, when it is known to have every entry that the compaction has passed.
+Result<void> WtStateStore::write_checkpoint_and_purge() {
+  purge_is_due_ = false;
+  StateTable& table = writer().table();
+  const bool is_full = purges_.begin(writer().meta(), PurgeSchedule::Clock::now()) == PurgeSchedule::Scope::all;
+  if (auto begun = table.begin_purge(writer().meta().compacted); !begun.has_value()) {
+    if (auto survived = completions_.survive(begun.error()); !survived.has_value()) return survived;
+    purges_.forget();
+  }
+  if (auto done = write_checkpoint(); !done.has_value() || !is_full) return done;
+  table.begin_purge_of_keys();
+  parts_.seal_log([this](std::optional<Index> last) {
+    if (last) return sealed_.raise(*last);
+    thread_.post([this]() -> Result<void> {
+      purges_.forget();
+      return {};
+    });
+  });
   return {};
 }
 

@@ -4,12 +4,14 @@
 #include <cstddef>
 #include <filesystem>
 #include <functional>
+#include <optional>
 
 #include "completions.hpp"
 #include "conclave/engine/ports.hpp"
 #include "disk_watch.hpp"
 #include "history_reader.hpp"
 #include "list_read_ahead.hpp"
+#include "purge_schedule.hpp"
 #include "revision_times.hpp"
 #include "shared_index.hpp"
 #include "state_thread.hpp"
@@ -27,6 +29,8 @@ class WtStateStore final : public engine::StateStore {
     std::size_t dirty_bytes_max = 0;
     std::size_t chunk_bytes = 0;  ///< what a step writes or merges
     RevisionTimes times;
+    Duration purge_pause{};
+    std::function<void(std::function<void(std::optional<Index>)>)> seal_log;  ///< FileLogStore::seal()
   };
   /// All references outlive it; the thread is stopped before it goes.
   WtStateStore(Parts parts, Progress& progress, DiskWatch& disk, StateThread& thread, Completions& completions);
@@ -38,6 +42,7 @@ class WtStateStore final : public engine::StateStore {
   void read_overlay(std::uint64_t token, mvcc::OverlayQuery query) override;
   [[nodiscard]] std::size_t backlog_bytes() const override;
   [[nodiscard]] std::uint64_t log_room_bytes() const override { return log_room_bytes_; }
+  [[nodiscard]] engine::PurgeNeeds purge_needs() const override { return {purge_is_due_ || purge_awaits_checkpoint_, sealed_.get()}; }
   void measure_history() override;
   void read_times(std::uint64_t token, Revision from) override;
 
@@ -54,6 +59,8 @@ class WtStateStore final : public engine::StateStore {
   [[nodiscard]] bool has_room();
   /// One step towards a table that holds exactly one applied index, after has_room(). False: it does.
   [[nodiscard]] Result<bool> step_to_clean();
+  /// Lets purge_needs() ask for a checkpoint if a purge is due; once a second is enough.
+  void look_for_purge() { purge_is_due_ = is_purge_due(writer().handed()); }
   /// Starts writing early if that is due and no job runs.
   void write_if_due();
   /// For a long job, so that history does not pile up meanwhile.
@@ -71,12 +78,22 @@ class WtStateStore final : public engine::StateStore {
   class EarlyJob;
   class IndexJob;
 
+  [[nodiscard]] bool is_purge_due(const mvcc::MetaRow& state);
+  /// Writes a checkpoint as write_checkpoint() does, and begins a purge with it.
+  [[nodiscard]] Result<void> write_checkpoint_and_purge();
+
   Parts parts_;
   Progress& progress_;
   DiskWatch& disk_;
   StateThread& thread_;
   Completions& completions_;
   ListReadAhead read_ahead_;
+  std::int64_t upgrade_millis_;
+  PurgeSchedule purges_;
+  std::uint64_t purged_generation_;
+  std::atomic<bool> purge_is_due_ = false;
+  std::atomic<bool> purge_awaits_checkpoint_ = false;  // after which the files go that it has copied
+  SharedIndex sealed_;  // the end of the log's files that the last purge has ended
   bool had_room_ = true;
   std::atomic<std::uint64_t> log_room_bytes_ = DiskRoom::unlimited;
   std::atomic<bool> lacks_room_ = false;

@@ -7,7 +7,7 @@ from stage import THREE, encode
 
 
 def writes(stage):
-    """One member: its first start, checkpoints, new segments, a compaction, and a start after kill -9."""
+    """One member: its first start, checkpoints, new segments, a compaction with its purge, and a start after kill -9."""
     stage.names = ("n1",)
     stage.new_volume("n1")
     stage.expect("first start", ("n1",))
@@ -15,7 +15,9 @@ def writes(stage):
     stage.write(1)
     stage.expect("writes", ("n1",))
     stage.write(250)
-    stage.ctl("compact", stage.revision)
+    stage.expect("purging", ("n1",))
+    stage.ctl("compact", str(int(stage.revision) - 100))
+    wait_for("the purge cuts the log", lambda: not (stage.data / "n1/log/0000000000000001.segment").exists())
     stage.expect("compacted", ("n1",))
     stage.write(180)
     stage.kill("n1")

@@ -59,6 +59,7 @@ struct Options {
   std::size_t dirty_bytes_max = 16 << 20;
   DiskMarks disk;
   Duration scrub_interval{};  ///< zero: only on request, and after damage
+  Duration purge_pause = std::chrono::hours(1);  ///< at least, between two purges of compacted values from the files
   /// Log writes wait until they are asked for: Storage::claim_log().
   bool log_on_request = false;
   /// Who asks may write himself if the last flush took no longer.
