@@ -10,7 +10,8 @@ namespace {
 /// "http://[::1]:80" -> "[::1]"
 std::string_view host_in(std::string_view address) {
   if (const auto scheme_end = address.find("://"); scheme_end != std::string_view::npos) address.remove_prefix(scheme_end + 3);
-  if (const auto end = address.find(']'); address.starts_with('[') && end != std::string_view::npos) return address.substr(0, end + 1);
+  if (const auto end = address.find(']'); address.starts_with('[') && end != std::string_view::npos)
+    return address.substr(0, end + 1);
   return address.substr(0, address.find(':'));
 }
 

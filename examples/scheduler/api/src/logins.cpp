@@ -13,8 +13,8 @@ constexpr std::size_t logins_max = 64;
 constexpr Duration login_idle_max = seconds(120);
 constexpr Duration access_probe_interval = seconds(2);
 constexpr const char* no_login_possible =
-    "all callers are refused: beyond loopback this API needs a login, but the cluster's access control is off; run `conclavectl auth "
-    "enable`, or start the API with --tls-client-ca-file or --behind-auth-proxy";
+    "all callers are refused: beyond loopback this API needs a login, but the cluster's access control is off; "
+    "run `conclavectl auth enable`, or start the API with --tls-client-ca-file or --behind-auth-proxy";
 
 std::optional<AccessControl> access_control_in(const Result<Reply>& reply) {
   if (!reply) {
