@@ -48,7 +48,6 @@ class EmptyFounder {
                                                     : PeerAnswer{peer.name, "timed out"});
     return Done<action::Probe>{answers};
   }
-
 };
 
 Config founder_at(const std::string& address, StartMode mode) {

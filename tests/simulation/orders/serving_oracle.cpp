@@ -47,8 +47,9 @@ void ServingOracle::check_first_election(const ListedMachine& machine, const Pro
   const bool is_founded_empty = own.parent == nullptr && !hosts_.contains(&own);
   for (const auto& expecting : process.expected_by) {
     const ListedMachine& peer = *site_.machines.at(expecting.first - 1);
-    require(!is_founded_empty || life_of(peer) != expecting.second || life_of(peer) == &own || !expects(peer, machine),
-            [&] { return "an emptied member founds a cluster beside a peer: " + who + ", and " + peer.listed().name + " calls it"; });
+    require(!is_founded_empty || life_of(peer) != expecting.second || life_of(peer) == &own || !expects(peer, machine), [&] {
+      return "an emptied member founds a cluster beside a peer: " + who + ", and " + peer.listed().name + " calls it";
+    });
   }
   if (process.backup_ends.empty() || !machine.reaches_backup) return;
   require(!is_founded_empty, [&] { return "a cluster is founded over a backup: " + who; });

@@ -136,9 +136,9 @@ void Empty::announce(Context& member, const std::string& reason) const {
   const auto is_idle = [](const PeerAnswer& peer) {
     return peer.report && lacks_data(peer.report->state) && !peer.report->recovering;
   };
-  member.waiting->report.recovering = is_founder_ && !member.config.restore_from.empty() &&
-                                      is_listening(member) && member.callers.empty() && !member.set_aside &&
-                                      backup_ && backup_->obstacle.empty() && std::ranges::all_of(answers_, is_idle);
+  member.waiting->report.recovering = is_founder_ && !member.config.restore_from.empty() && is_listening(member) &&
+                                      member.callers.empty() && !member.set_aside && backup_ && backup_->obstacle.empty() &&
+                                      std::ranges::all_of(answers_, is_idle);
   // A cluster that does not list this member never calls it.
   const bool may_be_unlisted = (is_first_start_ || answers_.empty()) && backup_ && !backup_->obstacle.empty();
   member.announce(reason + (may_be_unlisted ? "; if that cluster serves without this member, run `conclavectl member add " +
