@@ -43,9 +43,10 @@ Result<void> check_lock_name(const CLI::App& app, const std::vector<std::string>
       std::ranges::any_of(options_without_command, is_given) || is_given("--proclaim"))
     return {};
   const std::string called = "conclavectl " + verb.get_name();
-  return fail(Errc::invalid_argument, "'" + verb.get_name() + "' has no subcommand '" + name + "'; '" + called +
-                                          " NAME --show' lists the holders, and 'conclavectl lease revoke LEASE' removes one. If '" +
-                                          name + "' is the name, write '" + called + " " + name + " -- [COMMAND]'");
+  return fail(Errc::invalid_argument,
+              "'" + verb.get_name() + "' has no subcommand '" + name + "'; '" + called +
+                  " NAME --show' lists the holders, and 'conclavectl lease revoke LEASE' removes one. If '" + name +
+                  "' is the name, write '" + called + " " + name + " -- [COMMAND]'");
 }
 
 }  // namespace conclave::ctl

@@ -100,7 +100,8 @@ Result<Answer<DeleteResult>> delete_in_pages(Session& session, const Keys& keys,
   Answer<DeleteResult> all;
   PagedDelete done;
   Result<void> deleted;
-  for (auto range = ranges.begin(); deleted && range != ranges.end(); ++range) deleted = delete_pages(session, *range, options, all, done);
+  for (auto range = ranges.begin(); deleted && range != ranges.end(); ++range)
+    deleted = delete_pages(session, *range, options, all, done);
   if (keys.kind == Keys::Kind::prefix) done.prefix = keys.begin;
   if (done.keys > 0) advise_undo(done);
   if (!deleted) return fail(deleted.error());

@@ -81,7 +81,8 @@ std::vector<Descendant> descendants_of(::pid_t ancestor, const Sessions& session
     for (const ::pid_t child : children_of(parent)) {
       if (!seen.insert(child).second) continue;
       const auto status = status_of(child);
-      if (!status || has_exited(child, *status) || !(sessions.empty() || std::ranges::contains(sessions, status->session))) continue;
+      if (!status || has_exited(child, *status) || !(sessions.empty() || std::ranges::contains(sessions, status->session)))
+        continue;
       running.push_back({child, status->state == 'T'});
       open.push_back(child);
     }

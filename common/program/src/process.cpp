@@ -135,7 +135,8 @@ Result<Finished> await_exit(const std::function<ExitStatus()>& exit_status, cons
     finished.status = status->value_or(0);
     if (status->has_value()) return finished;
     if (options.cancelled && options.cancelled()) return fail(Errc::cancelled, "was cancelled");
-    if (std::chrono::steady_clock::now() >= deadline) return fail(Errc::timeout, "timed out after " + duration_text(options.timeout));
+    if (std::chrono::steady_clock::now() >= deadline)
+      return fail(Errc::timeout, "timed out after " + duration_text(options.timeout));
     std::array<::pollfd, 2> pipes{{{output.read_end, POLLIN, 0}, {errors.read_end, POLLIN, 0}}};
     ::poll(pipes.data(), pipes.size(), pause_millis);
   }

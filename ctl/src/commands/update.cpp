@@ -27,13 +27,12 @@ Result<program::Finished> run_filter(const UpdateFlags& flags, const std::option
   const int file = ::memfd_create("value", MFD_CLOEXEC);
   if (file < 0 || ::pwrite(file, input.data(), input.size(), 0) != static_cast<::ssize_t>(input.size()))
     return fail(Errc::io_error, std::string("cannot pass the value to the command: ") + std::strerror(errno));
-  auto finished =
-      program::run({.command = flags.command,
-                    .variables = {{"CONCLAVE_KEY_VERSION", std::to_string(present ? present->version : 0)}},
-                    .input = file},
-                   {.timeout = std::max(flags.wait, std::chrono::milliseconds(1000)),
-                    .capture_bytes_max = value_bytes_max,
-                    .with_keeper = true});
+  auto finished = program::run({.command = flags.command,
+                                .variables = {{"CONCLAVE_KEY_VERSION", std::to_string(present ? present->version : 0)}},
+                                .input = file},
+                               {.timeout = std::max(flags.wait, std::chrono::milliseconds(1000)),
+                                .capture_bytes_max = value_bytes_max,
+                                .with_keeper = true});
   ::close(file);
   if (finished || finished.error().code != Errc::io_error) note_that_command_ran();
   if (finished) return finished;
