@@ -96,6 +96,13 @@ class Commands(Bench):
         (self.here / "over").touch()
         self.assertEqual(holder.wait(30), 128 + signal.SIGKILL)
 
+    def test_the_command_of_a_nested_lock_is_stopped_too(self):
+        inner = ("conclavectl", "lock", "inner", "--", "sh", "-c", "trap '' TSTP; echo $$ >pid; exec sleep 600")
+        holder = self.start("lock", "outer", "--", "sh", "-c", 'trap "" TSTP; exec "$@"', "sh", *inner)
+        pid = int(wait_for("the command", lambda: self.text("pid")))
+        holder.send_signal(signal.SIGTSTP)
+        wait_for("both stopped", lambda: is_stopped(holder.pid) and is_stopped(pid), 10)
+
     def test_a_signal_to_the_parent_reaches_conclavectl(self):
         self.assertEqual(self.ctl("partition", "parent", "--count", "1", "--", "sh", "-c", "kill $PPID; exec sleep 600").returncode, 0)
 

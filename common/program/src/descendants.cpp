@@ -8,6 +8,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
+#include <iterator>
 #include <optional>
 #include <set>
 #include <string>
@@ -73,21 +74,20 @@ std::vector<::pid_t> children_of(::pid_t parent) {
 std::vector<Descendant> descendants_of(::pid_t ancestor, const Sessions& sessions) {
   std::vector<Descendant> running;
   std::set<::pid_t> seen;
-  std::vector<::pid_t> open{ancestor};
-  while (!open.empty()) {
-    const std::size_t seen_before = seen.size();
-    const ::pid_t parent = open.back();
-    open.pop_back();
-    for (const ::pid_t child : children_of(parent)) {
-      if (!seen.insert(child).second) continue;
-      const auto status = status_of(child);
-      if (!status || has_exited(child, *status) || !(sessions.empty() || std::ranges::contains(sessions, status->session)))
-        continue;
-      running.push_back({child, status->state == 'T'});
-      open.push_back(child);
+  // A process that exits after it was listed leaves its children to the ancestor, so "none" needs a second look.
+  for (bool found_new = true; found_new && running.empty();) {
+    found_new = false;
+    for (std::vector<::pid_t> open = children_of(ancestor); !open.empty();) {
+      const ::pid_t pid = open.back();
+      open.pop_back();
+      if (!seen.insert(pid).second) continue;
+      found_new = true;
+      const auto status = status_of(pid);
+      if (!status || has_exited(pid, *status)) continue;
+      if (sessions.empty() || std::ranges::contains(sessions, status->session)) running.push_back({pid, status->state == 'T'});
+      // Also below other sessions: the keeper of a nested command has its own.
+      std::ranges::copy(children_of(pid), std::back_inserter(open));
     }
-    // A child that exited after it was listed has left its own children to the ancestor, so "none" needs a second look.
-    if (running.empty() && seen.size() > seen_before) open.push_back(ancestor);
   }
   return running;
 }
