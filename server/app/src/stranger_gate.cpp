@@ -61,7 +61,8 @@ void StrangerGate::on_request(Stranger& stranger, engine::ClientAsked asked) {
 void StrangerGate::refuse(const Stranger& stranger, const engine::ClientAsked& asked) {
   std::string why = stranger.is_native ? "this member requires a client certificate or a password, and the " : "";
   why += mvcc::access_text::user_empty;
-  ForwardingLinks::reply(asked.connection, asked.request, ports_.header(), mvcc::Refused{Errc::unauthenticated, std::move(why), {}});
+  ForwardingLinks::reply(asked.connection, asked.request, ports_.header(),
+                         mvcc::Refused{Errc::unauthenticated, std::move(why), {}});
 }
 
 void StrangerGate::reply(engine::ConnectionId connection, engine::RequestId request, const engine::ReplyHeader& header,

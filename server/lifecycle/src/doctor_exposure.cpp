@@ -35,7 +35,8 @@ std::optional<std::string> open_access_problem(const Options& options, const Own
   std::erase_if(open, std::not_fn(is_reachable_from_other_machines));
   if (open.empty()) return std::nullopt;
   return view.self.name + " lets anybody who reaches " + absl::StrJoin(open, " or ") +
-         " read and write all keys; turn on access control, or serve only TLS with --trusted-ca-file, or listen on loopback. If the "
+         " read and write all keys; turn on access control, or serve only TLS with --trusted-ca-file, or listen on loopback. If "
+         "the "
          "network keeps strangers out, pass --accept open-access";
 }
 

@@ -9,7 +9,9 @@ namespace {
 
 class RecordedLinks final : public ClientLinks {
  public:
-  void reply(ConnectionId, RequestId request, const ReplyHeader&, const ReplyBody& body) override { replies.emplace(request, body); }
+  void reply(ConnectionId, RequestId request, const ReplyHeader&, const ReplyBody& body) override {
+    replies.emplace(request, body);
+  }
   std::size_t push_events(ConnectionId, std::span<const WatchId>, Revision, const Bytes&, bool) override { return 0; }
   std::size_t push_bookmark(ConnectionId, std::span<const WatchId>, Revision) override { return 0; }
   void push_watch_ended(ConnectionId, WatchId, const WatchEnded&) override {}

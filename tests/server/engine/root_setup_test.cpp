@@ -1,4 +1,5 @@
-/// Config::root_password: a new timeline without users gets root and access control before it serves anybody, and no other is changed.
+/// Config::root_password: a new timeline without users gets root and access control before it serves anybody, and no other is
+/// changed.
 #include "bench.hpp"
 #include "conclave/test/catch.hpp"
 

@@ -162,8 +162,9 @@ void Accounts::on_password_done(PasswordDone& done) {
   if (!done.ok && done.error != Errc::unauthenticated)
     return context_.refuse(waiting.connection, waiting.request, done.error, "too many password checks are queued; retry later");
   if (!waiting.is_login) return submit(waiting.connection, waiting.request, waiting.change, done.verifier);
-  with_timeline(waiting.connection, waiting.request,
-                [this, waiting, is_right = done.ok || waiting.has_configured_password] { finish_password_login(waiting, is_right); });
+  with_timeline(waiting.connection, waiting.request, [this, waiting, is_right = done.ok || waiting.has_configured_password] {
+    finish_password_login(waiting, is_right);
+  });
 }
 
 void Accounts::finish_password_login(const Waiting& waiting, bool is_right) {

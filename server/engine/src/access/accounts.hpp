@@ -48,7 +48,7 @@ class Accounts {
     std::uint64_t credential = 0;  // of a login: what the verifier belonged to
     AccessRequest change{};
     bool is_login = false;
-    bool stale = false;  // of a login: no leader has confirmed the state that it is checked against
+    bool stale = false;                    // of a login: no leader has confirmed the state that it is checked against
     bool has_configured_password = false;  // of a login: see TokenKeeper::find_user()
   };
   /// Counts a user's requests in one second.

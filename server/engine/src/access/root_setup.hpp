@@ -10,7 +10,8 @@
 namespace conclave::engine {
 
 /// Whether Config::root_password is set and the applied state is that of a new timeline without users. A timeline that began with a
-/// restore, an import or a recovery is new until a client writes a key. This follows from the state alone, so a crash forgets nothing.
+/// restore, an import or a recovery is new until a client writes a key. This follows from the state alone, so a crash forgets
+/// nothing.
 [[nodiscard]] bool is_root_due(const Context& context);
 
 /// Gives a new timeline the user root and turns access control on, if Config::root_password is set. One log entry does both, so no
@@ -44,7 +45,7 @@ class RootSetup {
   bool in_flight_ = false;  // the password is being hashed, or the command has no outcome yet
   Instant next_try_{};
   raft::EntryId appended_{};  // the last entry of append_as_leader()
-  bool warned_ = false;  // since access control was last on
+  bool warned_ = false;       // since access control was last on
 };
 
 }  // namespace conclave::engine

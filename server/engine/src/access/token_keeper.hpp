@@ -19,8 +19,9 @@ class TokenKeeper {
  public:
   TokenKeeper(Context& context, Proposals& proposals, const LeaseKeeper& leases);
 
-  /// The user that a login names, or null. While access control is off and the state has no user root, Config::root_password logs in
-  /// as root. Otherwise a member that demands a certificate or a password would lock out the operator who wants to add that user.
+  /// The user that a login names, or null. While access control is off and the state has no user root, Config::root_password logs
+  /// in as root. Otherwise a member that demands a certificate or a password would lock out the operator who wants to add that
+  /// user.
   [[nodiscard]] const mvcc::UserRow* find_user(ByteView name) const;
   [[nodiscard]] bool is_configured_root(const mvcc::UserRow* user) const { return user == &configured_root_; }
 
