@@ -238,6 +238,8 @@ class Logins(TestCase):
         for words in ("get a", "clients"):
             self.cluster.ctl(*self.certificate_of("nameless"), *words.split())
         self.as_root("user", "remove", "root")  # as in an open cluster that `setup` has adopted
+        member.stop()  # it would keep the removed user's token for Basic logins for five seconds
+        member.start()
         for password, expected in ("guess", False), ("secret", True):
             served = self.served_without_certificate(password)
             self.assertEqual(served, dict.fromkeys(served, expected), password)
