@@ -2,7 +2,7 @@
 """routine_test.py BIN_DIR: what the log and the doctor say about a cluster on an ordinary day."""
 import json
 
-from harness import MemberGroup, Process, TestCase, main, wait_for
+from harness import Group, MemberGroup, Process, TestCase, main, wait_for
 
 
 class Routine(TestCase):
@@ -25,8 +25,8 @@ class Routine(TestCase):
 
     def test_the_doctor_is_content_while_only_a_lock_is_renewed(self):
         wait_for("the doctor is content", lambda: self.doctor()["healthy"], details=self.doctor)
-        holder = Process(self.group, "holder", [self.programs / "conclavectl", "--endpoints", self.group.endpoints(),
-                                                "lock", "idle", "--ttl", "2s", "--", "sh", "-c", "echo held && exec sleep 600"])
+        holder = Process(self.own(Group()), "holder", [self.programs / "conclavectl", "--endpoints", self.group.endpoints(),
+                                                       "lock", "idle", "--ttl", "2s", "--", "sh", "-c", "echo held && exec sleep 600"])
         holder.launch()
         wait_for("the lock is held", lambda: "held" in holder.output())
         began = self.applied()
