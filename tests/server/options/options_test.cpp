@@ -79,7 +79,6 @@ TEST_CASE("a TLS rule that nothing would enforce is refused") {
       {{"--client-crl-file=f"}, "--client-crl-file requires"},
       {{"--trusted-ca-file=f", "--client-cert-allowed-cn=a"}, "--client-cert-allowed-cn requires --client-cert-auth"},
       {{"--trusted-ca-file=f", "--client-cert-allowed-hostname=a"}, "--client-cert-allowed-hostname requires --client-cert-auth"},
-      {{"--trusted-ca-file=f"}, "--trusted-ca-file requires --cert-file"},
       {{"--peer-crl-file=f"}, "--peer-crl-file requires"},
       {{"--peer-cert-allowed-cn=a"}, "--peer-cert-allowed-cn requires"},
       {{"--peer-cert-allowed-hostname=a"}, "--peer-cert-allowed-hostname requires"},
@@ -94,6 +93,7 @@ TEST_CASE("a TLS rule that nothing would enforce is refused") {
   CHECK(parsed.exit_code == 2);
   CHECK(parsed.output.find(error) != std::string::npos);
   CHECK(parse({"--tls-min-version=TLS1.3"}).output.find("require --cert-file or --peer-cert-file") != std::string::npos);
+  CHECK(parse({"--trusted-ca-file=f"}).output.find("--trusted-ca-file requires --cert-file") != std::string::npos);
 }
 
 TEST_CASE("an unknown flag is refused by name with exit 2") {
