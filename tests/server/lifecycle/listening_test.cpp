@@ -124,7 +124,8 @@ TEST_CASE("the calls of another founder are no obstacle, and after the first ele
   EmptyFounder founder(config);
   const ClusterId cluster = cluster_id(config, identity_of(config));
   const bool has_elected = GENERATE(false, true);
-  founder.reports["n2"] = {.copies = {{.cluster = cluster, .timeline = TimelineId(has_elected ? 5 : 0), .open = true}}};
+  founder.reports["n2"] = {
+      .copies = {{.cluster = cluster, .timeline = TimelineId(has_elected ? 5 : 0), .index = Index(1), .open = true}}};
   founder.during_pause = [&] { founder.lifecycle.note_caller({"n2", "b:1"}, cluster, founder.now); };
   CHECK(founder.run().value() == milliseconds(has_elected ? 0 : 3500));
 }
