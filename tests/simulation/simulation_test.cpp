@@ -68,7 +68,6 @@ TEST_CASE("the founding world really founds, loses directories, rejoins and rest
     REQUIRE(run_once(counted, seed, RunOptions{}).violation.value_or("") == "");
   }
   CHECK(report.foundings >= 50);
-  CHECK(report.listed_restores >= 20);
   CHECK(report.lone_restores >= 20);
   CHECK(report.rejoins >= 100);
   CHECK(report.directories_lost >= 200);
@@ -76,12 +75,13 @@ TEST_CASE("the founding world really founds, loses directories, rejoins and rest
   CHECK(report.writes >= 5'000);
   CHECK(report.clients_moved >= 50);
   CHECK(report.self_repairs >= 20);
-  // About one seed in a hundred gets there, and which ones changes with any change to the timing of a member.
-  for (std::uint64_t seed = 201; seed <= 2000 && report.moves_within_id < 5; ++seed) {
+  // Few seeds get to these two, and which ones changes with any change to the timing of a member.
+  for (std::uint64_t seed = 201; seed <= 2000 && (report.moves_within_id < 5 || report.listed_restores < 20); ++seed) {
     CAPTURE(seed);
     REQUIRE(run_once(counted, seed, RunOptions{}).violation.value_or("") == "");
   }
   CHECK(report.moves_within_id >= 5);
+  CHECK(report.listed_restores >= 20);
 }
 
 TEST_CASE("the schedules world keeps its rules, and really replaces, pauses, resumes and misses", "[later]") {
