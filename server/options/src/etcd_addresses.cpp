@@ -120,7 +120,7 @@ Result<void> EtcdTranslation::translate_client_tls(const Urls& listen) {
   const bool has_plain = !listen.back().tls;
   const std::vector<std::string> hosts = comma_separated(text_of("host-whitelist", "*"));
   if (has_plain && !hosts.empty() && std::ranges::find(hosts, "*") == hosts.end()) return refusal("host-whitelist");
-  ignore("host-whitelist", "conclave does not check the Host header");
+  ignore("host-whitelist", "conclave checks the Host header only for browsers");
   const bool has_certificate = given_.contains("cert-file");
   if (!listen.front().tls) {
     if (has_certificate && given_.contains("listen-client") && !given_["listen-client"].starts_with("127."))

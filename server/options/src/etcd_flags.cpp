@@ -69,7 +69,8 @@ void add_mapped_flags(EtcdFlagTable& table) {
   for (const std::string_view name : {"auto-tls!", "peer-auto-tls!", "peer-client-cert-file", "peer-client-key-file"})
     table.translated(name, {}, "it works only with --as-etcd");
   table.translated("force-new-cluster!", {}, "run `conclavectl recover`, or add --as-etcd to take etcd's options");
-  table.translated("host-whitelist", {}, "conclave does not check the Host header of requests without TLS; use https URLs");
+  table.translated("host-whitelist", {},
+                   "conclave checks the Host header only for browsers of requests without TLS; use https URLs");
   table.translated("auth-token-ttl", {}, "a login token of conclave expires after about an hour without use");
   table.translated("bcrypt-cost", {}, "conclave hashes new passwords with scrypt, at a fixed cost");
 }

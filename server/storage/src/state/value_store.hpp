@@ -70,7 +70,8 @@ class ValueStore {
   [[nodiscard]] Result<bool> collect(WtSession& session, Revision compacted, std::size_t bytes, const DiskRoom& room);
   /// Lets collect() empty every file that has a dead value after the next releases, as far as there is room.
   void begin_purge() { purge_begins_ = true; }
-  /// For a batch that is dropped from the stored row that ends with `row_last`: the values that it replaced need not wait for that row.
+  /// For a batch that is dropped from the stored row that ends with `row_last`: the values that it replaced need not wait for that
+  /// row.
   [[nodiscard]] Result<void> release_early(WtSession& session, const mvcc::EventBatch& batch, Revision row_last);
   /// Before a checkpoint.
   [[nodiscard]] Result<void> flush(WtSession& session);
