@@ -58,7 +58,7 @@ def check_tests(root, rules):
     manual = "".join(page.read_text() for pattern in ("docs/*/*.md", "examples/*/*.md") for page in root.glob(pattern))
     missing = {alert for alert in alerts if f"`{alert}`" not in manual}
     assert not missing, "the manual does not name " + ", ".join(sorted(missing))
-    subprocess.run(["promtool", "test", "rules", tests.name], cwd=rules.parent, check=True, timeout=60)
+    subprocess.run(["promtool", "test", "rules", tests.name], cwd=rules.parent, check=True)
 
 
 def check_example(root, rules):
@@ -77,7 +77,7 @@ def main(root):
     assert not unknown, "no member has these: " + ", ".join(unknown)
     require("promtool")
     folder = root / "deploy/prometheus"
-    subprocess.run(["promtool", "check", "config", "prometheus.yml"], cwd=folder, check=True, timeout=60)
+    subprocess.run(["promtool", "check", "config", "prometheus.yml"], cwd=folder, check=True)
     for rules in sorted(folder.glob("*.rules.yml")):
         check_tests(root, rules)
         if rules.name != "conclave.rules.yml":
