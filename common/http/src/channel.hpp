@@ -39,8 +39,8 @@ class Channel {
   [[nodiscard]] virtual bool chose_http2() = 0;
   /// Why handshake() failed with this error.
   [[nodiscard]] virtual std::string why_refused(std::error_code failed) = 0;
-  /// Of the certificate that was shown and verified; else empty.
-  [[nodiscard]] virtual std::string common_name() = 0;
+  /// As in Remote.
+  [[nodiscard]] virtual std::optional<std::string> common_name() = 0;
   /// Why the connection must be closed, if the client's certificate was revoked after the handshake.
   [[nodiscard]] virtual std::optional<std::string> revocation() = 0;
 

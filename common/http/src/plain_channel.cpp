@@ -37,7 +37,7 @@ class PlainChannel final : public Channel {
   [[nodiscard]] bool is_tls() const override { return false; }
   [[nodiscard]] bool chose_http2() override { return false; }
   [[nodiscard]] std::string why_refused(std::error_code failed) override { return failed.message(); }
-  [[nodiscard]] std::string common_name() override { return {}; }
+  [[nodiscard]] std::optional<std::string> common_name() override { return std::nullopt; }
   [[nodiscard]] std::optional<std::string> revocation() override { return std::nullopt; }
 
  private:

@@ -95,13 +95,15 @@ class TlsChannel final : public Channel {
     const bool of_tls = failed.category() == asio::error::get_ssl_category();
     return of_tls ? net::tls_failure(ssl(), static_cast<unsigned int>(failed.value())) : failed.message();
   }
-  [[nodiscard]] std::string common_name() override {
+  [[nodiscard]] std::optional<std::string> common_name() override {
     net::note_connected(ssl());
+    // A certificate is requested only if there is a CA, and one that is not valid fails the handshake.
+    if (SSL_get0_peer_certificate(ssl()) == nullptr) return std::nullopt;
     const ASN1_STRING* user = net::user_in_certificate(ssl());
-    if (user == nullptr) return {};
+    if (user == nullptr) return std::string();
     unsigned char* text = nullptr;
     const int size = ASN1_STRING_to_UTF8(&text, user);
-    if (size < 0) return {};
+    if (size < 0) return std::string();
     std::string name(text, text + size);
     OPENSSL_free(text);
     // A zero byte within would make two names of it for whoever compares up to there.

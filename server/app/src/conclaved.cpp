@@ -259,8 +259,7 @@ Result<void> Member::start(Index backup_end) {
   if (options::demands_certificate_or_password(options_)) {
     gate_ = std::make_unique<StrangerGate>(
         *measured, StrangerGate::Ports{[this](engine::Event event) { engine_->deliver(std::move(event)); },
-                                       [this] { return engine_->header(); },
-                                       std::bind_front(&transport::Transport::has_certificate, transport_.get())});
+                                       [this] { return engine_->header(); }});
     measured = gate_.get();
   }
   passwords_ = std::make_unique<PasswordWorker>([this](engine::Event event) { transport_->post(std::move(event)); });

@@ -39,9 +39,8 @@ void StrangerGate::deliver(engine::Event event) {
 }
 
 void StrangerGate::on_connected(const engine::ClientConnected& connected) {
-  const bool is_native = connected.protocol == engine::ClientProtocol::native;
-  if (connected.own || !connected.identity.empty() || (is_native && ports_.has_certificate(connected.connection))) return;
-  strangers_[connected.connection] = {is_native};
+  if (connected.own || connected.has_certificate) return;
+  strangers_[connected.connection] = {connected.protocol == engine::ClientProtocol::native};
 }
 
 void StrangerGate::on_request(Stranger& stranger, engine::ClientAsked asked) {

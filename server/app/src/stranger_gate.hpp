@@ -20,7 +20,6 @@ class StrangerGate final : public engine::ForwardingLinks {
   struct Ports {
     std::function<void(engine::Event)> deliver;  ///< to the engine, which must not handle the event within the call
     std::function<engine::ReplyHeader()> header;
-    std::function<bool(engine::ConnectionId)> has_certificate;  ///< called for native connections without a common name
   };
 
   /// `clients` outlives it.

@@ -2,6 +2,7 @@
 
 #include <compare>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -20,7 +21,8 @@ namespace conclave::gateway {
 
 /// The credentials of a request. The engine verifies them.
 struct Identity {
-  std::string certificate;      ///< common name of the verified client certificate, or empty
+  /// The common name of the verified client certificate, and empty if that has none. Nothing without a certificate.
+  std::optional<std::string> certificate;
   std::string token;            ///< from an earlier login, or empty
   std::string address;          ///< the client's address, for logs
   bool member = false;          ///< an internal request, which needs no authentication
@@ -39,7 +41,7 @@ struct Identity {
            std::tie(other.certificate, other.token, other.address, other.member, other.whole_store, other.speaks_grpc,
                     other.grpc_port, other.repeats);
   }
-  [[nodiscard]] bool is_named() const { return !certificate.empty() || !token.empty(); }
+  [[nodiscard]] bool is_named() const { return certificate.has_value() || !token.empty(); }
   [[nodiscard]] bool is_etcds_go_client() const { return repeats == engine::ClientRepeats::refusals; }
 };
 

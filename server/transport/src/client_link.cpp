@@ -113,11 +113,13 @@ void ClientLink::greet(const protocol::Frame& frame) {
   allow_frames();
   hub_.log.debug("client connected", {{"remote", remote()}, {"program", hello->name}});
   if (ssl() != nullptr) net::note_connected(ssl());
-  hub_.emit(engine::ClientConnected{id_, ssl() == nullptr ? std::string() : verified_common_name(ssl()), remote()});
+  // A certificate is requested only if there is a CA, and one that is not valid fails the handshake.
+  const bool has_certificate = ssl() != nullptr && SSL_get0_peer_certificate(ssl()) != nullptr;
+  hub_.emit(engine::ClientConnected{.connection = id_,
+                                    .identity = has_certificate ? verified_common_name(ssl()) : std::string(),
+                                    .address = remote(),
+                                    .has_certificate = has_certificate});
 }
-
-/// A certificate is requested only if there is a CA, and one that is not valid fails the handshake.
-bool ClientLink::has_certificate() const { return ssl() != nullptr && SSL_get0_peer_certificate(ssl()) != nullptr; }
 
 void ClientLink::serve_operator(const protocol::Frame& frame) {
   auto request = protocol::decode_operator_request(frame.payload);

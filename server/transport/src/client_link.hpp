@@ -25,7 +25,6 @@ class ClientLink final : public Link {
   std::size_t push_events(std::span<const engine::WatchId> watches, Revision revision, const Bytes& events, bool more);
   /// Repeats the hello, if the client understands that.
   void repeat_hello();
-  [[nodiscard]] bool has_certificate() const;
 
  private:
   void on_frame(protocol::Frame frame) override;

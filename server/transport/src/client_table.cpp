@@ -70,11 +70,6 @@ std::shared_ptr<ClientLink> ClientTable::find(ConnectionId connection) const {
   return found == links_.end() ? nullptr : found->second;
 }
 
-bool ClientTable::has_certificate(ConnectionId connection) const {
-  const auto link = find(connection);
-  return link != nullptr && link->has_certificate();
-}
-
 void ClientTable::reply(ConnectionId connection, engine::RequestId request, const engine::ReplyHeader& header,
                         const engine::ReplyBody& body) {
   if (const auto link = find(connection)) link->reply(request, header, body);

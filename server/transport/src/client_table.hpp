@@ -24,7 +24,6 @@ class ClientTable final : public engine::ClientLinks {
   /// Tells the connected clients of a new timeline or request limit.
   void repeat_hellos();
   void forget(engine::ConnectionId id);
-  [[nodiscard]] bool has_certificate(engine::ConnectionId connection) const;
   /// Why a connection is refused, for the log and for the client.
   [[nodiscard]] std::string limit_text() const;
   [[nodiscard]] static Error too_many_connections() { return {Errc::overloaded, "this member has too many connections"}; }

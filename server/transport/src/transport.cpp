@@ -187,8 +187,6 @@ const X509* certificate_of(const net::TlsContext* tls) { return tls == nullptr ?
 
 }  // namespace
 
-bool Transport::has_certificate(engine::ConnectionId connection) const { return parts_->clients->has_certificate(connection); }
-
 bool Transport::has_expired_certificate() const {
   const X509* const own = certificate_of(parts_->tls.for_clients());
   return own != nullptr && X509_cmp_current_time(X509_get0_notAfter(own)) < 0;

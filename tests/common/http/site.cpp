@@ -82,7 +82,7 @@ Site::~Site() {
 
 void Site::add_handlers() {
   router_.add("GET", "/hello", [](const ExchangePtr& exchange) {
-    exchange->reply({.status = 200, .body = "hello " + exchange->request().remote.common_name, .content_type = "text/plain"});
+    exchange->reply({.status = 200, .body = "hello " + exchange->request().remote.common_name.value_or(""), .content_type = "text/plain"});
   });
   router_.add("POST", "/echo", echo);
   router_.add("POST", "/slow-echo", http::as_handler(io_, slow_echo));

@@ -235,8 +235,10 @@ class Logins(TestCase):
         self.cluster.ctl(*self.trust, "status")
         self.assert_logs_in("ann", True)
         self.certificates.issue("nameless", subject="/O=shop")
-        for words in ("get a", "clients"):
-            self.cluster.ctl(*self.certificate_of("nameless"), *words.split())
+        self.assert_logs_in("nameless", True)
+        self.assertEqual(member.get("/v2/keys/w?wait=true&waitIndex=1")[0], 200)
+        served = self.served_without_certificate(None)  # a stranger shares nothing with that client
+        self.assertEqual(served, dict.fromkeys(served, False))
         self.as_root("user", "remove", "root")  # as in an open cluster that `setup` has adopted
         member.stop()  # it would keep the removed user's token for Basic logins for five seconds
         member.start()
@@ -246,6 +248,7 @@ class Logins(TestCase):
         for words in (["user", "add", "root", "--password-file", self.password], ["user", "grant", "root", "root"], ["auth", "enable"]):
             self.as_root(*words)
         self.assert_logs_in("ann", False)
+        self.assert_logs_in("nameless", False)
 
     def reset_password(self):
         """Runs the manual's commands, and does itself what they ask of systemd."""

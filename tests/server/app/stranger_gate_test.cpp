@@ -27,11 +27,11 @@ class RecordedLinks final : public ClientLinks {
 struct GatedClient {
   static constexpr ConnectionId connection{1};
 
-  explicit GatedClient(ClientConnected connected = {connection, {}}, bool has_certificate = false)
+  explicit GatedClient(ClientConnected connected = {connection, {}})
       : gate(links, {[this](const Event& event) {
                        if (const auto* asked = std::get_if<ClientAsked>(&event)) passed.push_back(asked->request);
                      },
-                     [] { return ReplyHeader{}; }, [has_certificate](ConnectionId) { return has_certificate; }}) {
+                     [] { return ReplyHeader{}; }}) {
     gate.deliver(std::move(connected));
   }
   RequestId ask(ClientBody body) {
@@ -72,8 +72,8 @@ TEST_CASE("a stranger may only log in and read the status, without the backup's"
 }
 
 TEST_CASE("a certificate, with or without a name, and the member's own connections pass the gate") {
-  CHECK(GatedClient({GatedClient::connection, "ann"}).passes(ReadRequest{}));
-  CHECK(GatedClient({GatedClient::connection, {}}, true).passes(ReadRequest{}));
+  for (const char* name : {"ann", ""})
+    CHECK(GatedClient({.connection = GatedClient::connection, .identity = name, .has_certificate = true}).passes(ReadRequest{}));
   CHECK(GatedClient({.connection = GatedClient::connection, .identity = {}, .own = true}).passes(ReadRequest{}));
 }
 

@@ -56,7 +56,7 @@ void Service::add_metrics_route(http::Router& router) {
 }
 
 void Service::begin(const std::string& verb, const http::ExchangePtr& exchange, void (Service::*act)(const CallPtr&)) {
-  const auto call = std::make_shared<Call>(Call{exchange, verb, {}, taker(exchange->request().remote.common_name), steady_now()});
+  const auto call = std::make_shared<Call>(Call{exchange, verb, {}, taker(exchange->request().remote.common_name.value_or("")), steady_now()});
   if (exchange->request().head.fields.get("fleet-lock-protocol") != "true") {
     return refuse(call, {400, "missing_fleet_lock_header", "the header 'fleet-lock-protocol: true' is missing"});
   }
@@ -76,7 +76,7 @@ std::optional<http::Refusal> Service::identify(Call& call, std::string_view body
   if (!groups.empty() && std::find(groups.begin(), groups.end(), call.params.group) == groups.end()) {
     return http::Refusal{400, "unknown_group", "the group '" + call.params.group + "' is not served here"};
   }
-  const std::string& name = call.exchange->request().remote.common_name;
+  const std::string name = call.exchange->request().remote.common_name.value_or("");
   if (options_.match_common_name && name != call.params.id) {
     return http::Refusal{403, "failed_identity",
                          "the certificate is for '" + name + "', but the request is for '" + call.params.id + "'"};

@@ -83,8 +83,8 @@ EngineLink::LinePtr EngineLink::connect(const Identity& identity, engine::Client
   last_connection_ = last_connection_.next();
   auto line = std::make_shared<EngineLine>(EngineLine{last_connection_, identity, steady_clock::now()});
   const auto protocol = identity.speaks_grpc ? engine::ClientProtocol::grpc : engine::ClientProtocol::http;
-  tell_engine(engine::ClientConnected{line->connection, identity.certificate, identity.address, identity.member, protocol, identity.grpc_port,
-                                      repeats});
+  tell_engine(engine::ClientConnected{line->connection, identity.certificate.value_or(""), identity.address, identity.member, protocol,
+                                      identity.grpc_port, repeats, identity.certificate.has_value()});
   if (!identity.is_named()) return line;
   line->held.emplace();
   logging_in_.emplace(line->connection, line);

@@ -15,7 +15,7 @@ namespace api = recipes::v1;
 
 class StateFeed;
 /// The handler, the name of the recipe, and the caller's certificate and token.
-using StateFeedKey = std::tuple<std::uintptr_t, std::string, std::string, std::string>;
+using StateFeedKey = std::tuple<std::uintptr_t, std::string, std::optional<std::string>, std::string>;
 
 /// What the served calls of one HTTP thread share.
 struct RecipeThread {

@@ -60,7 +60,7 @@ void abandon_wait(const CallContext& context, Identity identity, const core::ser
                   const core::served::Wait& wait) {
   identity.guards = RequestGuards();
   const auto open = [&context, identity] { return std::make_shared<EngineStore>(context, identity); };
-  context.recipes.abandoned_waits.add(identity.certificate + '\n' + identity.token, open, attempt, wait);
+  context.recipes.abandoned_waits.add(identity.certificate.value_or("") + '\n' + identity.token, open, attempt, wait);
 }
 
 template <class Request, class Response>

@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -21,7 +22,8 @@ struct Remote {
   std::string address;  ///< without port
   std::uint16_t port = 0;
   bool tls = false;
-  std::string common_name;  ///< of the certificate that was shown and verified; else empty
+  /// Of the certificate that was shown and verified, and empty if that has none. Nothing without a certificate.
+  std::optional<std::string> common_name;
   bool in_reserve = false;  ///< see Limits::reserve_max: the handler should refuse what would take long
 };
 

@@ -34,6 +34,7 @@ struct ClientConnected {
   ClientProtocol protocol = ClientProtocol::native;
   std::uint16_t port = 0;  ///< if `address` has none, and the requests all come from one
   ClientRepeats repeats = ClientRepeats::everything;
+  bool has_certificate = false;  ///< a verified one, perhaps without a common name
 };
 struct ClientClosed {
   ConnectionId connection;

@@ -98,8 +98,6 @@ class Transport {
   void post(std::vector<engine::Event> events);
   /// Serves a client that the HTTP port has accepted, under the TLS rules of that port. For any thread.
   void adopt_client(std::shared_ptr<net::AcceptedConnection> connection);
-  /// Whether this connection of a native client is open, and has presented a verified certificate.
-  [[nodiscard]] bool has_certificate(engine::ConnectionId connection) const;
   /// Calls `handler` on the loop thread for each of these signals. At most once, before run().
   void on_signals(std::initializer_list<int> signals, std::function<void(int)> handler);
   /// Called on the loop thread when a peer says that this member may not go on.
