@@ -63,7 +63,7 @@ RowBytes bytes_of(const mvcc::MetaRow& row) {
   Builder builder(128);
   builder.Finish(wire::CreateMetaValue(builder, row.applied.value(), row.applied_term.value(), to_millis(row.stamp),
                                        row.revision.value(), row.compacted.value(), row.machine_version.value(),
-                                       row.default_retention == mvcc::DefaultRetention::unlimited));
+                                       row.default_retention == mvcc::DefaultRetention::seven_days));
   return {Table::meta, {}, prefixed(view_of(builder))};
 }
 
@@ -148,7 +148,7 @@ Result<mvcc::Row> decode_meta(ByteView key, ByteView content) {
   row.revision = Revision(wire->revision());
   row.compacted = Revision(wire->compacted());
   row.machine_version = MachineVersion(wire->machine_version());
-  if (wire->unlimited_retention()) row.default_retention = mvcc::DefaultRetention::unlimited;
+  if (wire->unlimited_retention()) row.default_retention = mvcc::DefaultRetention::seven_days;
   return row;
 }
 

@@ -208,7 +208,7 @@ Result<ResponseBody> ApplyRun::body(const SetMachineVersion& set) {
 void ApplyRun::raise_version(MachineVersion version) {
   state_.meta.machine_version = version;
   if (version >= rules::hash_without_texts) state_.sessions.count_texts(false);
-  if (version >= unlimited_retention_since && state_.meta.revision.is_zero()) state_.meta.default_retention = DefaultRetention::unlimited;
+  if (version >= seven_days_retention_since && state_.meta.revision.is_zero()) state_.meta.default_retention = DefaultRetention::seven_days;
   if (version >= rules::begins_at_one) state_.meta.revision = std::max(state_.meta.revision, Revision(1));
 }
 

@@ -40,9 +40,9 @@ TEST_CASE("rows keep their fields") {
   CHECK(*std::get<mvcc::KeyRow>(read(rows[1])).kv == *std::get<mvcc::KeyRow>(rows[1]).kv);
   CHECK(std::get<mvcc::LeaseRow>(read(rows[2])) == std::get<mvcc::LeaseRow>(rows[2]));
   CHECK(std::get<mvcc::MetaRow>(read(rows.back())) == std::get<mvcc::MetaRow>(rows.back()));
-  auto unlimited = std::get<mvcc::MetaRow>(rows.back());
-  unlimited.default_retention = mvcc::DefaultRetention::unlimited;
-  CHECK(std::get<mvcc::MetaRow>(read(unlimited)) == unlimited);
+  auto week = std::get<mvcc::MetaRow>(rows.back());
+  week.default_retention = mvcc::DefaultRetention::seven_days;
+  CHECK(std::get<mvcc::MetaRow>(read(week)) == week);
   const auto history = std::get<mvcc::HistoryRow>(read(rows[rows.size() - 2]));
   REQUIRE(history.batches.size() == 2);
   CHECK(history.last == Revision(8));

@@ -170,8 +170,8 @@ Result<EtcdDatabaseView> read_etcd_database(ByteView file, const mvcc::Limits& l
   if (auto read = warn_of_other_buckets(database); !read) return fail(read.error());
   database.meta.applied = first_index_of(database.meta);
   database.meta.applied_term = Term(1);
-  database.meta.machine_version = mvcc::unlimited_retention_since;
-  database.meta.default_retention = mvcc::DefaultRetention::unlimited;  // as in etcd
+  database.meta.machine_version = mvcc::seven_days_retention_since;
+  database.meta.default_retention = mvcc::DefaultRetention::seven_days;
   return database;
 }
 

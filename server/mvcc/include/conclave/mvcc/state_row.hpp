@@ -63,9 +63,9 @@ struct HistoryErase {
 
 /// How long a cluster keeps its history if the operator gives no retention. It is fixed when the store begins, so that neither an
 /// upgrade nor a restore keeps deleted values for longer. The numbers are in the state hash.
-enum class DefaultRetention : std::uint8_t { one_hour = 0, unlimited = 1 };
-/// A store that begins under this version or a later one has DefaultRetention::unlimited.
-inline constexpr MachineVersion unlimited_retention_since{7};
+enum class DefaultRetention : std::uint8_t { one_hour = 0, seven_days = 1 };
+/// A store that begins under this version or a later one has DefaultRetention::seven_days.
+inline constexpr MachineVersion seven_days_retention_since{7};
 
 /// The single row of scalars.
 struct MetaRow {
