@@ -21,6 +21,9 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Iterator, NamedTuple
 
 TIDY = "clang-tidy-22"  # unlike 19, it does not search system headers, which saves a third of the time
+CLANG = "clang++-22"  # comes with it
+STANDARD_HEADERS = ("algorithm array atomic charconv chrono condition_variable deque expected filesystem format functional map memory mutex "
+                    "optional ranges set span sstream string thread unordered_map variant vector").split()
 # Warnings are the compiler's business, and the Asio of Debian 12 does not know that clang has coroutines.
 FLAGS = ["-w", "-DASIO_HAS_CO_AWAIT", "-DASIO_HAS_STD_COROUTINE"]
 # The standard library of the default compiler, which need not be where clang looks.
@@ -94,13 +97,25 @@ def note_of(batch: Batch) -> pathlib.Path:
     return PASSED / digest.hexdigest()
 
 
-def passes(batch: Batch) -> bool:
+def precompile(sources: list[Batch], output: str) -> None:
+    """Precompiles the standard library for the C++ among these batches. No check reads its functions' bodies, and without them nothing
+    instantiates them."""
+    flags = [set(batch.flags) for batch in sources if batch.flags is not C_FLAGS]
+    if flags:
+        shared = [flag for flag in set.intersection(*flags) if flag.startswith(("-D", "-std"))]
+        included = [f"-include{header}" for header in STANDARD_HEADERS]
+        subprocess.run([CLANG, "-xc++-header", os.devnull, *included, "-Xclang", "-skip-function-bodies", "-fpch-instantiate-templates", *FLAGS, *shared,
+                        "-o", output], check=True)
+
+
+def passes(precompiled: str, batch: Batch) -> bool:
     note = note_of(batch)
+    flags = batch.flags if batch.flags is C_FLAGS else [*batch.flags, "-include-pch", precompiled]
     with tempfile.NamedTemporaryFile("w", suffix=".c" if batch.flags is C_FLAGS else ".cpp", encoding="utf-8") as source:
         source.writelines(f'#include "{path}"\n' for path in batch.files)
         source.flush()
         only = json.dumps([{"name": str(path)} for path in batch.files])
-        ran = subprocess.run([TIDY, "--quiet", f"--config-file={TREE}/.clang-tidy", f"--line-filter={only}", source.name, "--", *FLAGS, *batch.flags],
+        ran = subprocess.run([TIDY, "--quiet", f"--config-file={TREE}/.clang-tidy", f"--line-filter={only}", source.name, "--", *FLAGS, *flags],
                              capture_output=True, text=True, check=False)
     if ran.returncode != 0:
         print(ran.stdout or ran.stderr, flush=True)
@@ -119,8 +134,10 @@ def main() -> int:
     changed = [batch for batch in found if not note_of(batch).exists()]
     if len(changed) < len(found):
         print(f"skipped: {len(found) - len(changed)} of {len(found)} batches of sources, which have passed and not changed since", flush=True)
-    with ThreadPoolExecutor(os.cpu_count()) as pool:
-        results = list(pool.map(passes, changed))
+    with tempfile.TemporaryDirectory() as folder, ThreadPoolExecutor(os.cpu_count()) as pool:
+        precompiled = os.path.join(folder, "standard.pch")
+        precompile(changed, precompiled)
+        results = list(pool.map(functools.partial(passes, precompiled), changed))
     for path in sorted(left):
         print(f"{path}: no compile command of {arguments.build} reads it, so it cannot be checked")
     return 0 if all(results) and not left else 1
