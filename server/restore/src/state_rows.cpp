@@ -12,10 +12,13 @@ Result<void> StateTotals::add(codec::Table table, ByteView key, ByteView value) 
   const std::uint64_t row = (std::uint64_t{crc32c(key, static_cast<std::uint32_t>(table))} << 32) | crc32c(value);
   digest = Prng(digest ^ row).next();
   if (table == codec::Table::keys) ++keys;
-  if (table == codec::Table::leases) ++leases;
-  if (table != codec::Table::access) return {};
+  if (table != codec::Table::leases && table != codec::Table::access) return {};
   const auto decoded = codec::decode_row(table, key, value);
   if (!decoded) return fail(decoded.error());
+  if (const auto* lease = std::get_if<mvcc::LeaseRow>(&*decoded)) {
+    if (!lease->session) ++leases;
+    return {};
+  }
   const auto& item = std::get<mvcc::AccessRow>(*decoded).item;
   if (const auto* settings = std::get_if<mvcc::AccessSettings>(&item)) access_control = settings->enabled;
   if (std::holds_alternative<mvcc::UserRow>(item)) ++users;

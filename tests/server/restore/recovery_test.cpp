@@ -20,6 +20,19 @@ TEST_CASE("a recovered cluster has the members that wait as learners, unless the
   CHECK(membership.timeline.parent == TimelineId(6));
 }
 
+TEST_CASE("a state's leases are counted without the sessions of clients") {
+  StateTotals totals;
+  for (const bool is_session : {false, true, true}) {
+    mvcc::LeaseRow lease;
+    lease.id = LeaseId(1);
+    lease.ttl = seconds(10);
+    lease.session = is_session;
+    const codec::RowBytes row = codec::encode_row(lease);
+    REQUIRE(totals.add(row.table, row.key, row.value).has_value());
+  }
+  CHECK(totals.leases == 1);
+}
+
 TEST_CASE("a restore keeps the declared members only for exactly the same voters") {
   raft::ClusterSettings old;
   old.members = {"n3", "n1", "n2"};

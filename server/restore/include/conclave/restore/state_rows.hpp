@@ -16,7 +16,7 @@ namespace conclave::restore {
 /// Gives all rows of one state, in the order of a snapshot, and the same ones at each call.
 using StateRows = std::function<Result<void>(const codec::SnapshotReader::OnRow&)>;
 
-/// What one pass over the rows finds. History does not count.
+/// What one pass over the rows finds. History and sessions do not count.
 struct StateTotals {
   std::uint64_t digest = 0;  ///< tells states apart; it guards against mistakes, not against forgery
   std::uint64_t keys = 0, leases = 0, users = 0, roles = 0, quotas = 0;
