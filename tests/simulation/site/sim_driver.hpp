@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include "conclave/lifecycle_core/lifecycle.hpp"
+#include "conclave/peering/peers.hpp"
 #include "site/site.hpp"
 
 namespace conclave::sim {
