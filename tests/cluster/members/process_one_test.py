@@ -6,8 +6,10 @@
 import os
 import pathlib
 import re
+import shutil
 import signal
 import socket
+import subprocess
 
 from harness import TIMEOUT, Member, MemberGroup, TestCase, main, wait_for
 
@@ -32,10 +34,13 @@ class Contained(Member):
             folder.mkdir(parents=True)
         for link in ("lib", "lib64"):
             (self.root / link).symlink_to(f"usr/{link}")
-        # The thread sanitizer does not start without its suppressions.
-        for path in re.findall(r"suppressions=/(\S+)", os.environ.get("TSAN_OPTIONS", "")):
-            (self.root / path).parent.mkdir(parents=True)
-            (self.root / path).write_bytes(pathlib.Path("/", path).read_bytes())
+        # The compiler's libraries may lie outside /usr, and the thread sanitizer does not start without its suppressions.
+        libraries = subprocess.run(["ldd", self.programs / "conclaved"], check=True, capture_output=True, text=True).stdout
+        outside = re.findall(r"=> /(?!usr/|lib/|lib64/)(.+) \(", libraries)
+        for path in (*outside, *re.findall(r"suppressions=/(\S+)", os.environ.get("TSAN_OPTIONS", ""))):
+            copy = self.root / os.path.normpath(path)
+            copy.parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(pathlib.Path("/", path), copy)
 
     def command(self):
         flags = ["/data" if word == self.directory else word for word in super().command()[1:]]
