@@ -34,10 +34,13 @@ provide_gcc() {
   machine=$(uname -m)
   conda_install "GCC $GCC_VERSION" gcc "gxx_impl_linux-${machine/x86_64/64}=$GCC_VERSION"
   rm -f "$prefix"/lib/gcc/*/*/specs
+  # lib also has the zlib and zstd of the compiler's own programs, which must not take the place of Debian's.
+  mkdir "$prefix/runtime"
+  ln -s "$prefix"/lib/lib{stdc++,gcc_s,atomic,*san}.so.* "$prefix/runtime"
   for name in cc gcc g++ c++; do
     cat >"$TOOLCHAIN/bin/$name" <<WRAPPER
 #!/bin/sh
-case " \$* " in *" -static"*) ;; *) set -- "\$@" "-Wl,-rpath,$prefix/lib" ;; esac
+case " \$* " in *" -static"*) ;; *) set -- "\$@" "-Wl,-rpath,$prefix/runtime" ;; esac
 exec "$prefix/bin/$machine-conda-linux-gnu-$name" --sysroot=/ "\$@"
 WRAPPER
     chmod +x "$TOOLCHAIN/bin/$name"

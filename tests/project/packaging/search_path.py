@@ -47,6 +47,11 @@ class SearchPath(unittest.TestCase):
             found = re.search(r"libstdc\+\+\.so\.6 => (\S+)", output_of(loader, "--inhibit-cache", "--list", program, env={}))[1]
             self.assertEqual(os.path.realpath(found), wanted)
 
+    def test_the_compiler_replaces_no_library_of_the_system(self):
+        found = dict(re.findall(r"(\S+) => (\S+)", output_of("ldd", BIN / "conclaved", env={})))
+        for name in ("libz.so.1", "libssl.so.3"):
+            self.assertRegex(found[name], "^(/usr)?/lib")
+
 
 if __name__ == "__main__":
     unittest.main(argv=sys.argv[:1])
