@@ -4,12 +4,15 @@
 #include <unistd.h>
 #include <zlib.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <cstdlib>
 #include <fstream>
 #include <functional>
 #include <vector>
+
+#include "mapped_file.hpp"
 
 namespace conclave::restore {
 namespace {
@@ -53,11 +56,31 @@ Result<void> unpack_to(std::FILE* out, const std::function<int(void*, unsigned)>
   return {};
 }
 
+/// Not with gzread, which can take a truncated file for a whole one.
 Result<void> unpack_gzip(const std::string& path, std::FILE* out) {
-  std::unique_ptr<gzFile_s, decltype(&gzclose)> file(gzopen(path.c_str(), "rb"), gzclose);
-  if (file == nullptr) return damaged_package();
-  if (auto done = unpack_to(out, std::bind_front(gzread, file.get())); !done) return done;
-  return gzclose(file.release()) == Z_OK ? Result<void>() : damaged_package();  // only this reports a missing end
+  auto file = MappedFile::open(path);
+  if (!file) return fail(file.error());
+  ByteView rest = (*file)->bytes();
+  z_stream stream{};
+  constexpr int gzip_header = 16;
+  if (inflateInit2(&stream, MAX_WBITS + gzip_header) != Z_OK) return cannot_unpack(ENOMEM);
+  const std::unique_ptr<z_stream, decltype(&inflateEnd)> end(&stream, inflateEnd);
+  int status = Z_OK;
+  return unpack_to(out, [&](void* buffer, unsigned size) {
+    stream.next_out = static_cast<Bytef*>(buffer);
+    stream.avail_out = size;
+    while (stream.avail_out == size) {
+      if (status == Z_STREAM_END && !rest.starts_with(gzip_magic)) break;  // like gzip, it ignores padding
+      if (status == Z_STREAM_END) inflateReset(&stream);
+      const auto given = static_cast<unsigned>(std::min<std::size_t>(rest.size(), size));
+      stream.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(rest.data()));  // zlib only reads it
+      stream.avail_in = given;
+      status = inflate(&stream, Z_NO_FLUSH);
+      if (status != Z_OK && status != Z_STREAM_END) return -1;
+      rest.remove_prefix(given - stream.avail_in);
+    }
+    return static_cast<int>(size - stream.avail_out);
+  });
 }
 
 /// RKE packs the state of its cluster beside the snapshot.

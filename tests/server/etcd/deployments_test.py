@@ -5,6 +5,7 @@ import json
 import socket
 import subprocess
 import zipfile
+import zlib
 
 from harness import TIMEOUT, Certificates, http_get, main, require, wait_for
 from like_etcd import LikeEtcd, etcdctl, local_urls, until_done
@@ -162,6 +163,12 @@ class Deployments(LikeEtcd):
             self.assertEqual(until_done(client, "get", "k"), "k\nv\n")
             (self.folder / "cut").write_bytes((self.folder / name).read_bytes()[:-30])
             self.assertIn("cut: the compressed data is truncated", self.restore(self.folder / "cut").stderr)
+        # This one ends at a page of etcd's, and where zlib's buffer does.
+        stream = zlib.compressobj(wbits=31)
+        (self.folder / "cut").write_bytes(stream.compress(plain[:16384]) + stream.flush(zlib.Z_SYNC_FLUSH))
+        self.assertIn("cut: the compressed data is truncated", self.restore(self.folder / "cut").stderr)
+        (self.folder / "parts.gz").write_bytes(gzip.compress(plain[:100]) + gzip.compress(plain[100:]) + bytes(512))
+        self.assertIn("1 key", self.restore(self.folder / "parts.gz").stdout)
 
 
 if __name__ == "__main__":
