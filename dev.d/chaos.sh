@@ -13,6 +13,6 @@ verb_chaos() {
   "${chaos[@]}" --check-options  # before a build that can take long
   prepare_tests "the chaos test" -R '^chaos_' -FA '.*'
   [ -x "$release/bin/conclaved" ] || say "providing the last release; the first time, that takes as long as ./dev up" >&2
-  tests/cluster/upgrade/build_release.sh . "$commit" "$release" conclaved
+  provide_release "$commit" conclaved
   exec "${chaos[@]}"
 }

@@ -38,6 +38,13 @@ verb_test_machines() {
 
 last_release() { sed -nE 's/^set\(latest_commit ([0-9a-f]+)\)$/\1/p' tests/cluster/upgrade/CMakeLists.txt; }
 
+# provide_release COMMIT PROGRAM...: puts the last release's programs into build/releases/COMMIT/bin.
+provide_release() {
+  # shellcheck disable=SC2046  # a list of words
+  install_packages $(dev.d/needs.py packages build <<<upgrade_latest_programs)
+  tests/cluster/upgrade/build_release.sh . "$1" "$PWD/build/releases/$1" "${@:2}"
+}
+
 verb_test_upgrade() {
   local commit programs=(conclaved conclavectl locksmithd locksmithctl conclave-discovery conclave-scheduler libconclave.so)
   commit=$(last_release)
@@ -45,6 +52,6 @@ verb_test_upgrade() {
   install_packages golang-go node
   build_quietly "${programs[@]}" cpp_driver
   export PYTHONPATH=$PWD/tests/support:$PWD/tests/clients/scenarios:$PWD/dev.d PYTHONDONTWRITEBYTECODE=1
-  tests/cluster/upgrade/build_release.sh . "$commit" "$PWD/build/releases/$commit" "${programs[@]}"
+  provide_release "$commit" "${programs[@]}"
   /usr/bin/python3 tests/cluster/upgrade/whole_fleet.py "$commit" "build/releases/$commit/bin" build/bin
 }
