@@ -66,11 +66,12 @@ Result<void> unpack_gzip(const std::string& path, std::FILE* out) {
   if (inflateInit2(&stream, MAX_WBITS + gzip_header) != Z_OK) return cannot_unpack(ENOMEM);
   const std::unique_ptr<z_stream, decltype(&inflateEnd)> end(&stream, inflateEnd);
   int status = Z_OK;
-  return unpack_to(out, [&](void* buffer, unsigned size) {
+  const auto done = unpack_to(out, [&](void* buffer, unsigned size) {
     stream.next_out = static_cast<Bytef*>(buffer);
     stream.avail_out = size;
     while (stream.avail_out == size) {
-      if (status == Z_STREAM_END && !rest.starts_with(gzip_magic)) break;  // like gzip, it ignores padding
+      // Like gzip, it ignores padding. One byte decides, because a cut may fall within the next member's magic.
+      if (status == Z_STREAM_END && !rest.starts_with(gzip_magic.front())) break;
       if (status == Z_STREAM_END) inflateReset(&stream);
       const auto given = static_cast<unsigned>(std::min<std::size_t>(rest.size(), size));
       stream.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(rest.data()));  // zlib only reads it
@@ -81,6 +82,8 @@ Result<void> unpack_gzip(const std::string& path, std::FILE* out) {
     }
     return static_cast<int>(size - stream.avail_out);
   });
+  const auto same = (*file)->check_unchanged();
+  return same ? done : same;
 }
 
 /// RKE packs the state of its cluster beside the snapshot.

@@ -165,8 +165,11 @@ class Deployments(LikeEtcd):
             self.assertIn("cut: the compressed data is truncated", self.restore(self.folder / "cut").stderr)
         # This one ends at a page of etcd's, and where zlib's buffer does.
         stream = zlib.compressobj(wbits=31)
-        (self.folder / "cut").write_bytes(stream.compress(plain[:16384]) + stream.flush(zlib.Z_SYNC_FLUSH))
-        self.assertIn("cut: the compressed data is truncated", self.restore(self.folder / "cut").stderr)
+        at_buffer = stream.compress(plain[:16384]) + stream.flush(zlib.Z_SYNC_FLUSH)
+        within_magic = gzip.compress(plain[:-32]) + b"\x1f"  # only etcd's checksum is missing, which is optional
+        for cut in (at_buffer, within_magic):
+            (self.folder / "cut").write_bytes(cut)
+            self.assertIn("cut: the compressed data is truncated", self.restore(self.folder / "cut").stderr)
         (self.folder / "parts.gz").write_bytes(gzip.compress(plain[:100]) + gzip.compress(plain[100:]) + bytes(512))
         self.assertIn("1 key", self.restore(self.folder / "parts.gz").stdout)
 
