@@ -63,7 +63,8 @@ RowBytes bytes_of(const mvcc::MetaRow& row) {
   Builder builder(128);
   builder.Finish(wire::CreateMetaValue(builder, row.applied.value(), row.applied_term.value(), to_millis(row.stamp),
                                        row.revision.value(), row.compacted.value(), row.machine_version.value(),
-                                       row.default_retention == mvcc::DefaultRetention::seven_days));
+                                       row.default_retention == mvcc::DefaultRetention::seven_days, row.gap.begin.value(),
+                                       row.gap.end.value()));
   return {Table::meta, {}, prefixed(view_of(builder))};
 }
 
@@ -149,6 +150,7 @@ Result<mvcc::Row> decode_meta(ByteView key, ByteView content) {
   row.compacted = Revision(wire->compacted());
   row.machine_version = MachineVersion(wire->machine_version());
   if (wire->unlimited_retention()) row.default_retention = mvcc::DefaultRetention::seven_days;
+  row.gap = {Revision(wire->gap_begin()), Revision(wire->gap_end())};
   return row;
 }
 

@@ -81,6 +81,8 @@ struct Context {
   void take_timeline(const raft::Membership& applied) {
     if (timeline.id.is_zero() || !applied.timeline.id.is_zero()) timeline = applied.timeline;
   }
+  /// The state is restored or imported, and the entry that gives the cluster its timeline and its first revision is not applied yet.
+  [[nodiscard]] bool awaits_revision() const { return machine->meta().gap.is_open(); }
   [[nodiscard]] std::optional<MemberId> other_leader() const {
     const auto leader = core.leader();
     return leader && *leader != config.self ? leader : std::nullopt;

@@ -389,6 +389,7 @@ Revision Engine::revision_with_log() const {
     Arena arena;
     const auto batch = batch_of(*entry, *context.machine, context.ports.batches, arena);
     if (!batch) return revision.next();
+    revision = std::max(revision, batch->first_revision);
     for (const mvcc::Command& command : batch->commands) {
       if (const auto* op = std::get_if<mvcc::Op>(&command.body)) {
         revision = revision.next();

@@ -11,6 +11,9 @@ Result<mvcc::Batch> batch_of(const raft::Entry& entry, const mvcc::Machine& mach
     if (!decoded) return fail(Errc::corruption, "log entry " + to_string(entry.id.index) + ": " + decoded.error().message());
     batch = *decoded;
   }
+  if (const auto* membership = std::get_if<raft::Membership>(&entry.body);
+      membership != nullptr && !membership->timeline.id.is_zero())
+    batch.first_revision = membership->timeline.branch.first_revision;
   if (batch.version > mvcc::machine_version_max) {
     return fail(Errc::version_mismatch, "log entry " + to_string(entry.id.index) + " needs machine version " +
                                             to_string(batch.version) + ", but this conclaved supports only up to " +

@@ -126,14 +126,20 @@ void Engine::Parts::handle(Event& event) {
 
 void Engine::Parts::handle_or_hold(ClientAsked& asked) {
   release_held_requests();
-  if (!health().joining || std::holds_alternative<StatusRequest>(asked.body)) return handle_request(asked);
+  const bool must_wait = health().joining ? !std::holds_alternative<StatusRequest>(asked.body) : awaits_revision(asked.body);
+  if (!must_wait) return handle_request(asked);
   held_requests.push_back({context.now + context.config.forward_patience, std::move(asked)});
 }
 
-/// may_ask() refuses those that are released before the admission.
+/// What an operator's tools ask of a cluster without a leader needs no revision.
+bool Engine::Parts::awaits_revision(const ClientBody& body) const {
+  return context.awaits_revision() && !std::holds_alternative<StatusRequest>(body) && !std::holds_alternative<MemberListRequest>(body);
+}
+
+/// may_ask() refuses those that are released too early.
 void Engine::Parts::release_held_requests() {
   if (held_requests.empty()) return;
-  const bool may_wait = health().joining && !health().log_lost && !departure.has_begun();
+  const bool may_wait = (health().joining || context.awaits_revision()) && !health().log_lost && !departure.has_begun();
   while (!held_requests.empty()) {
     if (may_wait && context.now < held_requests.front().deadline && held_requests.size() < held_requests_max) return;
     handle_request(held_requests.front().request);
@@ -225,6 +231,8 @@ Result<void> Engine::Parts::may_ask(ConnectionId connection, const ClientBody& b
     if (std::string why = why_not_serving(own, context.config.name); !why.empty()) return fail(Errc::no_leader, std::move(why));
     if (auto secured = root_setup.check_done(); !secured) return secured;
   }
+  if (awaits_revision(body))
+    return fail(Errc::no_leader, "the restored cluster serves no requests until it has had a leader; check that a quorum is running");
   const auto is_one_of = [&]<class... Kinds>(std::variant<Kinds...>*) { return (std::holds_alternative<Kinds>(body) || ...); };
   const auto* const write = std::get_if<WriteRequest>(&body);
   const bool is_renewal = write != nullptr && write->is_renewal;

@@ -40,6 +40,7 @@ struct Engine::Parts {
   // inputs.cpp
   void handle(Event& event);
   void handle_or_hold(ClientAsked& asked);
+  [[nodiscard]] bool awaits_revision(const ClientBody& body) const;
   void release_held_requests();
   void handle_request(ClientAsked& asked);
   void turn_clients_away(const std::string& why);

@@ -61,9 +61,6 @@ Result<restore::RestoredState> read_etcd_data(const Options& options, const back
   auto state = restore::state_of_etcd(options.restore_from, key);
   if (!state) return state;
   if (const auto fits = restore::check_quota(*state, options.quota_bytes); !fits) return fail(fits.error());
-  state->warnings.emplace_back(
-      "revisions go on without a gap; if the old cluster took writes after this state, import it with `conclave-restore "
-      "--revision-margin` instead; remove --restore-from once the cluster runs, because a second import would use them again");
   return state;
 }
 
@@ -92,7 +89,7 @@ void log_restored(const Options& options, const restore::RestoredState& state, L
 }
 
 /// If the newest backup has the mark, the cluster that was restored from it never began its own. The same options would silently
-/// bring back the old state, and use that cluster's revisions again.
+/// bring back the old state.
 std::string obstacle_to_restoring_again(const Options& options) {
   const auto archive = open_newest(options.backup_to, options);
   const auto marks = archive ? (*archive)->list_files(archive::restored_prefix) : fail(archive.error());
@@ -161,8 +158,7 @@ Result<void> bootstrap_from_backup(const Options& options, const start::Found& s
                     "; if each machine has its own backup, replace this one with that of " + step.backup_seen_by);
   }
   log_restored(options, *state, log);
-  auto cluster = restore::plan_restore(std::move(*state), options.cluster_token, options.initial_cluster, step,
-                                       backup::time_now().time_since_epoch().count());
+  auto cluster = restore::plan_restore(std::move(*state), options.cluster_token, options.initial_cluster, step);
   if (!cluster) return fail(cluster.error());
   // So that the alarm backup-missing is raised if the location was only in the settings, which a restore does not bring back.
   if (!is_snapshot_file(options.restore_from) && !restore::is_etcd_source(options.restore_from))

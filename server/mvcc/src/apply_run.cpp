@@ -36,6 +36,7 @@ void ApplyRun::expect_keys(std::span<const Command> commands) const {
 
 ApplyResult ApplyRun::run(const Batch& batch) {
   state_.meta.stamp = std::max(state_.meta.stamp, batch.stamp);
+  if (state_.meta.gap.is_open() && !batch.first_revision.is_zero()) close_gap(batch.first_revision);
   quota_bytes_ = batch.quota_bytes;
   if (state_.refused_at && quota_bytes_ > state_.refused_at->quota_bytes) state_.refused_at.reset();
   result_.responses.reserve(batch.commands.size());
@@ -210,6 +211,13 @@ void ApplyRun::raise_version(MachineVersion version) {
   if (version >= rules::hash_without_texts) state_.sessions.count_texts(false);
   if (version >= seven_days_retention_since && state_.meta.revision.is_zero()) state_.meta.default_retention = DefaultRetention::seven_days;
   if (version >= rules::begins_at_one) state_.meta.revision = std::max(state_.meta.revision, Revision(1));
+}
+
+/// The window has consecutive revisions, so the history before the gap is read from disk.
+void ApplyRun::close_gap(Revision end) {
+  CONCLAVE_ASSERT(state_.meta.revision <= state_.meta.gap.begin && state_.meta.gap.begin < end);
+  state_.meta.revision = state_.meta.gap.end = end;
+  state_.window.drop_below(end);
 }
 
 bool ApplyRun::has_room() const {

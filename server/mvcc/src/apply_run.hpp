@@ -51,6 +51,7 @@ class ApplyRun {
   [[nodiscard]] Unexpected no_room(std::string_view data, std::uint64_t bytes_before);
   [[nodiscard]] Unexpected no_lease_without_room();
   void raise_version(MachineVersion version);
+  void close_gap(Revision end);
   [[nodiscard]] Result<void> room_for_lease() const;
   [[nodiscard]] LeaseId free_lease_id(std::uint64_t nonce) const;
   [[nodiscard]] std::optional<LeaseId> living_session(std::uint64_t nonce) const;

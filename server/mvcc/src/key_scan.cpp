@@ -13,6 +13,9 @@ Result<void> check_readable(const MachineState& state, Revision at) {
     return fail(Errc::future_revision, "revision " + to_string(at) + "; the newest is " + to_string(state.meta.revision));
   if (at < state.meta.compacted)
     return fail(Errc::compacted, "revision " + to_string(at) + "; the oldest is " + to_string(state.meta.compacted));
+  if (state.meta.gap.contains(at))
+    return fail(Errc::compacted, "revision " + to_string(at) + " was skipped by a restore or an import; the next is " +
+                                     to_string(state.meta.gap.end));
   return {};
 }
 

@@ -62,7 +62,7 @@ bool Machine::guards_hold(std::span<const Guard> guards) const {
 }
 
 bool Machine::history_needed(Revision at) const {
-  return !at.is_zero() && at < revision() && at >= compacted() && at.next() < window_start();
+  return !at.is_zero() && at < revision() && at >= compacted() && !meta().gap.contains(at) && at.next() < window_start();
 }
 
 KeyValuePtr Machine::get(ByteView key) const { return parts_->state.kv.keys().find(key); }

@@ -130,8 +130,9 @@ std::uint64_t digest_of(const MetaRow& meta) {
   Digest digest(4);
   digest.add(meta.applied.value()).add(meta.applied_term.value()).add(number_of(meta.stamp.time_since_epoch()));
   digest.add(meta.revision.value()).add(meta.compacted.value()).add(meta.machine_version.value());
-  // Older programs do not know the field, and must arrive at the same hash.
+  // Older programs do not know these fields, and must arrive at the same hash.
   if (meta.default_retention != DefaultRetention::one_hour) digest.add(static_cast<std::uint64_t>(meta.default_retention));
+  if (meta.gap != RevisionGap{}) digest.add(meta.gap.begin.value()).add(meta.gap.end.value());
   return digest.value();
 }
 

@@ -162,8 +162,7 @@ Result<NewCluster> cluster_for(const Flags& flags, const Source& source) {
   const auto founders = founders_of(flags, source);
   if (!founders) return fail(founders.error());
   const std::string token = !flags.token.empty() ? flags.token : source.survivor ? source.survivor->token : "conclave";
-  const std::uint64_t margin = source.margin.value_or(flags.margin.value_or(default_margin_of(source.state)));
-  return plan_cluster(token, *founders, source.state, margin);
+  return plan_cluster(token, *founders, source.state, flags.margin, source.later);
 }
 
 int write_directories(const Flags& flags, const Source& source, LogSink& log) {
@@ -192,7 +191,8 @@ int write_directories(const Flags& flags, const Source& source, LogSink& log) {
       return report_error(written.error());
     if (i == 0)
       command_line::write_output("The new cluster " + to_string(cluster->id) + " begins at revision " +
-                                 to_string(cluster->state.meta.revision) + ". Start its members with:\n");
+                                 to_string(cluster->membership.timeline.branch.first_revision) +
+                                 " or higher. Start its members with:\n");
     command_line::write_output(start_command(flags, *cluster, destination) + "\n");
     if (const auto advice = owners[i].hand_over()) print_note(*advice);
   }

@@ -28,8 +28,8 @@ struct Source {
     std::string token;
   };
   RestoredState state;
-  std::optional<Member> survivor{};       ///< set if it is a member's data directory
-  std::optional<std::uint64_t> margin{};  ///< set if the timelines of a continuous backup decide it
+  std::optional<Member> survivor{};  ///< set if it is a member's data directory
+  LaterTimelines later{};
 };
 
 /// Reads the data directory --from, and prints the other copies that can be seen. permission_denied, with what to do instead, if
@@ -41,9 +41,8 @@ struct Source {
 /// As they are at the end of the newest timeline.
 [[nodiscard]] Result<SetupRows> newest_setup_rows(const Flags& flags, const backup::Key* key,
                                                   const Result<archive::Timelines>& timelines);
-/// The margin that leads above all `timelines`, so that fencing tokens do not fall when an earlier one is restored.
-[[nodiscard]] Result<std::uint64_t> margin_above(const Result<archive::Timelines>& timelines, const Flags& flags,
-                                                 Revision restored);
+/// As far as the backup can be read. For the rest there is the first leader's clock.
+[[nodiscard]] LaterTimelines later_timelines(const Result<archive::Timelines>& timelines, const std::string& endpoint);
 /// The cluster of the newest timeline, if it was restored and has never seen the members whose directories are to be written.
 [[nodiscard]] std::optional<ClusterId> cluster_that_awaits(const Flags& flags, const backup::Key* key,
                                                            const archive::Timelines& timelines);

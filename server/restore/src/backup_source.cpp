@@ -28,19 +28,6 @@ Result<std::string> place_for(const Until& until, const archive::Timelines& time
   return timelines.newest_place();
 }
 
-/// The highest revision at which a timeline other than the location's first began or made a snapshot.
-Result<Revision> highest_later_revision(const archive::Timelines& timelines, const std::string& endpoint) {
-  Revision highest;
-  for (const lifecycle::BackupTimeline& timeline : timelines.all) {
-    if (timeline.copy.place == timelines.location) continue;
-    const auto snapshots = snapshots_at(timeline.copy.place, endpoint);
-    if (!snapshots) return fail(snapshots.error());
-    highest = std::max(highest, timeline.copy.branch.first_revision);
-    for (const backup::SnapshotPartName& snapshot : *snapshots) highest = std::max(highest, snapshot.end->revision);
-  }
-  return highest;
-}
-
 Result<RestoredState> state_at_place(const std::string& place, const Until& until, const Flags& flags, const backup::Key* key) {
   const auto archive = archive::open_archive(place, flags.endpoint);
   if (!archive) return fail(archive.error());
@@ -87,20 +74,16 @@ Result<SetupRows> newest_setup_rows(const Flags& flags, const backup::Key* key, 
   return rows;
 }
 
-Result<std::uint64_t> margin_above(const Result<archive::Timelines>& timelines, const Flags& flags, Revision restored) {
-  const auto highest = timelines ? highest_later_revision(*timelines, flags.endpoint) : fail(timelines.error());
-  if (flags.margin) {
-    if (highest && *highest > restored && highest->minus(restored) >= *flags.margin)
-      print_note("warning: with this --revision-margin fencing tokens will fall, because the backup has reached revision " +
-                 to_string(*highest) + "; leave the flag out to begin above that");
-    return *flags.margin;
+LaterTimelines later_timelines(const Result<archive::Timelines>& timelines, const std::string& endpoint) {
+  LaterTimelines later;
+  if (!timelines) return later;
+  for (const lifecycle::BackupTimeline& timeline : timelines->all) {
+    if (timeline.copy.place != timelines->location) later.newest = timeline.copy.timeline;
+    later.highest = std::max(later.highest, timeline.copy.branch.first_revision);
+    for (const auto& snapshot : snapshots_at(timeline.copy.place, endpoint).value_or({}))
+      later.highest = std::max(later.highest, snapshot.end->revision);
   }
-  if (!highest)
-    return fail(highest.error().code, "cannot tell which revisions the later timelines of the backup have used: " +
-                                          highest.error().context + "; set --revision-margin above the cluster's last revision");
-  // Whole steps, so that machines which restore one after another agree although the backup grows meanwhile.
-  const std::uint64_t ahead = *highest > restored ? highest->minus(restored) : 0;
-  return default_revision_margin * (1 + (ahead + default_revision_margin / 2) / default_revision_margin);
+  return later;
 }
 
 std::optional<ClusterId> cluster_that_awaits(const Flags& flags, const backup::Key* key, const archive::Timelines& timelines) {

@@ -52,10 +52,7 @@ void add_cluster_flags(CLI::App& app, Flags& flags) {
   app.add_option("--cluster-token", flags.token, "Token of the new cluster (default: the surviving member's token, else conclave)")
       ->type_name("TOKEN");
   app.add_option("--revision-margin", flags.margin,
-                 "Number to add to the restored revision; it must exceed the number of revisions written after the backup "
-                 "(default: " +
-                     std::to_string(default_revision_margin) +
-                     ", or enough to pass the backup's later timelines; for etcd's data 0, which keeps the history)");
+                 "Lower bound for the jump of the revision, which always jumps by a billion or more");
   app.add_option("--quota-bytes", flags.quota, "For etcd's data, the quota of the new cluster, such as 8GiB (default: 2GiB)")
       ->type_name("SIZE");
 }

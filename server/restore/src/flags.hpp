@@ -26,7 +26,7 @@ struct Flags {
 
   std::string to, data_dir, token, members, name;
   std::vector<std::string> only;
-  std::optional<std::uint64_t> margin;
+  std::uint64_t margin = 0;
   std::string quota;
 
   std::optional<std::string> prefix;

@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "conclave/base/assert.hpp"
 #include "conclave/base/name_hash.hpp"
 #include "conclave/codec/settings_codec.hpp"
+#include "conclave/engine/first_revision.hpp"
 #include "conclave/storage/first_state.hpp"
 #include "conclave/storage/volume.hpp"
 
@@ -20,26 +22,46 @@ raft::ClusterSettings settings_for(const std::vector<engine::InitialMember>& mem
   return codec::restorable(std::move(old));
 }
 
-Result<NewCluster> plan_cluster(const std::string& token, const std::vector<engine::InitialMember>& founders, RestoredState source,
-                                std::uint64_t margin) {
-  constexpr std::uint64_t revision_max = std::uint64_t{1} << 62;  // etcd's revisions are signed, and writes must still fit
-  if (margin > revision_max || source.meta.revision.value() > revision_max - margin)
-    return fail(Errc::invalid_argument, "the revision margin " + std::to_string(margin) + " is too large; use a smaller one");
+Result<raft::Membership> membership_after(const RestoredState& source, Revision first, const std::string& token,
+                                          const std::vector<engine::InitialMember>& founders) {
   auto membership = engine::founding_membership(token, founders);
-  if (!membership) return fail(membership.error());
+  if (!membership) return membership;
   membership->settings = settings_for(founders, source.settings.value_or(raft::ClusterSettings{}));
   raft::Timeline& timeline = membership->timeline;
   timeline.restored_from = std::max(source.meta.revision, Revision(1));
   timeline.parent = source.timeline;
   if (!source.timeline.is_zero()) timeline.parent_cluster = source.cluster;  // alone, it may belong to several histories
-  timeline.branch = {source.meta.applied_term, source.meta.applied, source.meta.revision.plus(margin)};
+  timeline.branch = {source.meta.applied_term, source.meta.applied, first};
+  return membership;
+}
+
+Result<NewCluster> plan_cluster(const std::string& token, const std::vector<engine::InitialMember>& founders, RestoredState source,
+                                std::uint64_t margin, const LaterTimelines& later) {
+  constexpr std::uint64_t revision_max = std::uint64_t{1} << 62;  // etcd's revisions are signed, and writes must still fit
+  if (margin > revision_max || source.meta.revision.value() > revision_max - margin)
+    return fail(Errc::invalid_argument, "the revision margin " + std::to_string(margin) + " is too large; use a smaller one");
+  const Revision highest = std::max(source.meta.revision, later.highest);
+  const Revision lower_bound = std::max(highest.plus(engine::revision_margin), source.meta.revision.plus(margin));
+  auto membership = membership_after(source, lower_bound, token, founders);
+  if (!membership) return fail(membership.error());
   const auto totals = totals_of(source);
   if (!totals) return fail(totals.error());
+  // `later.highest` is left out, because it grows while the machines restore one after another.
   NameHash id;
   id.add("restored").add(token).add(to_string(source.cluster)).add(std::to_string(totals->digest)).add(std::to_string(margin));
+  id.add(to_string(later.newest));
   for (const engine::InitialMember& founder : founders) id.add(founder.name).add(founder.peer_address);
-  if (source.is_imported()) id.add(std::to_string(membership->settings.quota_bytes));
-  if (!source.is_imported() || margin > 0) source = renewed(std::move(source), margin);
+  if (source.is_imported()) {
+    id.add(std::to_string(membership->settings.quota_bytes));
+  } else {
+    // A backup has no history, not even the events of its last revision. So the state takes the next one, like an export to etcd.
+    mvcc::MetaRow meta = source.meta;
+    meta.compacted = meta.revision = meta.gap.is_open() ? meta.gap.begin : meta.revision.next();
+    meta.gap = {meta.revision, {}};
+    meta.machine_version = std::max(meta.machine_version, mvcc::revision_gap_since);
+    source = without_history(std::move(source), meta);
+  }
+  CONCLAVE_ASSERT(source.meta.gap.is_open());
   return NewCluster{token, ClusterId(id.value()), std::move(*membership), std::move(source)};
 }
 

@@ -47,15 +47,13 @@ Result<Source> read_etcd(const Flags& flags, const backup::Key* key) {
     if (flags.writes_directories()) return fail(fits.error());
     state->warnings.push_back(fits.error().context);
   }
-  if (flags.writes_directories() && !flags.margin)
-    print_note(
-        "revisions go on without a gap, as a move needs. Only if the old cluster took writes after this state, restore with "
-        "--revision-margin " +
-        std::to_string(default_revision_margin) + " instead, which drops the history");
-  return Source{std::move(*state)};
+  Source source{std::move(*state)};
+  if (flags.writes_directories() && !flags.configured_backup.empty())
+    source.later.highest = later_timelines(archive::timelines_at(flags.configured_backup, flags.endpoint), flags.endpoint).highest;
+  return source;
 }
 
-/// Reads the source with a margin above the timelines of the backup that the new cluster is likely to continue. `given` is the
+/// Reads the source and the later timelines of the backup that the new cluster is likely to continue. `given` is the
 /// source, unless that is a continuous backup.
 Result<Source> fit_to_backup(const Flags& flags, const backup::Key* key, const std::optional<Source>& given) {
   const auto read = [&](const Result<archive::Timelines>& timelines) -> Result<Source> {
@@ -72,14 +70,7 @@ Result<Source> fit_to_backup(const Flags& flags, const backup::Key* key, const s
       source->state.warnings.push_back(
           "cannot read the end of the backup, so repeat any `conclavectl setup revoke` since this state: " +
           newest.error().context);
-    const auto margin = margin_above(timelines, flags, source->state.meta.revision);
-    if (margin) {
-      source->margin = *margin;
-    } else if (given) {  // the loss of the backup may be the very reason for this source
-      source->state.warnings.push_back(margin.error().context);
-    } else {
-      return fail(margin.error());
-    }
+    source->later = later_timelines(timelines, flags.endpoint);
     return source;
   };
   const auto timelines =

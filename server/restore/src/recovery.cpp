@@ -10,13 +10,9 @@
 
 namespace conclave::restore {
 
-static_assert(default_revision_margin == lifecycle::revision_margin);
-
 Result<NewCluster> plan_restore(RestoredState state, const std::string& token, const std::vector<ListedMember>& members,
-                                const lifecycle::start::Found& found, std::int64_t millis) {
-  const Revision first = state.is_imported() ? state.meta.revision : lifecycle::first_revision_after(state.meta.revision, millis);
-  const std::uint64_t margin = first.minus(state.meta.revision);
-  auto cluster = plan_cluster(token, members, std::move(state), margin);
+                                const lifecycle::start::Found& found) {
+  auto cluster = plan_cluster(token, members, std::move(state));
   if (!cluster) return cluster;
   cluster->id = found.cluster;
   cluster->membership.members = found.membership.members;
@@ -26,15 +22,17 @@ Result<NewCluster> plan_restore(RestoredState state, const std::string& token, c
 Result<NewCluster> plan_recovery(RestoredState state, const lifecycle::Succession& succession, std::int64_t millis) {
   const raft::ClusterSettings old = state.settings.value_or(raft::ClusterSettings{});
   const Revision first = lifecycle::first_revision_after(std::max(state.meta.revision, succession.highest_seen), millis);
-  const std::uint64_t margin = first.minus(state.meta.revision);
-  auto cluster = plan_cluster(succession.token, {succession.self}, std::move(state), margin);
-  if (!cluster) return cluster;
-  cluster->id = succession.id;
-  raft::Membership& membership = cluster->membership;
+  auto founding = membership_after(state, first, succession.token, {succession.self});
+  if (!founding) return fail(founding.error());
+  mvcc::MetaRow meta = state.meta;
+  meta.compacted = meta.revision = first;
+  meta.gap = {};
+  NewCluster cluster{succession.token, succession.id, std::move(*founding), without_history(std::move(state), meta)};
+  raft::Membership& membership = cluster.membership;
   membership.members.at(0).incarnation = succession.incarnation;
   membership.timeline.recovered = true;
   membership.timeline.former_voters = succession.former_voters;
-  membership.timeline.parent_cluster = cluster->state.cluster;  // also if it is too old to have a timeline
+  membership.timeline.parent_cluster = cluster.state.cluster;  // also if it is too old to have a timeline
   membership.timeline.backup_place = succession.backup_place;
   if (!succession.loss.empty())
     membership.timeline.loss =

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "conclave/base/assert.hpp"
 #include "conclave/base/crc32c.hpp"
 #include "conclave/base/prng.hpp"
 
@@ -33,15 +34,14 @@ Result<StateTotals> totals_of(const RestoredState& state) {
   return state.rows(std::bind_front(&StateTotals::add, &totals)).transform([&] { return totals; });
 }
 
-RestoredState renewed(RestoredState state, std::uint64_t margin) {
-  state.meta.revision = Revision(state.meta.revision.value() + margin);
+RestoredState without_history(RestoredState state, const mvcc::MetaRow& meta) {
+  CONCLAVE_ASSERT(meta.compacted == meta.revision);
+  state.meta = meta;
   state.totals.reset();
-  state.meta.compacted = state.meta.revision;
-  const auto meta = codec::encode_meta(state.meta);
-  state.rows = [meta, rows = std::move(state.rows)](const codec::SnapshotReader::OnRow& on_row) {
+  state.rows = [row = codec::encode_meta(meta), rows = std::move(state.rows)](const codec::SnapshotReader::OnRow& on_row) {
     return rows([&](codec::Table table, ByteView key, ByteView value) -> Result<void> {
       if (table == codec::Table::history) return {};
-      return on_row(table, key, table == codec::Table::meta ? ByteView(meta.value) : value);
+      return on_row(table, key, table == codec::Table::meta ? ByteView(row.value) : value);
     });
   };
   return state;

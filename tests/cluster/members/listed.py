@@ -290,13 +290,11 @@ class ListedTest(TestCase):
         self.check_revisions_rise(middle)
 
     def check_revisions_rise(self, place, *words):
-        """A restore of an earlier timeline begins above the running one, and warns of a margin that does not."""
-        def restore(directory, *more):
-            member = ["--data-dir", self.folder / f"{directory}-{place.name}", "--name", "n1", "--members", "n1=127.0.0.1:7401"]
-            return self.restore(place, *words, *member, *more)
-        first = int(restore("above").stdout.partition("begins at revision ")[2].partition(".")[0])
+        """A restore of an earlier timeline begins above the running one, whatever its margin."""
+        member = ["--data-dir", self.folder / f"above-{place.name}", "--name", "n1", "--members", "n1=127.0.0.1:7401"]
+        said = self.restore(place, *words, *member, "--revision-margin", 1000).stdout
+        first = int(said.partition("begins at revision ")[2].split()[0])
         self.assertGreater(first, int(self.fleet.json("get", "k")["header"]["revision"]) + 10**8)
-        self.assertIn("fencing tokens will fall", restore("below", "--revision-margin", 1000).stderr)
 
     def test_a_backup_that_was_moved_away_points_to_its_successor(self):
         node, = self.cluster(count=1)

@@ -17,14 +17,14 @@ from state import LoginCluster, Reading, check_sessions, compare, is_compacted, 
 
 OLDEST = archives.path_of("backup", archives.SECOND_BUILD)  # its snapshots lack the cluster settings
 REVISION_MARGIN = 1_000_000_000
-REVISION_EPOCH = 1_767_225_600  # a recovery counts microseconds from here
+REVISION_EPOCH = 1_767_225_600  # a restore counts microseconds from here
 
 
 def clock_revision() -> int:
     return int((time.time() - REVISION_EPOCH) * 1000) * 1000
 
 
-def check_restored(cluster: LoginCluster, state: Reading, what: str, by_clock: bool = False, old: Reading | None = None) -> None:
+def check_restored(cluster: LoginCluster, state: Reading, what: str, old: Reading | None = None) -> None:
     """`old` is the recording of the cluster that was lost, if there is one."""
     revision, began = int(state["revision"]) + REVISION_MARGIN, clock_revision()
     with cluster:
@@ -32,9 +32,9 @@ def check_restored(cluster: LoginCluster, state: Reading, what: str, by_clock: b
             check_sessions(cluster[0], old["sessions_end"])
         cluster.log_in()
         found = read_state(cluster)
-        if by_clock:
-            assert max(revision, began) <= int(found["revision"]) <= max(revision, clock_revision()), found["revision"]
-            revision = int(found["revision"])
+        # The backup may show later revisions, above which the cluster begins too.
+        assert max(revision, began) <= int(found["revision"]) <= clock_revision() + 2 * REVISION_MARGIN, found["revision"]
+        revision = int(found["revision"])
         compare(found, {**state, "revision": str(revision)}, what)
         assert cluster.statuses()[0]["timeline_id"] not in (0, old["timeline_id"] if old else 0)
         assert not re.search("^backup-to", cluster.ctl("cluster", "show").stdout, re.M)
@@ -45,7 +45,7 @@ def check_restored(cluster: LoginCluster, state: Reading, what: str, by_clock: b
 def restore_at_start(programs: str, folder: pathlib.Path, recorded: Reading) -> None:
     key = ["--backup-key-file", folder / recorded["key"]] if recorded["key"] else []
     cluster = LoginCluster(programs, members=1, flags=["--restore-from", folder / recorded["source"], *key], parent=folder)
-    check_restored(cluster, recorded["state"], "after --restore-from", by_clock=True)
+    check_restored(cluster, recorded["state"], "after --restore-from")
 
 
 def restore_with_tool(programs: str, folder: pathlib.Path, recorded: Reading, part: str) -> None:

@@ -81,11 +81,14 @@ class Export(TransferCase):
         for name, operations in endings.items():
             last = int(store.call("kv/txn", success=operations)["header"]["revision"])
             source = store.save(self.folder / f"{name}.db")
-            for restored in (self.etcd(snapshot=source)[1], self.imported(source)[1]):
-                self.assertEqual((restored.revision(), restored.keys(), restored.leases()), (last + 1, store.keys(), store.leases()))
-                self.assertEqual(restored.put(b"next"), last + 2)
+            in_etcd, in_conclave = self.etcd(snapshot=source)[1], self.imported(source)[1]
+            self.assertEqual(in_etcd.revision(), last + 1)
+            for restored in (in_etcd, in_conclave):
+                self.assertEqual((restored.keys(), restored.leases()), (store.keys(), store.leases()))
+                written = restored.put(b"next")
                 self.assertEqual(restored.events(last, last), "compacted")
-                self.assertEqual([decode(event["kv"]["key"]) for event in restored.events(last + 1, last + 2)], ["next"])
+                self.assertEqual([decode(event["kv"]["key"]) for event in restored.events(last + 1, written)], ["next"])
+            self.assertEqual(in_conclave.events(last + 2, 0), "compacted")  # its client has seen one write that the file lacks
 
     def test_a_lease_id_is_not_issued_again(self):
         def grant(cluster):

@@ -85,11 +85,11 @@ class Import(TransferCase):
         if has_auth:
             old = old.enable_auth()
         last, first = old.revision(), max(history.compacted, 1)
-        revisions = {first, last - 1, *(history.random.randint(first, last) for _ in range(12))}
+        revisions = {first, last - 1, last, *(history.random.randint(first, last) for _ in range(12))}
         starts = {first, history.random.randint(first, last), last}
 
         def view(store):
-            return {"revision": store.revision(), "keys": store.keys(), "leases": store.leases(), "rules": store.rules(),
+            return {"keys": store.keys(), "leases": store.leases(), "rules": store.rules(),
                     **{f"keys at {revision}": store.keys(revision) for revision in revisions if revision >= first},
                     **{f"events from {start}": store.events(start, last) for start in starts}}
 
@@ -102,7 +102,9 @@ class Import(TransferCase):
         if first > 2:
             self.assert_refused("compacted", new.keys, first - 1)
             self.assertEqual(new.events(first - 1, last), "compacted")
-        self.assertEqual(new.put(b"next"), last + 1)
+        written = new.put(b"next")
+        self.assertGreater(written, last + 10**9)
+        self.assertEqual(new.events(first, written)[:-1], expected[f"events from {first}"])
         if has_auth:
             self.assert_refused("user name is empty", Store(new.address).keys)
             self.assert_refused("authentication failed", Store, new.address, "root", "wrong")

@@ -9,7 +9,7 @@ import struct
 import urllib.request
 
 from harness import TIMEOUT, Cluster, decode, main, wait_for
-from transfer import TransferCase
+from transfer import TransferCase, clock_revision
 
 
 def content_of(directory):
@@ -48,7 +48,8 @@ class Snapshots(TransferCase):
         source = self.edited(old, b"\x08\x08\x10\x84\x07", b"\x08\x08\x10\x82\x00")
         cluster, new = self.imported(source, members=3)
         self.assertTrue(new.events(1, last)[:len(events)] == events)
-        self.assertEqual([(event.get("type"), decode(event["kv"]["key"])) for event in new.events(last + 1, last + 2)],
+        wait_for("the lease expires", lambda: len(new.keys()) == 1)
+        self.assertEqual([(event.get("type"), decode(event["kv"]["key"])) for event in new.events(last + 1, new.revision())],
                          [(None, "brief"), ("DELETE", "brief")])
         self.assertEqual([decode(kv["key"]) for kv in new.keys()], ["held"])
         wait_for("equal hashes", lambda: len({cluster.call(member, "/v3/maintenance/hash")["hash"] for member in cluster.members}) == 1)
@@ -60,30 +61,74 @@ class Snapshots(TransferCase):
         source = old.save(self.folder / "etcd.db")
         cluster = self.own(Cluster(self.programs))
         cluster.member_flags = lambda: ["--members", cluster.member_list(), "--restore-from", source]
+        began = clock_revision()
         cluster.start()
         new = self.client_of(cluster)
+        self.assertGreaterEqual(first := new.revision(), began)
         for port in cluster.http_ports:
             new.address = f"127.0.0.1:{port}"
-            self.assertEqual((new.revision(), new.keys(2), new.events(2, last)), (last, old.keys(2), old.events(2, last)))
+            self.assertEqual((new.revision(), new.keys(2), new.events(2, last)), (first, old.keys(2), old.events(2, last)))
 
     def test_a_root_password_closes_an_import_without_users(self):
         _, old = self.etcd()
-        last = old.put(b"k")
+        old.put(b"k")
         (self.folder / "password").write_text("secret\n")
         cluster = self.own(Cluster(self.programs, 1, ["--root-password-file", self.folder / "password"]))
         self.restore(old.save(self.folder / "etcd.db"), "--data-dir", cluster[0].directory, "--name", "n1", "--members", cluster.member_list())
         cluster.start()
         self.assert_refused("user name is empty", self.client_of(cluster).keys)
         root = self.client_of(cluster, ("root", "secret"))
-        self.assertEqual((root.revision(), root.keys()), (last, old.keys()))
+        self.assertEqual(root.keys(), old.keys())
 
-    def test_a_margin_ends_old_watches(self):
+    def test_no_import_or_restore_of_an_old_file_repeats_a_revision(self):
         _, old = self.etcd()
+        old.put(b"k")
+        of_etcd = old.save(self.folder / "etcd.db")
+        cluster, store = self.imported(of_etcd)
+        exported, own = store.save(self.folder / "export.db"), self.folder / "own.snapshot"
+        used = store.put(b"lost")
+        cluster.kill()
+        for members in (3, 1):
+            cluster, store = self.imported(of_etcd, members=members)
+            self.assertGreater(store.revision(), used)
+            self.assertEqual(store.events(used + 1, 0), "compacted")
+            used = store.put(b"lost")
+            cluster.kill()
+        cluster = self.started(self.own(Cluster(self.programs, 1)))
+        self.client_of(cluster).put(b"k")
+        cluster.ctl("snapshot", "save", own)
+        for source in (own, own, exported):
+            cluster.kill()
+            cluster, store = self.imported(source, members=3)
+            self.assertGreater(store.revision(), used)
+            used = store.put(b"lost")
+
+    def test_a_watch_resumes_unless_it_has_seen_a_lost_write(self):
+        _, old = self.etcd()
+        quiet = old.put(b"quiet")
         last = old.put(b"k")
         source = old.save(self.folder / "etcd.db")
-        self.assertIn("--revision-margin 1000000000", self.restore(source, "--to", self.folder / "plain"))
-        _, new = self.imported(source, "--revision-margin", 1000)
-        self.assertEqual((new.revision(), new.keys(), new.events(last + 1, 0)), (last + 1000, old.keys(), "compacted"))
+        lost = old.put(b"lost")
+        cluster, new = self.imported(source, members=3)
+        first, written = new.revision(), new.put(b"new")
+        for _ in ("before a restart", "after it"):
+            for start, keys in ((quiet + 1, ["k", "new"]), (last + 1, ["new"]), (first, ["new"])):
+                self.assertEqual([decode(event["kv"]["key"]) for event in new.events(start, written)], keys)
+            self.assertEqual((new.events(lost + 1, 0), new.events(first - 1, 0)), ("compacted", "compacted"))
+            self.assert_refused("compacted", new.keys, lost)
+            self.assertEqual((new.keys(quiet), new.keys(first)), (old.keys(quiet), old.keys(last)))
+            cluster.stop()
+            new = self.client_of(self.started(cluster))
+        new.call("kv/compaction", revision=lost + 5)
+        self.assertEqual((new.events(last + 1, 0), len(new.events(first, written))), ("compacted", 1))
+
+    def test_the_margin_is_a_lower_bound(self):
+        _, old = self.etcd()
+        last = old.put(b"k")
+        source, began = old.save(self.folder / "etcd.db"), clock_revision()
+        self.assertGreaterEqual(self.imported(source, "--revision-margin", 0)[1].revision(), began)
+        _, new = self.imported(source, "--revision-margin", 10**15)
+        self.assertEqual((new.revision(), new.events(last, last)), (last + 10**15, old.events(last, last)))
 
     def test_a_key_that_one_transaction_changed_twice_has_its_net_change(self):
         _, old = self.etcd()
@@ -171,7 +216,7 @@ class Directories(TransferCase):
         old.call("kv/deleterange", key=b"none")
         old.call("kv/txn", compare=[{"key": b"k", "target": "CREATE", "create_revision": 0}], success=[{"request_put": {"key": b"k"}}])
         self.assert_refused("lease not found", old.put, b"k", lease=3)
-        expected = old.revision(), old.keys(), old.leases()
+        last, expected = old.revision(), (old.keys(), old.leases())
         self.assertIn("is in use; stop etcd", self.restore(directory, code=1))
         etcd.stop()
         before = content_of(directory)
@@ -180,7 +225,7 @@ class Directories(TransferCase):
             said = self.run_program("conclaved", "--data-dir", directory, *way, code=1)
             self.assertRegex(said, "is a data directory of etcd.*conclave-restore --from")
         _, new = self.imported(directory)
-        self.assertEqual((new.revision(), new.keys(), new.leases()), expected)
+        self.assertEqual((new.keys(last), new.leases()), expected)
         self.assertEqual(content_of(directory), before)
 
     def test_writes_that_only_the_log_has_are_not_lost(self):

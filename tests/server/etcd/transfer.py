@@ -4,10 +4,16 @@ import http.client
 import json
 import os
 import subprocess
+import time
 
 from harness import TIMEOUT, Cluster, Etcd, TestCase, require, wait_for
 
 EVERYTHING = {"key": b"\0", "range_end": b"\0"}
+
+
+def clock_revision():
+    """The microseconds since 2026, in whole milliseconds."""
+    return int((time.time() - 1_767_225_600) * 1000) * 1000
 
 
 class Refused(Exception):

@@ -259,7 +259,7 @@ class DisastersWorld final : public SiteWorld {
     pass(seconds(3));
     for (const auto& machine : site_.machines) machine->lose_disk();
     ListedMachine& first = any_machine();
-    const auto cluster = restore::plan_cluster(site_token, {first.listed()}, saved.data.state, restore::default_revision_margin);
+    const auto cluster = restore::plan_cluster(site_token, {first.listed()}, saved.data.state);
     const ClusterLife& restored = *first.restore(cluster.value(), saved).life;
     heal();
     await([&] { return trouble(); });
@@ -406,7 +406,7 @@ class DisastersWorld final : public SiteWorld {
     machine.lose_disk();
     const std::vector alone{machine.listed()};
     const lifecycle::start::Found found{ClusterId(draws_.next() | 1U), engine::founding_membership(site_token, alone).value()};
-    machine.restore(restore::plan_restore(snapshot.data.state, site_token, alone, found, machine.wall_clock()).value(), snapshot);
+    machine.restore(restore::plan_restore(snapshot.data.state, site_token, alone, found).value(), snapshot);
     machine.boot();
   }
 

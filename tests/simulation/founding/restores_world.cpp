@@ -67,7 +67,7 @@ class RestoresWorld final : public SiteWorld {
   /// As conclave-restore does on one machine after the other.
   void restore(const SavedState& saved, std::span<ListedMachine* const> machines) {
     const bool is_first = life_ == nullptr;
-    auto cluster = restore::plan_cluster(site_token, site_.members, saved.data.state, restore::default_revision_margin).value();
+    auto cluster = restore::plan_cluster(site_token, site_.members, saved.data.state).value();
     for (ListedMachine* machine : machines) {
       machine->lose_disk();
       cluster.first_term = restore::first_term_at(machine->wall_clock());

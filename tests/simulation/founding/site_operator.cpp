@@ -98,15 +98,14 @@ void SiteOperator::restore(ListedMachine* forgotten) {
 /// As with conclave-restore, a cluster of one gets a random id.
 void SiteOperator::restore_alone(ListedMachine& target, const SavedState& saved) {
   ++site_.report.lone_restores;
-  auto cluster = restore::plan_cluster(site_token, {target.listed()}, saved.data.state, restore::default_revision_margin).value();
+  auto cluster = restore::plan_cluster(site_token, {target.listed()}, saved.data.state).value();
   cluster.id = ClusterId(prng_.next() | 1U);
   target.restore(cluster, saved);
 }
 
 /// As with conclave-restore on each machine, the cluster id follows from the state and the members.
 void SiteOperator::restore_on_all(const SavedState& saved) {
-  const auto cluster =
-      restore::plan_cluster(site_token, site_.machines.front()->members(), saved.data.state, restore::default_revision_margin);
+  const auto cluster = restore::plan_cluster(site_token, site_.machines.front()->members(), saved.data.state);
   ClusterLife* life = nullptr;
   for (const auto& machine : site_.machines) {
     DataDirectory& data = machine->restore(cluster.value(), saved);

@@ -169,17 +169,15 @@ void OrderRun::restore() {
   restore_on(production_);
 }
 
-/// With --members the directories are those of --restore-from, whose revisions follow the clock. Otherwise they are those of
-/// conclave-restore, which adds a fixed margin.
+/// With --members the directories are those of --restore-from, and otherwise those of conclave-restore.
 void OrderRun::restore_on(const Machines& machines) {
   const std::vector<ListedMember> list = list_of(machines);
   const bool has_members = start_ == Start::members || start_ == Start::short_members;
   const Site& site = room_.site();
   const lifecycle::start::Found found{ClusterId(site.world.stream(site.world.steps()).next() | 1U),
                                       engine::founding_membership(site_token, list).value()};
-  const auto cluster = has_members
-                           ? restore::plan_restore(snapshot_->data.state, site_token, list, found, first().wall_clock())
-                           : restore::plan_cluster(site_token, list, snapshot_->data.state, restore::default_revision_margin);
+  const auto cluster = has_members ? restore::plan_restore(snapshot_->data.state, site_token, list, found)
+                                   : restore::plan_cluster(site_token, list, snapshot_->data.state);
   for (ListedMachine* machine : machines) {
     room_.wipe(*machine, has_members ? StartOptions{.own_members = list} : StartOptions{StartMode::initial_cluster, list});
     DataDirectory& data = machine->restore(cluster.value(), *snapshot_);

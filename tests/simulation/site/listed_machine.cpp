@@ -174,7 +174,7 @@ DataDirectory& ListedMachine::restore(const restore::NewCluster& cluster, const 
   require(read.has_value(), [&] { return "a saved state cannot be read: " + read.error().message(); });
   DataDirectory& made = create(cluster.id, site_.oracle.begin(&saved), cluster.membership);
   made.life->recovered = cluster.membership.timeline.recovered;
-  made.life->first_revision = cluster.state.meta.revision;
+  made.life->first_revision = cluster.membership.timeline.branch.first_revision;
   made.storage->restore(std::move(rows), {cluster.state.meta.applied_term, cluster.state.meta.applied});
   Term& term = made.storage->log_disk().mutable_image().hard_state.term;
   term = std::max(term, cluster.first_term);
@@ -216,8 +216,8 @@ void ListedMachine::run_engine(Index let_in_at, Index backup_end) {
   if (!volume_.data->is_clone) volume_.data->life->raft.booted(MemberId(config_.incarnation.value()));
   progress_ = {};
   recovered->raft.backup_end = backup_end;
-  const engine::Ports ports{storage.log(), storage.state(), storage.snapshots(), peers_,
-                            door_,         site_.batches,   site_.events,        passwords_};
+  engine::Ports ports{storage.log(), storage.state(), storage.snapshots(), peers_, door_, site_.batches, site_.events, passwords_};
+  ports.wall_clock = [this] { return wall_clock(); };
   peers_.open(let_in_at);
   engine_ = std::make_unique<engine::Engine>(config_, std::move(*recovered), ports, log_, Prng(prng_.next()), site_.world.now());
   wake(site_.world.now());

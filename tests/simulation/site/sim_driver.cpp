@@ -204,10 +204,8 @@ void SimDriver::execute(const action::Restore& request) {
   begin_step();
   finish<action::Restore>(seconds(1), [this, request] {
     ++site_.report.listed_restores;
-    machine_.restore(
-        restore::plan_restore(restore_from_->data.state, site_token, config_.members, request.cluster, machine_.wall_clock())
-            .value(),
-        *restore_from_);
+    machine_.restore(restore::plan_restore(restore_from_->data.state, site_token, config_.members, request.cluster).value(),
+                     *restore_from_);
     return Result<void>();
   });
 }

@@ -5,6 +5,7 @@
 
 #include "conclave/base/member_list.hpp"
 #include "conclave/base/relation.hpp"
+#include "conclave/engine/first_revision.hpp"
 #include "conclave/engine/member_id.hpp"
 
 namespace conclave::engine {
@@ -56,6 +57,9 @@ raft::Timeline MemberRecords::next_timeline() const {
   if (!context_.timeline.id.is_zero()) return context_.timeline;
   timeline.id = timeline.recovered ? recovered_timeline_id(timeline.parent, drawn_timeline_)
                                    : restored_timeline_id(timeline.parent, drawn_timeline_);
+  // Members that were restored one by one cannot agree on a time, so the leader reads the clock for all.
+  if (context_.awaits_revision() && context_.ports.wall_clock)
+    timeline.branch.first_revision = first_revision(timeline.branch.first_revision, context_.ports.wall_clock());
   timeline.adopted = !founding;
   timeline.login_secret = context_.config.login_secret;
   return timeline;

@@ -401,6 +401,8 @@ bool Proposals::cut_batch(ClusterTime stamp) {
 }
 
 std::optional<raft::EntryId> Proposals::propose(ClusterTime stamp, std::span<const PendingCommand> commands, bool needs_room) {
+  // Not even the expiry of a lease may take a revision in the gap.
+  if (context_.awaits_revision() && context_.core.membership().timeline.id.is_zero()) return std::nullopt;
   if (!raise_to_minimum_version()) return std::nullopt;
   return append({context_.machine_version(), stamp, needs_room && no_room() ? 0 : context_.quota_bytes()}, commands);
 }

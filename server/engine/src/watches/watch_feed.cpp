@@ -39,9 +39,9 @@ void WatchFeed::create(ConnectionId id, RequestId request, const WatchCreate& cr
   const mvcc::KeySelector keys{create.spec.kind, create.spec.begin, create.spec.end};
   if (!may_watch(id, request, keys) || !quota_admits(id, request, create.spec.begin)) return;
   const Revision next = create.from.is_zero() ? context_.machine->revision().next() : create.from;
-  if (next < context_.machine->compacted())
-    return context_.refuse(id, request, Errc::compacted,
-                           "revision " + to_string(create.from) + "; the oldest is " + to_string(context_.machine->compacted()));
+  if (const Revision oldest = context_.machine->meta().first_watchable(next); oldest != next)
+    return context_.reply(
+        id, request, mvcc::Refused{Errc::compacted, "revision " + to_string(next) + "; the oldest is " + to_string(oldest), oldest});
   Watch& watch = connection.watches[create.id];
   watch.group = index_->acquire(create.spec);
   watch.next = next;
@@ -291,7 +291,7 @@ bool WatchFeed::catch_up_one(const Key& key, Connection& connection, Watch& watc
       watch.position = {};
       return true;
     }
-    end(key, {Errc::compacted, machine.compacted()});
+    end(key, {Errc::compacted, machine.meta().first_watchable(watch.next)});
     return false;
   }
   if (watch.next < machine.window_start() || watch.position != EventPosition{}) {

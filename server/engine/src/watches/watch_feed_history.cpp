@@ -67,7 +67,7 @@ void WatchFeed::on_history(HistoryRead read) {
   watch->reading = false;
   serve(key);
   if (read.from != watch->next || group != watch->group || position != watch->position) return;  // of an earlier watch of that id
-  if (read.compacted) return end(key, {Errc::compacted, context_.machine->compacted()});
+  if (read.compacted) return end(key, {Errc::compacted, context_.machine->meta().first_watchable(watch->next)});
   if (read.damaged) return end(key, {Errc::corruption, {}});
   Connection& connection = connections_.at(key.first);
   // What cannot be sent now is read again, rather than kept.

@@ -71,7 +71,8 @@ bool is_preferred(const History& one, const History& other) {
   if (one.is_replaced != other.is_replaced) return other.is_replaced;
   if (one.is_passed_over != other.is_passed_over) return other.is_passed_over;
   if (one.millis != 0 && other.millis != 0) return one.millis > other.millis;
-  return one.newest->revision > other.newest->revision;  // each restore raises the revision by a margin
+  const auto reached = [](const StateCopy& copy) { return std::max(copy.revision, copy.branch.first_revision); };
+  return reached(*one.newest) > reached(*other.newest);  // each restore raises the revision
 }
 
 }  // namespace

@@ -30,12 +30,7 @@ Rival combine(const std::optional<Rival>& known, const Rival& found) {
 }
 
 Revision first_revision_after(Revision highest_seen, std::int64_t millis) {
-  constexpr std::int64_t epoch_millis = 1'767'225'600'000;
-  // A clock that is absurdly far ahead must leave room below 2^53, up to which JSON's numbers are exact.
-  constexpr std::int64_t span_millis = (std::int64_t{1} << 52U) / 1000;
-  const bool is_plausible = millis > epoch_millis && millis - epoch_millis < span_millis && !mutants::fixed_revision_margin;
-  const auto by_clock = is_plausible ? static_cast<std::uint64_t>(millis - epoch_millis) * 1000 : 0;
-  return std::max(highest_seen.plus(revision_margin), Revision(by_clock));
+  return engine::first_revision(highest_seen.plus(revision_margin), mutants::fixed_revision_margin ? 0 : millis);
 }
 
 }  // namespace conclave::lifecycle

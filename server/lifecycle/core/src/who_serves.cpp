@@ -54,7 +54,8 @@ std::optional<Rival> restored_successor_in(const PeerAnswer& answer, const OwnVi
   const Relation relation = relate(*data, mine);
   const bool has_taken_machine =
       data->serves && (has_taken_place_of(answer.name, answer, own.membership) || is_earlier_disk(answer, own));
-  // Revisions do not order two restores, because their margin is fixed. They decide only if each side lists the other.
+  // The later of two restores may be a drill, or of 0.6.0, which added a fixed margin. So revisions decide only if each side
+  // lists the other.
   const bool is_later_rival =
       relation == Relation::rival && has_taken_machine && (!answer.report->asker_listed || claim_of(*data, mine) != Claim::none);
   if (relation != Relation::descendant && !is_later_rival) return std::nullopt;

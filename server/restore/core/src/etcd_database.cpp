@@ -44,6 +44,9 @@ Result<void> read_meta_bucket(EtcdDatabaseView& database) {
     }
   }
   database.meta.revision = std::max(database.meta.compacted, Revision(1));
+  // conclave's export names the revision after its own, which its cluster may have used for a write that the file lacks.
+  const bool is_export = !database.meta.applied.is_zero() && database.consistent_index == 0;
+  if (is_export && database.meta.revision > Revision(1)) database.meta.gap.begin = database.meta.revision;
   return {};
 }
 
@@ -168,9 +171,10 @@ Result<EtcdDatabaseView> read_etcd_database(ByteView file, const mvcc::Limits& l
   if (auto read = read_access_buckets(database, limits); !read) return fail(read.error());
   if (auto read = KeyIndexer(database, limits).run(); !read) return fail(read.error());
   if (auto read = warn_of_other_buckets(database); !read) return fail(read.error());
+  if (database.meta.gap.begin != database.meta.revision) database.meta.gap.begin = database.meta.revision.next();
   database.meta.applied = first_index_of(database.meta);
   database.meta.applied_term = Term(1);
-  database.meta.machine_version = mvcc::seven_days_retention_since;
+  database.meta.machine_version = mvcc::revision_gap_since;
   database.meta.default_retention = mvcc::DefaultRetention::seven_days;
   return database;
 }

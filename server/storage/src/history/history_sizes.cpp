@@ -10,7 +10,9 @@ namespace conclave::storage {
 Result<engine::HistoryMeasured> measure_history(StateWriter& writer, const RevisionTimes& times, std::int64_t now_millis) {
   constexpr std::uint64_t spans_max = 1024;
   const mvcc::MetaRow& state = writer.handed();
-  const std::uint64_t width = 1 + state.revision.minus(state.compacted) / spans_max;
+  const Revision first_skipped = std::max(state.gap.begin, state.compacted);
+  const std::uint64_t skipped = state.gap.contains(first_skipped) ? state.gap.end.minus(first_skipped) : 0;
+  const std::uint64_t width = 1 + (state.revision.minus(state.compacted) - skipped) / spans_max;
   std::map<std::uint64_t, engine::HistoryMeasured::Span> spans;
   const auto add = [&](Revision revision, std::uint64_t bytes) {
     if (revision < state.compacted) return;

@@ -73,7 +73,7 @@ def read_state(site, members, token):
 
 
 def revision_by_clock(member):
-    """Its revision, if that is the count of microseconds from 2026 to a recent moment, as after --restore-from; otherwise zero."""
+    """Its revision, if that is the count of microseconds from 2026 to a recent moment, as after a restore; otherwise zero."""
     revision = int(member.status()["revision"])
     return revision if revision % 1000 == 0 and 0 <= time.time() - 1_767_225_600 - revision / 1e6 < 600 else 0
 

@@ -240,7 +240,7 @@ struct Ports {
   Passwords& passwords;
   Worker* worker = nullptr;  ///< null: all entries are applied on the engine's thread
   Scrub* scrub = nullptr;    ///< null: the stores have none
-  /// Reads the time of day, in milliseconds since 1970. Empty: clocks are not compared.
+  /// Reads the time of day, in milliseconds since 1970. Empty: clocks are not compared, and raise no revision.
   std::function<std::int64_t()> wall_clock{};
 };
 

@@ -202,6 +202,8 @@ struct Batch {
   /// What current data may take: a command that adds data beyond it is refused. The leader's setting, so that all members decide
   /// alike; zero while it has no room for more of anything.
   std::uint64_t quota_bytes = UINT64_MAX;
+  /// Not zero: where the cluster's timeline begins. An open RevisionGap ends there.
+  Revision first_revision{};
 };
 
 }  // namespace conclave::mvcc

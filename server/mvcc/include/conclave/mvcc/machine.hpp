@@ -19,7 +19,7 @@ namespace conclave::mvcc {
 class BatchQueue;
 
 /// The newest rules this code knows. Batches above it must not be applied (the member stops).
-inline constexpr MachineVersion machine_version_max{7};
+inline constexpr MachineVersion machine_version_max{8};
 /// The oldest rules under which a cluster serves, which are those of 0.6.0. Older ones only replay stored commands.
 inline constexpr MachineVersion machine_version_min{7};
 /// From here on a command may change any number of keys, and the history of a revision may take several rows.

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <memory>
@@ -67,6 +68,18 @@ enum class DefaultRetention : std::uint8_t { one_hour = 0, seven_days = 1 };
 /// A store that begins under this version or a later one has DefaultRetention::seven_days.
 inline constexpr MachineVersion seven_days_retention_since{7};
 
+/// The revisions that a restored or imported cluster has skipped. The cluster that it replaces may have used them, so a client that
+/// names one of them may have seen writes that are lost. All zero: there is no gap.
+struct RevisionGap {
+  Revision begin;  ///< the first that is skipped; a watch that starts here has seen nothing that is lost
+  Revision end;    ///< the revision of the store after the gap; zero until the first leader has chosen it
+  bool operator==(const RevisionGap&) const = default;
+
+  [[nodiscard]] bool is_open() const { return !begin.is_zero() && end.is_zero(); }
+  [[nodiscard]] bool contains(Revision revision) const { return begin <= revision && revision < end; }
+};
+inline constexpr MachineVersion revision_gap_since{8};
+
 /// The single row of scalars.
 struct MetaRow {
   Index applied;
@@ -76,7 +89,14 @@ struct MetaRow {
   Revision compacted;  ///< the oldest readable revision; zero: all
   MachineVersion machine_version{1};
   DefaultRetention default_retention = DefaultRetention::one_hour;
+  RevisionGap gap{};
   bool operator==(const MetaRow&) const = default;
+
+  /// The first revision from `from` on at which a watch can start.
+  [[nodiscard]] Revision first_watchable(Revision from) const {
+    from = std::max(from, compacted);
+    return from != gap.begin && gap.contains(from) ? gap.end : from;
+  }
 };
 
 struct AccessErase {

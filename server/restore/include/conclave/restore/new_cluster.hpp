@@ -11,19 +11,18 @@
 
 namespace conclave::restore {
 
-/// How far revisions jump ahead in a restore unless the operator says otherwise.
-inline constexpr std::uint64_t default_revision_margin = 1'000'000'000;
-/// An import is a move, in which no revision is lost, so its clients go on where they were.
-[[nodiscard]] inline std::uint64_t default_margin_of(const RestoredState& state) {
-  return state.is_imported() ? 0 : default_revision_margin;
-}
+/// What the backup shows of the clusters that have run since a state.
+struct LaterTimelines {
+  Revision highest{};   ///< the highest revision that any of them is known to have reached
+  TimelineId newest{};  ///< zero: the backup has only its first timeline
+};
 
 /// A cluster that begins with a restored state.
 struct NewCluster {
   std::string token;
   ClusterId id;
   raft::Membership membership;  ///< with the settings that come back; a record's incarnation, if set, becomes its directory's
-  RestoredState state;          ///< renewed(), unless it is imported without a margin: then it keeps its history
+  RestoredState state;          ///< only an import keeps its history
   Term first_term{};            ///< of the members, unless the state has a later one
 };
 
@@ -40,8 +39,14 @@ struct NewCluster {
 
 /// `founders` are sorted by name. The id is derived from the token, the founders' names and the exact state, so machines that
 /// restore the same state one by one get the same cluster, and machines that restore different states refuse each other.
+/// The state has an open RevisionGap. The first leader ends it at the timeline's first revision, or later if its clock says so.
+/// `margin` is the operator's lower bound for that jump.
 [[nodiscard]] Result<NewCluster> plan_cluster(const std::string& token, const std::vector<engine::InitialMember>& founders,
-                                              RestoredState source, std::uint64_t margin);
+                                              RestoredState source, std::uint64_t margin = 0, const LaterTimelines& later = {});
+
+/// The first membership of a cluster that continues `source` at revision `first`.
+[[nodiscard]] Result<raft::Membership> membership_after(const RestoredState& source, Revision first, const std::string& token,
+                                                        const std::vector<engine::InitialMember>& founders);
 
 /// Makes the data directory of one founder at `directory`, which is missing or empty and may be a mount point. It becomes a data
 /// directory only when it is whole; what an interrupted call left is removed by the next. `log` is thread-safe. Errors:

@@ -7,16 +7,15 @@
 #include "conclave/lifecycle_core/succession.hpp"
 #include "conclave/restore/new_cluster.hpp"
 
-/// The clusters that a member founds by itself from an earlier state. `millis` is its wall clock, since 1970.
+/// The clusters that a member founds by itself from an earlier state.
 namespace conclave::restore {
 
 /// The cluster that replaces that of `state`. It has the old settings, but declared members only as far as settings_for() allows
-/// for `listed`.
+/// for `listed`. `millis` is the wall clock, since 1970.
 [[nodiscard]] Result<NewCluster> plan_recovery(RestoredState state, const lifecycle::Succession& succession, std::int64_t millis);
 
 /// The cluster of --restore-from. The other members get the state from this one, so the id need not follow from it.
 [[nodiscard]] Result<NewCluster> plan_restore(RestoredState state, const std::string& token,
-                                              const std::vector<ListedMember>& members, const lifecycle::start::Found& found,
-                                              std::int64_t millis);
+                                              const std::vector<ListedMember>& members, const lifecycle::start::Found& found);
 
 }  // namespace conclave::restore

@@ -53,8 +53,7 @@ struct RestoredState {
 
 [[nodiscard]] Result<StateTotals> totals_of(const RestoredState& state);
 
-/// The initial state of a new cluster: no history, and a revision that is `margin` higher, with all earlier ones compacted. A
-/// client that saw lost revisions never sees them reused, and its watch fails with `compacted`.
-[[nodiscard]] RestoredState renewed(RestoredState state, std::uint64_t margin);
+/// `state` with another row of scalars, in which every earlier revision is compacted.
+[[nodiscard]] RestoredState without_history(RestoredState state, const mvcc::MetaRow& meta);
 
 }  // namespace conclave::restore

@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 #include <vector>
+#include "conclave/engine/first_revision.hpp"
 #include "conclave/lifecycle_core/newest_copy.hpp"
 
 /// How one timeline takes the place of another. docs/decisions/0303-a-replaced-timeline-never-serves.md gives the reasons.
@@ -34,11 +35,10 @@ inline constexpr const char* cluster_witness = "the cluster ";
 /// The stronger evidence of the two, with the higher revision.
 [[nodiscard]] Rival combine(const std::optional<Rival>& known, const Rival& found);
 
-/// How far revisions jump ahead in a restore or a recovery, at least.
-inline constexpr std::uint64_t revision_margin = 1'000'000'000;
+using engine::revision_margin;
 
-/// Where a successor's revisions begin: above `highest_seen` by the margin, and no lower than the microseconds since 2026. No
-/// cluster writes that fast, so this also lies above timelines of which nobody knows. `millis` is the wall clock, since 1970.
+/// Where a recovery begins. Its founder reads the clock itself, because the number orders rival recoveries before they have a
+/// leader. `millis` is the wall clock, since 1970.
 [[nodiscard]] Revision first_revision_after(Revision highest_seen, std::int64_t millis);
 
 /// What a recovery takes over beside the state.
