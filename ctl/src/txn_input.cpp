@@ -194,8 +194,8 @@ Result<Op> parse_op(const std::string& line) {
   auto keys = parse_keys(*words, flags);
   if (!keys) return fail(keys.error());
   if (verb == "del") {
-    if (includes_in_passing(*keys, recipes_prefix))
-      return bad(std::string("del would also delete the locks, queues and jobs under ") + recipes_prefix +
+    if (recipe_keys::includes_in_passing(*keys, recipe_keys::prefix))
+      return bad(std::string("del would also delete the locks, queues and jobs under ") + recipe_keys::prefix +
                  "; choose a narrower range");
     const bool previous = take(flags, "prev-kv");
     return finish(DeleteOp{std::move(*keys), previous}, flags);

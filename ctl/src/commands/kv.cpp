@@ -226,7 +226,7 @@ int run_del(Session& session, const DelFlags& flags) {
   const Keys keys = select_keys(flags.key, flags.range_end, flags.prefix, flags.from_key);
   const auto spared = spared_prefixes(session, keys);
   if (!spared) return report(spared.error());
-  const std::vector<Keys> ranges = without_prefixes(keys, *spared);
+  const std::vector<Keys> ranges = recipe_keys::without_prefixes(keys, *spared);
   auto answer = delete_ranges(session, flags, ranges, *guards);
   const bool may_page = keys.kind != Keys::Kind::single && flags.conditions.compares(flags.key).empty();
   if (may_page && !answer && answer.error().code == Errc::too_large)

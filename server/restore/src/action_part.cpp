@@ -2,18 +2,17 @@
 #include <utility>
 
 #include "actions.hpp"
+#include "conclave/backup/recipe_keys.hpp"
 #include "conclave/command_line/output.hpp"
 #include "conclave/restore/part.hpp"
 
 namespace conclave::restore {
 namespace {
 
-Result<std::string> home_of(const std::string& user, Client& client) {
-  if (user.empty()) return std::string();
-  const auto rules = client.access_list();
-  if (!rules) return fail(rules.error());
-  const auto self = std::ranges::find(rules->users, user, &AccessUser::name);
-  return self == rules->users.end() ? std::string() : self->home;
+/// Takes the keys under `prefix` out of the plan. False: it had none.
+bool spare(PartPlan& plan, const std::string& prefix) {
+  const auto changes = std::erase_if(plan.changes, [&](const rollback::Change& change) { return change.key.starts_with(prefix); });
+  return changes + std::erase_if(plan.leased, [&](const std::string& key) { return key.starts_with(prefix); }) != 0;
 }
 
 int apply_part(const Flags& flags, const RestoredState& state, PartPlan plan, Client& client) {
@@ -43,13 +42,17 @@ int apply_part(const Flags& flags, const RestoredState& state, PartPlan plan, Cl
 int restore_part(const Flags& flags, const RestoredState& state) {
   auto client = program::open_client(flags.connection, program_name);
   if (!client) return report_error(client.error());
-  const auto home = home_of(flags.connection.user, *client);
-  if (!home) return report_error(home.error());
-  if (!home->empty())
-    print_note("the prefix and the keys are relative to '" + *home + "', the namespace of user " + flags.connection.user);
-  auto plan = plan_part(state, {*flags.prefix, *home, flags.with_leases, flags.apply}, *client);
+  const auto rules = client->access_list();
+  if (!rules) return report_error(rules.error());
+  const auto self = std::ranges::find(rules->users, flags.connection.user, &AccessUser::name);
+  const std::string home = self == rules->users.end() ? std::string() : self->home;
+  if (!home.empty())
+    print_note("the prefix and the keys are relative to '" + home + "', the namespace of user " + flags.connection.user);
+  auto plan = plan_part(state, {*flags.prefix, home, flags.with_leases, flags.apply}, *client);
   if (!plan) return report_error(plan.error());
-  if (plan->keys_in_backup == 0) print_note("warning: the backup has no key under '" + *home + *flags.prefix + "'");
+  for (const std::string& prefix : recipe_keys::spared_prefixes(Keys::prefix(*flags.prefix), rules->users, flags.connection.user))
+    if (spare(*plan, prefix)) print_note(recipe_keys::spared_note(prefix));
+  if (plan->keys_in_backup == 0) print_note("warning: the backup has no key under '" + home + *flags.prefix + "'");
   const char* const why = flags.with_leases ? ", whose lease has expired or was revoked\n" : ", which was attached to a lease\n";
   for (const std::string& key : plan->leased) command_line::write_output("leave out " + key + why);
   for (const auto& change : plan->changes) command_line::write_output((change.value ? "put " : "delete ") + change.key + "\n");

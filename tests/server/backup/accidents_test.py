@@ -206,6 +206,18 @@ class PartTest(Accident):
         self.cluster.ctl("lease", "revoke", alive)
         self.assertEqual(self.content(), "k/attached\nx\nk/detached\nx\n")
 
+    def test_a_partial_restore_repeats_no_finished_work_unless_its_prefix_names_the_queue(self):
+        self.cluster.ctl("queue", "push", "mail", "once")
+        self.cluster.ctl("put", "/config", "good")
+        self.cluster.ctl("snapshot", "save", self.copy)
+        self.cluster.ctl("queue", "pop", "mail")
+        self.cluster.ctl("put", "/config", "bad")
+        done = self.content("/conclave/")
+        self.assertIn("left the keys under '/conclave/' alone", self.part("/", "--apply").stderr)
+        self.assertEqual((self.content("/conclave/"), self.content("/config")), (done, "/config\ngood\n"))
+        self.part("/conclave/", "--apply")
+        self.assertIn("once", self.cluster.ctl("queue", "pop", "mail").stdout)
+
 
 class TenantsTest(Accident):
     def test_a_user_needs_only_the_own_prefix_and_stays_in_the_own_home(self):
