@@ -100,6 +100,7 @@ engine::Config engine_settings(const Options& options, const lifecycle::Identity
   config.snapshot_entries = options.snapshot_entries;
   config.bookmark_interval = options.watch_progress_interval;
   if (options.history_retention != Duration()) config.history_retention = options.history_retention;
+  config.had_default_retention = !options.as_etcd;
   fit_to_machine(config, options);
   return config;
 }

@@ -204,7 +204,8 @@ Result<void> EtcdTranslation::translate_limits() {
   return {};
 }
 
-/// etcd compacts only on request, and its history can fill its quota. conclave must not drop revisions that etcd would have kept.
+/// etcd's history can fill its quota, so conclave's may too. Revisions that the operator asked etcd to keep must not expire by
+/// default.
 Result<void> EtcdTranslation::translate_history() {
   constexpr std::uint64_t hours_max = 1'000'000;
   const std::string mode = text_of("auto-compaction-mode", "periodic");
@@ -216,9 +217,10 @@ Result<void> EtcdTranslation::translate_history() {
   if (*millis != 0 && mode == "periodic")
     set_within("auto-compaction-retention", *millis,
                {in_milliseconds(limits::retention_min), in_milliseconds(limits::retention_max), "ms"});
-  if (*millis != 0 && mode == "revision")
+  if (*millis != 0 && mode == "revision") {
     ignore("auto-compaction-retention", "conclave does not compact by revisions, but by --history-bytes and --history-retention");
-  given_.try_emplace("history-retention", std::to_string(in_milliseconds(limits::retention_max)) + "ms");
+    given_.try_emplace("history-retention", std::to_string(in_milliseconds(limits::retention_max)) + "ms");
+  }
   const auto quota = given_.find("quota-bytes");
   if (quota != given_.end() && command_line::parse_bytes(quota->second).value_or(0) > Options{}.quota_bytes)
     given_.try_emplace("history-bytes", quota->second);

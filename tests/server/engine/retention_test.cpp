@@ -31,6 +31,16 @@ TEST_CASE("the history from before a start counts, by its age and by its size") 
   CHECK(bench[0].engine->machine().compacted() == Revision(3));
 }
 
+TEST_CASE("an old cluster with etcd's flags gets the seven days, not the hour") {
+  Bench bench(1, [](Config& config) { config.had_default_retention = false; });
+  bench.elect();
+  for (int i = 0; i < 5; ++i) bench.write(0, "put a 1");
+  bench[0].engine->deliver(
+      HistoryMeasured{Index(), {{Revision(3), 1, std::chrono::days(7)}, {Revision(4), 1, std::chrono::days(6)}}});
+  bench.run(bench[0].config.compaction_interval + seconds(1));
+  CHECK(bench[0].engine->machine().compacted() == Revision(3));
+}
+
 TEST_CASE("a new cluster compacts history of less than a week only for its size, for a given retention, or on request") {
   enum class Reason : std::uint8_t { none, age, size, retention, request };
   const Reason reason = GENERATE(Reason::none, Reason::age, Reason::size, Reason::retention, Reason::request);

@@ -68,7 +68,7 @@ TEST_CASE("--as-etcd alone has etcd's defaults, and no further port") {
   CHECK(options.initial_cluster == std::vector<InitialMember>{{"default", "localhost:2380"}});
   CHECK(options.cluster_token == "etcd-cluster");
   CHECK(options.listen_client.empty());
-  CHECK(options.history_retention == std::chrono::hours(24 * 365));
+  CHECK(options.history_retention == Duration());
   CHECK(options.log_format == LogFormat::json);
   CHECK(warnings_of("").empty());
   CHECK(as_etcd("--name n1").data_dir == "n1.etcd");
@@ -124,6 +124,7 @@ TEST_CASE("etcd's flags have Go's syntax and units") {
   CHECK(options.watch_progress_interval == milliseconds(1500));
   CHECK(options.history_retention == std::chrono::hours(8));
   CHECK(as_etcd("--auto-compaction-retention 30m").history_retention == std::chrono::minutes(30));
+  CHECK(as_etcd("--auto-compaction-mode revision --auto-compaction-retention 1000").history_retention == std::chrono::days(365));
   CHECK(as_etcd("--quota-backend-bytes 0").quota_bytes == 2ULL << 30);
   CHECK(as_etcd("--quota-backend-bytes -1").quota_bytes == 1ULL << 40);
   CHECK(as_etcd("-debug").log_level == LogLevel::debug);

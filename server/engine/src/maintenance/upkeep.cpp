@@ -221,7 +221,7 @@ void HistoryKeeper::on_measured(const HistoryMeasured& measured) {
 Duration HistoryKeeper::retention() const {
   if (const auto given = context_.given_retention()) return *given;
   const bool has_hour = context_.machine->meta().default_retention == mvcc::DefaultRetention::one_hour;
-  return has_hour ? Duration(std::chrono::hours(1)) : default_retention;
+  return has_hour && context_.config.had_default_retention ? Duration(std::chrono::hours(1)) : default_retention;
 }
 
 Duration HistoryKeeper::age_of(const Sample& sample) const {

@@ -81,6 +81,7 @@ struct Config {
   std::uint64_t log_keep_bytes = 128 << 20;  ///< but no more than this: a start reads them
 
   std::optional<Duration> history_retention;  ///< nothing: the cluster's mvcc::DefaultRetention
+  bool had_default_retention = true;          ///< false: with etcd's flags, under which not even an old cluster had the hour
   std::uint64_t history_bytes_max = 2ULL << 30;
   Duration compaction_interval = seconds(60);
 
