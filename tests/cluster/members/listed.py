@@ -340,10 +340,11 @@ class ListedTest(TestCase):
         for name, only in (("early", ("--only", "n1", "--only", "n2")), ("late", ("--only", "n3"))):
             ran = self.restore(self.folder / name, "--to", self.folder, "--cluster-token", "conclave", *self.fleet.flags, *only)
             self.assertEqual(ran.returncode, 0, ran.stderr)
-        self.serve(n1, n2)
-        self.fleet.ctl("put", "k", "newest")
+        n1.launch()
         n3.launch()
         wait_for("n3 names both revisions", lambda: any("revision 2;" in line and "revision 32;" in line for line in n3.log().splitlines()))
+        n2.launch()
+        wait_for("n1 and n2 serve", lambda: self.at(n1, "put", "k", "newest", timeout="3s").returncode == 0)
         self.assertIn("no leader", self.at(n3, "get", "k", timeout="3s").stderr)
         self.lose(n3)
         self.fleet.ctl("member", "replace", "n3")

@@ -13,7 +13,7 @@ from hosts import enter_private_network
 from record_cluster import BACKUP, BACKUP_FLAGS, KEY, run, scheduler, stored_hashes
 from state import LoginCluster, await_backup, await_equal_hashes, change, check_backup_continues, compare, put, read_history, read_state
 
-MACHINE_VERSION = 7
+MACHINE_VERSION = 8
 
 
 class Cases:

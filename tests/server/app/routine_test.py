@@ -49,7 +49,7 @@ class Routine(TestCase):
         self.assertEqual([event for event in events if event["level"] != "info"], warnings)
         self.assertEqual([event for event in events for value in event.values() if isinstance(value, int) and value > 2**53], [])
         self.assertTrue(any(event["event"] == "leader" and event["leader"].isdigit() for event in events))
-        self.assertEqual([event["version"] for event in self.events(leader) if event["event"] == "machine version raised"], [7])
+        self.assertEqual([event["version"] for event in self.events(leader) if event["event"] == "machine version raised"], [7, 8])
 
 
 if __name__ == "__main__":

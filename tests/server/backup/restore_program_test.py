@@ -66,7 +66,7 @@ class RestoreProgramTest(BackupTest):
         new.start("n1", "n2")
         self.assertGreater(int(new.status("n1")["raftTerm"]), first_term)
         new["n3"].launch()
-        wait_for("n1 meets the forgotten member", lambda: re.search("registered with|different histories", new["n1"].log()))
+        wait_for("the forgotten member gives way", lambda: "belongs to a cluster that was restored in its place" in new["n3"].log())
         restored = ",".join(new[name].endpoint for name in ("n1", "n2"))
         new.ctl("put", "second", "x", endpoints=restored)
         self.assertEqual(set(new.keys(endpoints=restored)), {encode("k"), encode("second")})
