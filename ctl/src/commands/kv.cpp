@@ -314,7 +314,7 @@ void add_get(CLI::App& app, Run& run) {
 void add_del(CLI::App& app, Run& run) {
   auto flags = std::make_shared<DelFlags>();
   CLI::App* del = add_verb(app, run, "del", "Delete a key or a range of keys and print the number deleted", flags, run_del);
-  del->footer("Locks, queues and the other keys under /conclave/ are deleted only if KEY begins with /conclave/.");
+  del->footer("Locks, queues and the other keys under /conclave/ are deleted only if KEY begins with /conclave.");
   del->add_option("KEY", flags->key, "Key, or start of the key range")->required();
   del->add_option("END,--range-end", flags->range_end, "End of the key range (exclusive); may be given as --range-end END");
   del->add_flag("--prefix", flags->prefix,

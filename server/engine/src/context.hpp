@@ -110,8 +110,10 @@ struct Context {
     return "the request needs machine version " + to_string(needed) + ", but the cluster is at version " + to_string(in_force) +
            "; upgrade all members first";
   }
+  /// etcd's clients give up a watch when they hear this, so the members of a new cluster do not say it while they wait for each other.
+  [[nodiscard]] bool is_leaderless() const { return health.is_leaderless() && !awaits_revision(); }
   [[nodiscard]] ReplyHeader header() const {
-    return {config.self, core.leader().value_or(MemberId{}), core.term(), machine->revision(), health.is_leaderless() && !core.leader(),
+    return {config.self, core.leader().value_or(MemberId{}), core.term(), machine->revision(), is_leaderless() && !core.leader(),
             health.clocks().median()};
   }
   void reply(ConnectionId connection, RequestId request, const ReplyBody& body) const {

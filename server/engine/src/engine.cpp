@@ -274,7 +274,7 @@ void Engine::Parts::announce_if_new(MemberId leader) {
 
 /// A member without a leader for an election timeout says so, and says when there is one again.
 void Engine::Parts::watch_for_silence() {
-  if (context.health.count_time_without_leader()) watches.tell_leader(!context.health.is_leaderless());
+  if (context.health.count_time_without_leader()) watches.tell_leader(!context.is_leaderless());
 }
 
 void Engine::Parts::watch_for_stalls() {

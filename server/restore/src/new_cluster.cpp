@@ -37,8 +37,9 @@ Result<raft::Membership> membership_after(const RestoredState& source, Revision 
 
 Result<NewCluster> plan_cluster(const std::string& token, const std::vector<engine::InitialMember>& founders, RestoredState source,
                                 std::uint64_t margin, const LaterTimelines& later) {
+  constexpr std::uint64_t margin_max = std::uint64_t{1} << 52;    // JavaScript and jq round numbers from twice this on
   constexpr std::uint64_t revision_max = std::uint64_t{1} << 62;  // etcd's revisions are signed, and writes must still fit
-  if (margin > revision_max || source.meta.revision.value() > revision_max - margin)
+  if (margin > margin_max || source.meta.revision.value() > revision_max - margin)
     return fail(Errc::invalid_argument, "the revision margin " + std::to_string(margin) + " is too large; use a smaller one");
   const Revision highest = std::max(source.meta.revision, later.highest);
   const Revision lower_bound = std::max(highest.plus(engine::revision_margin), source.meta.revision.plus(margin));

@@ -39,9 +39,10 @@ void WatchFeed::create(ConnectionId id, RequestId request, const WatchCreate& cr
   const mvcc::KeySelector keys{create.spec.kind, create.spec.begin, create.spec.end};
   if (!may_watch(id, request, keys) || !quota_admits(id, request, create.spec.begin)) return;
   const Revision next = create.from.is_zero() ? context_.machine->revision().next() : create.from;
-  if (const Revision oldest = context_.machine->meta().first_watchable(next); oldest != next)
-    return context_.reply(
-        id, request, mvcc::Refused{Errc::compacted, "revision " + to_string(next) + "; the oldest is " + to_string(oldest), oldest});
+  if (const Revision oldest = context_.machine->meta().first_watchable(next); oldest != next) {
+    const char* const why = next < context_.machine->compacted() ? "; the oldest is " : " was skipped by a restore; the next is ";
+    return context_.reply(id, request, mvcc::Refused{Errc::compacted, "revision " + to_string(next) + why + to_string(oldest), oldest});
+  }
   Watch& watch = connection.watches[create.id];
   watch.group = index_->acquire(create.spec);
   watch.next = next;
