@@ -13,6 +13,8 @@ var (
 	ErrLost = errors.New("conclave: not held any more")
 	// ErrNotAcquired says that TryLock found the lock taken, or TryTake found no item.
 	ErrNotAcquired = errors.New("conclave: not acquired")
+	// ErrConflict says that a condition of a transaction did not hold, and that nothing happened.
+	ErrConflict = errors.New("conclave: condition failed")
 	// ErrUnknownOutcome says that the write may have happened, or may still happen.
 	// Test for it first: if a context ended the call, the error matches the context's error too.
 	ErrUnknownOutcome = errors.New("conclave: outcome unknown")
@@ -104,6 +106,8 @@ func (e apiError) failure() *failure {
 		f.kind = ErrLost
 	case e.Cause == "unsupported", e.Status == http.StatusNotFound:
 		f.kind, f.code, f.cause, f.broken = ErrInvalid, 0, "unsupported", true
+	case e.Cause == "condition_failed":
+		f.kind = ErrConflict
 	case e.Code == codeAborted:
 		f.kind = ErrNotAcquired
 	case e.Code == codeUnauthenticated, e.Code == codeDenied:

@@ -23,16 +23,18 @@ type Hold struct {
 	token      int64
 	settling   atomic.Bool // a release, acknowledgement or rejection is under way, or done
 	inDoubt    atomic.Pointer[settlement]
-	refused    atomic.Pointer[settlement] // the last acknowledgement that was denied or found no room
-	retryDelay time.Duration              // of the Work that has the item
+	refused    atomic.Pointer[settlement]         // the last acknowledgement that was denied or found no room
+	writes     atomic.Pointer[encodedTransaction] // the last that an acknowledgement was given
+	retryDelay time.Duration                      // of the Work that has the item
 }
 
 // A settlement is a release, acknowledgement or rejection. A hold keeps the one whose caller got ErrUnknownOutcome.
 type settlement struct {
 	*request
-	delay   time.Duration // of a rejection
-	done    chan struct{}
-	outcome error // set before done is closed
+	delay    time.Duration // of a rejection
+	done     chan struct{}
+	outcome  error         // set before done is closed
+	response writeResponse // likewise
 }
 
 // Lock waits for the lock, in the order of arrival. The context limits only the wait.
@@ -128,7 +130,7 @@ func (h *Hold) settle(ctx context.Context, s *settlement, acknowledges bool) err
 		defer c.requests.Done()
 		ctx, cancel := context.WithTimeout(h.claim.lease.ctx, receiptLife)
 		defer cancel()
-		err := c.transport.call(ctx, r, nil)
+		err := c.transport.call(ctx, r, &s.response)
 		s.outcome = h.outcomeOf(ctx, r, err)
 		close(s.done)
 		if err != nil && !<-stays {
@@ -140,9 +142,11 @@ func (h *Hold) settle(ctx context.Context, s *settlement, acknowledges bool) err
 		h.inDoubt.Store(s)
 	}
 	isRefused := acknowledges && (errors.Is(err, ErrDenied) || errors.Is(err, ErrExhausted))
-	isKept := isRefused || acknowledges && codeOf(err) == codeInvalid
+	isKept := isRefused || acknowledges && (codeOf(err) == codeInvalid || errors.Is(err, ErrConflict))
 	if isRefused {
 		h.refused.Store(s)
+	} else if acknowledges {
+		h.refused.Store(nil)
 	}
 	if h.settling.Store(!isKept); !isKept {
 		h.life.end(errReleased)

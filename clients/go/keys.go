@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 )
 
 // An Entry is the state of a key.
@@ -18,7 +19,12 @@ type Store interface {
 	Put(ctx context.Context, key string, value []byte) error
 	Delete(ctx context.Context, key string) error
 	CompareAndSwap(ctx context.Context, key string, revision int64, value []byte) (bool, error)
-	Push(ctx context.Context, queue string, items ...NewItem) ([]string, error)
+	Push(ctx context.Context, queue string, items ...NewItem) ([]Pushed, error)
+	GetPrefix(ctx context.Context, prefix string) (Snapshot, error)
+	PutFor(ctx context.Context, key string, value []byte, ttl time.Duration) (int64, error)
+	DeletePrefix(ctx context.Context, prefix string) (int64, error)
+	Apply(ctx context.Context, transaction Transaction) (Applied, error)
+	Commit(ctx context.Context, transaction Transaction) (bool, error)
 }
 
 var _, _ Store = (*Client)(nil), (*Hold)(nil)

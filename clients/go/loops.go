@@ -126,9 +126,12 @@ func (i *Item) process(worker context.Context, options WorkOptions, handle func(
 	if i.inDoubt.Load() != nil { // handle has settled it, and knows that the outcome is open
 		return err
 	}
-	if err == nil && i.refused.Load() == nil { // an acknowledgement without the puts that were refused would lose them
+	if err == nil && i.refused.Load() == nil { // it would only be refused again
 		if unsettled = i.Acknowledge(context.Background(), nil); unsettled == errReleased {
 			return nil
+		}
+		if i.Err() == nil {
+			err = unsettled
 		}
 	}
 	if refused := i.refused.Load(); err == nil && refused != nil && i.Err() == nil {

@@ -18,7 +18,7 @@ var errNotTaken = fmt.Errorf("%w: the item was not taken from a queue", ErrInval
 // A NewItem is an item to push.
 type NewItem struct {
 	Body        []byte
-	ID          string        // optional; the item is not pushed while the queue has one with this ID
+	ID          string        // optional; the item is not pushed while the queue has one with this ID, even a taken or dead one
 	Priority    int           // 0 to 99; the greater comes first
 	MaxAttempts int           // default 5
 	Delay       time.Duration // up to 24 hours; less than 2 s counts as 2 s
@@ -32,8 +32,13 @@ type Item struct {
 	Attempt int // from 1
 }
 
-// Push adds up to 1,000 items to a queue, each once, and returns their IDs.
-func (a *access) Push(ctx context.Context, queue string, items ...NewItem) (ids []string, err error) {
+// Pushed is the result of pushing one item.
+type Pushed struct {
+	ID        string
+	Duplicate bool // the queue had an item with this ID, so this one was dropped
+}
+
+func encodeItems(items []NewItem) ([]object, error) {
 	list := []object{}
 	for _, item := range items {
 		if !utf8.ValidString(item.ID) { // JSON would make duplicates of different IDs
@@ -42,13 +47,19 @@ func (a *access) Push(ctx context.Context, queue string, items ...NewItem) (ids 
 		list = append(list, object{"body": append([]byte{}, item.Body...), "id": item.ID, "priority": item.Priority,
 			"max_attempts": item.MaxAttempts, "delay_ms": item.Delay.Milliseconds()})
 	}
-	var response struct{ Items []struct{ ID string } }
+	return list, nil
+}
+
+// Push adds up to 1,000 items to a queue, each once.
+func (a *access) Push(ctx context.Context, queue string, items ...NewItem) ([]Pushed, error) {
+	list, err := encodeItems(items)
+	if err != nil {
+		return nil, err
+	}
+	var response struct{ Items []Pushed }
 	body := object{"name": queue, "request_id": newRequestID(), "items": list, "owner": a.transport.config.Owner}
 	err = a.write(ctx, &request{path: recipes + "queue/push", body: body}, &response)
-	for _, item := range response.Items {
-		ids = append(ids, item.ID)
-	}
-	return ids, err
+	return response.Items, err
 }
 
 // Take waits for an item. The context limits only the wait.
@@ -68,24 +79,51 @@ func itemOf(hold *Hold, err error) (*Item, error) {
 	return &Item{Hold: hold, ID: hold.got.ID, Body: hold.got.Body, Attempt: hold.got.Attempt}, nil
 }
 
-// Acknowledge removes the item and sets the keys of puts, which may be nil, in one step.
-// It goes on in the background as [Hold.Release] does. After ErrInvalid, ErrDenied or ErrExhausted the item is still held.
-// After the last two the client rejects it 10 s later, unless it is settled by then.
-// After ErrUnknownOutcome, call it again with the same puts to wait for the outcome.
+// Acknowledge is [Item.AcknowledgeWith] for a transaction that has only puts, which may be nil.
 func (i *Item) Acknowledge(ctx context.Context, puts map[string][]byte) error {
+	_, err := i.AcknowledgeWith(ctx, Transaction{Puts: puts})
+	return err
+}
+
+// AcknowledgeWith removes the item and applies the transaction in one write: all of it, once, or nothing.
+// From then on the item leaves only with these writes. A call without any uses them, as Work does, and a call with others replaces them.
+//
+// It goes on in the background as [Hold.Release] does. After ErrConflict, ErrInvalid, ErrDenied or ErrExhausted the item is still held.
+// After the last two the client rejects it 10 s later, unless it is settled by then.
+// After ErrUnknownOutcome, call it again with the same transaction to wait for the outcome.
+func (i *Item) AcknowledgeWith(ctx context.Context, transaction Transaction) (Applied, error) {
 	if i.Hold == nil {
-		return errNotTaken
+		return Applied{}, errNotTaken
 	}
-	list := []object{}
-	for _, key := range sortedKeys(puts) { // so that a repeat is equal
-		list = append(list, pair(key, puts[key]))
+	e := transaction.encode()
+	if e.err != nil || e.writes > 0 || len(transaction.Conditions) > 0 {
+		i.writes.Store(e)
+	} else if earlier := i.writes.Load(); earlier != nil {
+		e = earlier
 	}
-	s := &settlement{request: i.claim.request("acknowledge", object{"guards": []string{i.guard}, "puts": list})}
+	if e.err != nil {
+		return Applied{}, e.err
+	}
+	s := &settlement{request: i.claim.request("acknowledge", e.acknowledgement(i.guard))}
 	err := i.settleOrRepeat(ctx, s, true)
 	if i.refused.Load() == s {
 		go i.rejectIfLeft(s)
 	}
-	return err
+	if err != nil {
+		return Applied{}, err
+	}
+	if first := i.inDoubt.Load(); first != nil {
+		s = first
+	}
+	return s.response.applied(e.queues), nil
+}
+
+func (e *encodedTransaction) acknowledgement(guard string) object {
+	puts := e.body["puts"].([]object)
+	if len(puts) == e.writes && len(e.body["conditions"].([]object)) == 0 && e.body["ttl_ms"] == nil {
+		return object{"guards": []string{guard}, "puts": puts}
+	}
+	return object{"guards": []string{guard}, "transaction": e.body}
 }
 
 // rejectIfLeft is for a program that drops the item with the error, and for a refusal that comes after Work has moved on.

@@ -77,6 +77,9 @@ func (t *transport) writeOnce(ctx context.Context, r *request, response any) *fa
 		}
 		if s.name == "" {
 			s.finish(id, false)
+			if r.needsID {
+				return &failure{kind: ErrExhausted, text: "the cluster has no room for the session that this write needs"}
+			}
 			r.withoutID.guard = r.guard
 			*r = *r.withoutID
 			return t.repeat(ctx, r, response)

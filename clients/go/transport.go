@@ -35,6 +35,7 @@ type request struct {
 	patient   bool                        // Config.Timeout does not apply
 	waits     bool                        // the member answers when the caller's turn has come
 	withoutID *request                    // if set, this is a write that gets an ID; see writeOnce
+	needsID   bool                        // the same for a write that has no form without one
 	probe     *request                    // if set, the request has no ID: it follows this read, and is repeated only if it was not applied
 	hedge     func()                      // if set, it is called when the response is late, and the attempt goes on
 	receive   func(json.RawMessage) error // if set, the response is a stream; io.EOF ends the call, and an error fails it
@@ -192,7 +193,7 @@ func (t *transport) call(ctx context.Context, r *request, response any) error {
 		defer cancel()
 	}
 	send := t.repeat
-	if r.withoutID != nil {
+	if r.withoutID != nil || r.needsID {
 		send = t.writeOnce
 	}
 	f := send(limited, r, response)

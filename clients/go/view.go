@@ -5,40 +5,48 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
+	"strings"
 	"sync"
 	"time"
 )
 
 // A View is a copy of the keys with a prefix, which a watch keeps current. It always shows the store as it was at one revision.
-// It lags a little behind writes, and keeps its last state during an outage. Do not change the values that it returns.
+// It lags a little behind writes (see Sync), and keeps its last state during an outage. Do not change the values that it returns.
 type View struct {
 	client *Client
 	prefix string
 	life   *scope
 
-	mu       sync.Mutex
-	state    Snapshot
-	pending  map[string]bool // the keys that Next has yet to report, and whether its caller knows them
-	changed  chan struct{}   // closed at the next change
-	hasBegun bool            // Next has returned once
+	mu        sync.Mutex
+	state     Snapshot
+	timeline  *scope          // to which the state belongs
+	confirmed viewCheck       // the latest time and revision up to which the state is known to be complete
+	pending   map[string]bool // the keys that Next has yet to report, and whether its caller knows them
+	changed   chan struct{}   // closed at the next change
+	hasBegun  bool            // Next has returned once
 }
 
 // View reads the keys with a prefix, and follows their changes until Close. The context limits only this call.
 func (c *Client) View(ctx context.Context, prefix string) (*View, error) {
+	sentAt := time.Now()
 	first, timeline, err := c.readPrefix(ctx, prefix, false)
 	if err != nil {
 		return nil, err
 	}
 	v := &View{client: c, prefix: prefix, life: newScope(c.life), state: Snapshot{Entries: map[string]Entry{}},
 		pending: map[string]bool{}, changed: make(chan struct{})}
-	v.replace(first)
+	v.replace(first, timeline, sentAt)
 	go v.follow(timeline)
 	return v, nil
 }
 
-// Get returns the zero Entry for a key that is missing or lacks the prefix. It fails once the view has ended.
+// Get returns the zero Entry for a missing key. It fails for a key that lacks the prefix, and once the view has ended.
 func (v *View) Get(key string) (Entry, error) {
+	if !strings.HasPrefix(key, v.prefix) {
+		return Entry{}, fmt.Errorf("%w: the key %q is outside the view's prefix %q", ErrInvalid, key, v.prefix)
+	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if err := v.life.err(); err != nil {
@@ -120,7 +128,7 @@ func (v *View) apply(changes []keyedEntry, revision int64) {
 }
 
 // replace compares the values too, because a rollback uses revisions again.
-func (v *View) replace(next Snapshot) {
+func (v *View) replace(next Snapshot, timeline *scope, sentAt time.Time) {
 	var changes []keyedEntry
 	for key := range v.state.Entries {
 		if _, stays := next.Entries[key]; !stays {
@@ -133,6 +141,9 @@ func (v *View) replace(next Snapshot) {
 		}
 	}
 	v.apply(changes, next.Revision)
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.timeline, v.confirmed = timeline, viewCheck{sentAt: sentAt}
 }
 
 // follow reads the prefix again whenever the watch cannot go on from the view's revision. That read also reports a lost permission.
@@ -149,8 +160,9 @@ func (v *View) follow(timeline *scope) {
 		}
 		for ; sleep(v.life.ctx, pause); pause = c.transport.backoffMax() {
 			var next Snapshot
+			sentAt := time.Now()
 			if next, timeline, err = c.readPrefix(v.life.ctx, v.prefix, true); err == nil {
-				v.replace(next)
+				v.replace(next, timeline, sentAt)
 				break
 			}
 			if !errors.Is(err, ErrUnavailable) && !errors.Is(err, ErrExhausted) {

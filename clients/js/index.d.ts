@@ -1,4 +1,5 @@
 /// <reference types="node" />
+/// <reference lib="esnext.disposable" />
 
 /** Connects to the members' HTTP ports, given as `HOST:PORT` or URLs, in a list or separated by commas. */
 export function connect(endpoints: string | readonly string[], options?: ConnectOptions): Promise<Client>;
@@ -41,6 +42,7 @@ export interface ConnectOptions extends CallOptions {
 export type ErrorCode =
   | "lost" // The hold is lost or released. The write did not happen.
   | "not-acquired" // The lock is held, or the queue is empty.
+  | "conflict" // A condition of a transaction did not hold. Nothing happened.
   | "unknown-outcome" // The write may have happened, or may still happen.
   | "unavailable" // No member served the call in time. Nothing happened.
   | "denied" // The login failed, or a permission is missing.
@@ -62,7 +64,7 @@ export interface Entry {
 
 export interface NewItem {
   body: Bytes;
-  /** The item is not pushed while the queue has one with this id. */
+  /** The item is not pushed while the queue has one with this id, even a taken or dead one. */
   id?: string;
   /** 0 to 99; the greater comes first. */
   priority?: number;
@@ -72,16 +74,20 @@ export interface NewItem {
   delayMs?: number;
 }
 
+/** `duplicates` has the ids of the items that were dropped, because the queue had their id. */
+export type PushedIds = string[] & { readonly duplicates: string[] };
+
 /** Reads and writes. Those of a hold fail with `lost` once the hold has ended. */
 export interface Store {
   get(key: Bytes, options?: CallOptions): Promise<Entry | undefined>;
-  put(key: Bytes, value: Bytes, options?: CallOptions): Promise<void>;
+  /** Returns the revision of the write. With `ttlMs`, the key is deleted after that time, unless it is put again. */
+  put(key: Bytes, value: Bytes, options?: CallOptions & { ttlMs?: number }): Promise<bigint>;
   /** Returns whether the key existed. */
   delete(key: Bytes, options?: CallOptions): Promise<boolean>;
   /** Writes only if the key still has this revision, and returns whether it did. `0n` stands for a missing key. */
   compareAndSwap(key: Bytes, revision: bigint, value: Bytes, options?: CallOptions): Promise<boolean>;
   /** Adds up to 1,000 items to a queue, and returns their ids. */
-  push(queue: string, items: readonly NewItem[], options?: CallOptions): Promise<string[]>;
+  push(queue: string, items: readonly NewItem[], options?: CallOptions): Promise<PushedIds>;
 }
 
 export interface KeyedEntry extends Entry {
@@ -99,12 +105,31 @@ export interface Transaction {
   conditions?: readonly { key: Bytes; revision: bigint }[];
   puts?: readonly { key: Bytes; value: Bytes }[];
   deletes?: readonly Bytes[];
+  deletePrefixes?: readonly Bytes[];
+  pushes?: readonly Push[];
+  /** The keys of `puts` are deleted after this time. Less than 2 seconds counts as 2. */
+  ttlMs?: number;
+}
+
+export interface Push extends Omit<NewItem, "delayMs"> {
+  queue: string;
+}
+
+export interface Applied {
+  /** Of the write; see `View.waitFor`. */
+  revision: bigint;
+  /** For each of the transaction's pushes. `duplicate`: the queue had the id, so the item was dropped. */
+  pushed: { id: string; duplicate: boolean }[];
 }
 
 /** A Store with the calls for several keys. */
 export interface Keys extends Store {
   getPrefix(prefix: Bytes, options?: CallOptions): Promise<Snapshot>;
-  /** Makes all changes at once if all conditions hold, and returns whether it did. Like `put`, it takes effect once. */
+  /** Removes all keys with a prefix at once, and returns the revision after that. */
+  deletePrefix(prefix: Bytes, options?: CallOptions): Promise<bigint>;
+  /** Makes all changes at once, or rejects with `conflict` if a condition does not hold. Like `put`, it takes effect once. */
+  apply(transaction: Transaction, options?: CallOptions): Promise<Applied>;
+  /** `apply` for a caller that needs to know only whether the conditions held. */
   commit(transaction: Transaction, options?: CallOptions): Promise<boolean>;
 }
 
@@ -112,7 +137,14 @@ export interface Keys extends Store {
  * A copy of the keys with a prefix, which a watch keeps current. It always shows the store as it was at one revision. It lags a little
  * behind writes, and keeps its last state during an outage. Once it has ended, its methods throw the reason. Do not change its buffers.
  */
-export interface View {
+export interface View extends Disposable {
+  /** The view shows every write that was complete so long ago. It grows until the next `sync` succeeds. */
+  readonly ageMs: number;
+  /** Waits until the view shows every write that was complete before the call. It costs one read. */
+  sync(options?: CallOptions): Promise<void>;
+  /** Waits until the view shows the write that has returned this revision. */
+  waitFor(revision: bigint, options?: CallOptions): Promise<void>;
+  /** Throws `invalid` for a key outside the prefix. */
   get(key: Bytes): Entry | undefined;
   snapshot(): Snapshot;
   /**
@@ -124,7 +156,7 @@ export interface View {
 }
 
 /** A lock, slots of a semaphore, a leadership or an item. It keeps the process running until it ends. */
-export interface Hold extends Keys {
+export interface Hold extends Keys, AsyncDisposable {
   /** Aborts before the lease can expire, before a release is sent, and when the hold is found to be lost. */
   readonly signal: AbortSignal;
   /** Reads the clock, so it is right even when a blocked event loop has delayed `signal`. */
@@ -150,18 +182,21 @@ export interface Leader {
   token: bigint;
 }
 
-/** `release` returns the item to its queue without counting the attempt. After `invalid` the item is still held. */
+/** `release` returns the item to its queue without counting the attempt. `await using` rejects an item that is still held. */
 export interface Item extends Hold {
   readonly id: string;
   readonly body: Buffer;
   /** Counts from 1. */
   readonly attempt: number;
   /**
-   * Removes the item from its queue, and writes `puts` in the same transaction. After `unknown-outcome`, a repeat with the same
-   * puts succeeds if the item is acknowledged, and otherwise fails in the same way. After `denied` or `exhausted` the item is still
-   * held, and the client rejects it 10 s later, unless it is settled by then.
+   * Removes the item from its queue and applies the puts or the transaction, in one write: all of it, once, or nothing. From then on
+   * the item leaves only with these writes. A call without any uses them, as `work` does, and a call with others replaces them.
+   *
+   * After `conflict`, `invalid`, `denied` or `exhausted` the item is still held. After the last two the client rejects it 10 s later,
+   * unless it is settled by then. After `unknown-outcome`, a repeat with the same writes succeeds if the item is acknowledged, and
+   * otherwise fails in the same way.
    */
-  acknowledge(puts?: readonly { key: Bytes; value: Bytes }[]): Promise<void>;
+  acknowledge(writes?: readonly { key: Bytes; value: Bytes }[] | Transaction): Promise<Applied>;
   /** Returns the item to its queue, and counts the attempt. */
   reject(options?: { delayMs?: number; reason?: string }): Promise<void>;
 }
@@ -191,14 +226,14 @@ export interface Instance {
 }
 
 /** Comes back by itself after an outage. It keeps the process running until it ends. */
-export interface Registration {
+export interface Registration extends AsyncDisposable {
   /** Aborts when the registration has ended for good, for example with `replaced`. */
   readonly signal: AbortSignal;
   update(changes: Partial<Omit<Instance, "id">>, options?: CallOptions): Promise<void>;
   close(): Promise<void>;
 }
 
-export interface Client extends Keys {
+export interface Client extends Keys, AsyncDisposable {
   /** Runs `work` under the lock, waits for its writes, and releases it. Rejects with `lost` if the lock was lost meanwhile. */
   withLock<T>(name: string, work: (held: Hold) => T | PromiseLike<T>, options?: CallOptions): Promise<T>;
   lock(name: string, options?: CallOptions): Promise<Hold>;

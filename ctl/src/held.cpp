@@ -97,6 +97,13 @@ int not_taken(const Error& error, int signal, const std::string& what) {
   return exit_condition;
 }
 
+bool waits_for_room(const Events& events, const Error& error, int& signal) {
+  if (signal != 0 || error.code != Errc::no_space) return false;
+  print_failure("waiting for room: " + reason_of(error));
+  if (const int received = events.wait(std::chrono::seconds(5)); asks_to_end(received)) signal = received;
+  return signal == 0;
+}
+
 int nothing_to_take(const std::string& what) {
   print_failure(what + "; nothing was done");
   return exit_condition;

@@ -56,6 +56,8 @@ struct TakeTimes {
 
 /// The exit code of a wait that came to nothing, with a line on standard error. `what` is what was waited for.
 [[nodiscard]] int not_taken(const Error& error, int signal, const std::string& what);
+/// For a loop: if `error` says that the cluster is full, reports that and pauses. True: try again. A signal is stored in `signal`.
+[[nodiscard]] bool waits_for_room(const Events& events, const Error& error, int& signal);
 [[nodiscard]] int nothing_to_take(const std::string& what);
 
 /// Waits for a gate, `what`, whose record is at `key`: ends with 0 when it is open, with 3 when it was closed all the time.

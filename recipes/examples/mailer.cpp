@@ -26,9 +26,9 @@ bool sleep_for(std::chrono::milliseconds span, const std::stop_token& stop) {
   return !stop.stop_requested();
 }
 
-// Returns the exit code. A call that the shutdown has cancelled has not failed.
+// Returns the exit code.
 int check(const char* what, const conclave::Result<void>& result) {
-  if (result || result.error().code == recipes::called_off) return 0;
+  if (result) return 0;
   std::fprintf(stderr, "cannot %s: %s\n", what, result.error().message().c_str());
   return 1;
 }
@@ -77,7 +77,8 @@ int main(int count, char** words) {
   if (!client) return std::fprintf(stderr, "cannot connect: %s\n", client.error().message().c_str()), 1;
   recipes::Registration registration(*client, "mailer", {.id = name, .address = "127.0.0.1", .port = 2525},
                                      {.on_state = log_state});
-  if (check("register", registration.ready({.stop = shutdown_requested.token()})) != 0) return 1;
+  if (const auto ready = registration.ready({.stop = shutdown_requested.token()}); !ready)
+    return shutdown_requested.is_requested() ? 0 : check("register", ready);
 
   // Both loops outlast outages. If the cluster refuses one of them, the whole service stops.
   int leader_code = 0;

@@ -161,13 +161,13 @@ DoubleBarrier::DoubleBarrier(DoubleBarrier&&) noexcept = default;
 DoubleBarrier& DoubleBarrier::operator=(DoubleBarrier&&) noexcept = default;
 DoubleBarrier::~DoubleBarrier() = default;
 
-void DoubleBarrier::enter(std::function<void(Result<Hold>)> done, Wait wait) {
+void DoubleBarrier::enter(std::function<void(Acquired<Hold>)> done, Wait wait) {
   const auto& thing = state_->thing;
   if (!thing.valid) return done(fail(thing.valid.error()));
   run_to_hold(
       thing.base.loop, wait, [barrier = thing.core](core::Call call) { return barrier.enter(std::move(call)); }, std::move(done));
 }
-Result<Hold> DoubleBarrier::enter(Wait wait) {
+Acquired<Hold> DoubleBarrier::enter(Wait wait) {
   return blocking<Hold>(state_->thing.loop(), [&](auto done) { enter(std::move(done), wait); });
 }
 void DoubleBarrier::leave(Hold inside, std::function<void(Result<void>)> done, Wait wait) {

@@ -18,6 +18,11 @@ ViewHandle::Changed teller(std::function<void(const ViewStep&)> on_change) {
   return [tell = std::move(on_change)](const core::MirrorChange& change) { tell(step_of(change)); };
 }
 
+const core::Mirror& known_mirror(const ViewHandle& handle) {
+  if (Result<void> known = handle.check_known(); !known) throw ViewError(std::move(known.error()));
+  return handle.mirror();
+}
+
 }  // namespace
 
 struct CachedView::State {
@@ -47,13 +52,17 @@ Result<Revision> CachedView::sync(Wait wait) {
   return blocking<Revision>(*state_->handle.loop(), [&](auto done) { sync(std::move(done), wait); });
 }
 
-std::optional<KeyValue> CachedView::get(std::string_view key) const { return state_->handle.mirror().get(key); }
+std::optional<KeyValue> CachedView::get(std::string_view key) const {
+  if (const std::string& prefix = state_->handle.prefix(); !key.starts_with(prefix))
+    throw ViewError({Errc::invalid_argument, "the key '" + std::string(key) + "' is outside the view's prefix '" + prefix + "'"});
+  return known_mirror(state_->handle).get(key);
+}
 ViewSnapshot CachedView::snapshot() const {
-  auto state = state_->handle.mirror().state();
+  auto state = known_mirror(state_->handle).state();
   return {state.revision, std::move(state.keys)};
 }
 Revision CachedView::revision() const { return state_->handle.mirror().revision(); }
-std::size_t CachedView::size() const { return state_->handle.mirror().size(); }
+std::size_t CachedView::size() const { return known_mirror(state_->handle).size(); }
 std::optional<std::chrono::milliseconds> CachedView::age() const { return state_->handle.age(); }
 
 }  // namespace conclave::recipes

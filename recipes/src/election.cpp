@@ -14,7 +14,9 @@ std::optional<Leader> leader_of(const std::optional<core::Seat>& seat) {
   return Leader{seat->key, seat->token, seat->lease, seat->record.owner, seat->record.value.value_or(std::string())};
 }
 
-core::Task<Result<bool>> work_as_leader(std::shared_ptr<CallingThread> thread, const Election::Work* work, Guard guard,
+using Term = std::function<void(std::stop_token stop, const Guard& guard)>;
+
+core::Task<Result<bool>> work_as_leader(std::shared_ptr<CallingThread> thread, const Term* work, Guard guard,
                                         std::shared_ptr<core::Signal> stop) {
   const LossStop source;
   const core::Subscription on_stop = stop->on_raise([&] { source.request(thread->loop()); });
@@ -63,7 +65,7 @@ Election::Election(Election&&) noexcept = default;
 Election& Election::operator=(Election&&) noexcept = default;
 Election::~Election() = default;
 
-void Election::campaign(std::string value, std::function<void(Result<Leadership>)> done, Wait wait) {
+void Election::campaign(std::string value, std::function<void(Acquired<Leadership>)> done, Wait wait) {
   if (!state_->valid) return done(fail(state_->valid.error()));
   run_to_hold(
       state_->base.loop, wait,
@@ -72,7 +74,7 @@ void Election::campaign(std::string value, std::function<void(Result<Leadership>
       },
       std::move(done));
 }
-Result<Leadership> Election::campaign(std::string value, Wait wait) {
+Acquired<Leadership> Election::campaign(std::string value, Wait wait) {
   return blocking<Leadership>(*state_->base.loop, [&](auto done) { campaign(std::move(value), std::move(done), wait); });
 }
 
@@ -80,14 +82,16 @@ Result<void> Election::run(const Work& work, const RunOptions& options) {
   if (!state_->valid) return state_->valid;
   if (!work) return fail(Errc::invalid_argument, "the leader's work is an empty function");
   const auto thread = std::make_shared<CallingThread>(state_->base.loop);
-  const auto on_thread = [thread, &work](const core::PlacePtr& place, std::shared_ptr<core::Signal> stop) {
-    return work_as_leader(thread, &work, place->guard(), std::move(stop));
+  Result<void> outcome;
+  const Term term = [&](std::stop_token stop, const Guard& guard) { outcome = work(std::move(stop), guard); };
+  const auto on_thread = [thread, &term](const core::PlacePtr& place, std::shared_ptr<core::Signal> stop) {
+    return work_as_leader(thread, &term, place->guard(), std::move(stop));
   };
   const auto make = [election = state_->election, loop = core::LeaderLoop{options.value, on_thread, options.stop_in_jeopardy}](
                         core::Call call) { return core::lead(election, loop, std::move(call)); };
   const Result<bool> done = CallingThread::block_on<bool>(thread, {{}, options.stop}, make);
-  if (!done && options.stop.stop_requested() && done.error().code == called_off) return fail(called_off, "the leader loop was stopped");
-  return done ? Result<void>() : fail(done.error());
+  if (!done && options.stop.stop_requested() && done.error().code == called_off) return {};
+  return done ? outcome : fail(done.error());
 }
 
 void Election::next_leader(std::optional<Leader> known, std::function<void(Result<std::optional<Leader>>)> done, Wait wait) {

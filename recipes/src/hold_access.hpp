@@ -21,20 +21,25 @@ struct HoldAccess {
   [[nodiscard]] static const std::shared_ptr<ClientLoop>& loop_of(const Hold& hold);
 };
 
-/// T is made from a Hold, and is empty if there is no place.
+/// T is made from a Hold. Only a try ends without a place.
 template <class T>
-[[nodiscard]] T hold_of(const std::shared_ptr<ClientLoop>& loop, core::PlacePtr place) {
-  if constexpr (std::is_default_constructible_v<T>) {
-    if (!place) return T();
-  }
+[[nodiscard]] Result<T> hold_of(const std::shared_ptr<ClientLoop>& loop, core::PlacePtr place) {
+  if (!place) return fail(busy, "another client holds it or waits for it; nothing was acquired");
   return T(HoldAccess::make(loop, std::move(place)));
 }
 
-/// Runs a task that takes a place, and gives `done` a handle, or perhaps a handle.
+/// run_and_convert() for a call that acquires something.
+template <class T, class U, class Convert>
+void run_to_acquire(const std::shared_ptr<ClientLoop>& loop, const Wait& wait, Make<T> make, std::function<void(Acquired<U>)> done,
+                    Convert convert) {
+  run_and_convert<T>(loop, wait, std::move(make), std::function<void(Result<U>)>(std::move(done)), std::move(convert));
+}
+
+/// Runs a task that takes a place, and gives `done` a handle.
 template <class T>
 void run_to_hold(const std::shared_ptr<ClientLoop>& loop, const Wait& wait, Make<core::PlacePtr> make,
-                 std::function<void(Result<T>)> done) {
-  run_and_convert<core::PlacePtr>(loop, wait, std::move(make), std::move(done), [loop](core::PlacePtr place) {
+                 std::function<void(Acquired<T>)> done) {
+  run_to_acquire<core::PlacePtr>(loop, wait, std::move(make), std::move(done), [loop](core::PlacePtr place) {
     return hold_of<T>(loop, std::move(place));
   });
 }

@@ -41,7 +41,7 @@ MultiLock::MultiLock(MultiLock&&) noexcept = default;
 MultiLock& MultiLock::operator=(MultiLock&&) noexcept = default;
 MultiLock::~MultiLock() = default;
 
-void MultiLock::lock(std::function<void(Result<std::vector<Hold>>)> done, Wait wait) {
+void MultiLock::lock(std::function<void(Acquired<std::vector<Hold>>)> done, Wait wait) {
   if (!state_->valid) return done(fail(state_->valid.error()));
   const auto make = [state = *state_](core::Call call) {
     return core::lock_all(state.base.hub, state.keeper, state.directories, state.note, std::move(call));
@@ -51,10 +51,10 @@ void MultiLock::lock(std::function<void(Result<std::vector<Hold>>)> done, Wait w
     for (core::PlacePtr& place : places) holds.push_back(HoldAccess::make(loop, std::move(place)));
     return holds;
   };
-  run_and_convert<std::vector<core::PlacePtr>>(state_->base.loop, wait, make, std::move(done), to_holds);
+  run_to_acquire<std::vector<core::PlacePtr>>(state_->base.loop, wait, make, std::move(done), to_holds);
 }
 
-Result<std::vector<Hold>> MultiLock::lock(Wait wait) {
+Acquired<std::vector<Hold>> MultiLock::lock(Wait wait) {
   return blocking<std::vector<Hold>>(*state_->base.loop, [&](auto done) { lock(std::move(done), wait); });
 }
 

@@ -29,24 +29,24 @@ Mutex::Mutex(Mutex&&) noexcept = default;
 Mutex& Mutex::operator=(Mutex&&) noexcept = default;
 Mutex::~Mutex() = default;
 
-void Mutex::lock(std::function<void(Result<Hold>)> done, Wait wait) {
+void Mutex::lock(std::function<void(Acquired<Hold>)> done, Wait wait) {
   if (!state_->valid) return done(fail(state_->valid.error()));
   run_to_hold(
       state_->base.loop, wait, [mutex = state_->mutex](core::Call call) { return mutex.lock(std::move(call)); },
       std::move(done));
 }
-Result<Hold> Mutex::lock(Wait wait) {
+Acquired<Hold> Mutex::lock(Wait wait) {
   return blocking<Hold>(*state_->base.loop, [&](auto done) { lock(std::move(done), wait); });
 }
 
-void Mutex::try_lock(std::function<void(Result<std::optional<Hold>>)> done, Wait wait) {
+void Mutex::try_lock(std::function<void(Acquired<Hold>)> done, Wait wait) {
   if (!state_->valid) return done(fail(state_->valid.error()));
   run_to_hold(
       state_->base.loop, wait, [mutex = state_->mutex](core::Call call) { return mutex.try_lock(std::move(call)); },
       std::move(done));
 }
-Result<std::optional<Hold>> Mutex::try_lock(Wait wait) {
-  return blocking<std::optional<Hold>>(*state_->base.loop, [&](auto done) { try_lock(std::move(done), wait); });
+Acquired<Hold> Mutex::try_lock(Wait wait) {
+  return blocking<Hold>(*state_->base.loop, [&](auto done) { try_lock(std::move(done), wait); });
 }
 
 void Mutex::holders(std::function<void(Result<std::vector<Holder>>)> done, Wait wait) {

@@ -16,8 +16,7 @@ Result<void> check_parts(const std::vector<std::string>& parts, const PartitionO
 }
 
 std::vector<PartitionOwner> owners_in(const core::PartitionKeys& keys, core::Listing listing) {
-  core::KeyMap all;
-  for (KeyValue& kv : listing.kvs) all.emplace(kv.key, kv);
+  const core::KeyMap all(std::move(listing.kvs));
   const core::PartitionState state(keys, all);
   std::vector<PartitionOwner> owners;
   std::map<LeaseId, std::size_t> positions;
@@ -87,7 +86,7 @@ Partitions::Partitions(Partitions&&) noexcept = default;
 Partitions& Partitions::operator=(Partitions&&) noexcept = default;
 Partitions::~Partitions() = default;
 
-void Partitions::next(std::function<void(Result<Part>)> done, Wait wait) {
+void Partitions::next(std::function<void(Acquired<Part>)> done, Wait wait) {
   if (!state_->valid) return done(fail(state_->valid.error()));
   const auto make = [member = state_->member](core::Call call) { return core::PartitionMember::next(member, std::move(call)); };
   const auto to_part = [loop = state_->base.loop](core::AssignedPart part) {
@@ -95,10 +94,10 @@ void Partitions::next(std::function<void(Result<Part>)> done, Wait wait) {
     std::stop_token stop = HoldAccess::follow(hold, part.stop);
     return Part(std::move(part.name), std::move(hold), std::move(stop));
   };
-  run_and_convert<core::AssignedPart>(state_->base.loop, wait, make, std::move(done), to_part);
+  run_to_acquire<core::AssignedPart>(state_->base.loop, wait, make, std::move(done), to_part);
 }
 
-Result<Part> Partitions::next(Wait wait) {
+Acquired<Part> Partitions::next(Wait wait) {
   return blocking<Part>(*state_->base.loop, [&](auto done) { next(std::move(done), wait); });
 }
 

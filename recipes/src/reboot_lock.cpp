@@ -1,17 +1,17 @@
 #include "conclave/recipes/reboot_lock.hpp"
 
 #include <algorithm>
-#include <cstdlib>
 
-#include "conclave/locksmith_core/zone_file.hpp"
-#include "conclave/locksmith_fleet/group.hpp"
+#include "conclave/locksmith_fleet/reboot_lock.hpp"
 #include "conclave/posix/read_file.hpp"
 #include "conclave/recipes_core/names.hpp"
-#include "conclave/recipes_core/reboot_lock.hpp"
 #include "hold_access.hpp"
 #include "work_item.hpp"
 
 namespace conclave::recipes {
+
+namespace fleet = locksmith::fleet;
+
 namespace {
 
 std::string first_line_of(const char* path) {
@@ -19,7 +19,7 @@ std::string first_line_of(const char* path) {
   return text.substr(0, text.find('\n'));
 }
 
-core::Machine machine_of(const RebootLockOptions& options) {
+fleet::Machine machine_of(const RebootLockOptions& options) {
   const std::string owner = default_owner();
   return {options.machine.empty() ? first_line_of("/etc/machine-id") : options.machine,
           options.boot.empty() ? first_line_of("/proc/sys/kernel/random/boot_id") : options.boot,
@@ -27,18 +27,20 @@ core::Machine machine_of(const RebootLockOptions& options) {
 }
 
 Result<void> check(const std::string& group, const RebootLockOptions& options) {
-  if (auto valid = core::check_reboot_slots(options.slots); !valid) return valid;
+  if (!options.obey_policy)
+    return fail(Errc::invalid_argument, "a reboot lock always obeys its group's policy; remove obey_policy, or use a group without one");
+  if (auto valid = fleet::check_reboot_slots(options.slots); !valid) return valid;
   return core::check_name(group);
 }
 
 /// Who only looks at a group or changes its budget need not be one of its machines.
-Result<void> check(const core::Machine& machine) {
-  if (auto valid = core::check_machine_id(machine.id); !valid) return valid;
+Result<void> check(const fleet::Machine& machine) {
+  if (auto valid = fleet::check_machine_id(machine.id); !valid) return valid;
   if (machine.boot.empty()) return fail(Errc::invalid_argument, "cannot determine the boot id; set it in the options");
   return {};
 }
 
-RebootSlot slot_of(const core::RebootHolding& holding, const core::Machine& self) {
+RebootSlot slot_of(const fleet::RebootHolding& holding, const fleet::Machine& self) {
   RebootSlot slot;
   slot.machine = holding.record.machine;
   slot.boot = holding.record.boot;
@@ -52,7 +54,7 @@ RebootSlot slot_of(const core::RebootHolding& holding, const core::Machine& self
   return slot;
 }
 
-RebootStatus status_of(const core::RebootView& view, const core::Machine& self) {
+RebootStatus status_of(const fleet::RebootView& view, const fleet::Machine& self) {
   RebootStatus status;
   status.slots = view.budget.slots;
   status.paused = view.budget.paused;
@@ -60,33 +62,6 @@ RebootStatus status_of(const core::RebootView& view, const core::Machine& self) 
   for (const auto& holding : view.holders) status.holders.push_back(slot_of(holding, self));
   status.waiters = holders_of(view.waiters);
   return status;
-}
-
-/// Names this kind of client in a group's history.
-constexpr const char* history_author = "RebootLock";
-
-Result<locksmith::OffsetAt> read_zone(const std::string& name) {
-  if (name == "UTC") return locksmith::fixed_offset(0);  // needs no database
-  const char* const directory = std::getenv("TZDIR");
-  const std::string path = std::string(directory != nullptr && *directory != '\0' ? directory : "/usr/share/zoneinfo") + "/" + name;
-  // The name comes from the store, and must not lead out of the database.
-  const std::string bytes = name.find("..") == std::string::npos ? posix::read_file(path).bytes : std::string();
-  if (auto zone = locksmith::parse_zone_file(bytes)) return std::move(*zone);
-  return fail(Errc::invalid_argument, "cannot read the time zone '" + name + "' of the group's reboot windows from " + path +
-                                          "; install tzdata, or correct the group's zone");
-}
-
-core::Task<Result<core::RebootHolding>> take_by_policy(core::RebootLock lock, locksmith::fleet::Group group, locksmith::Claim claim,
-                                                       core::Call call) {
-  // a new group gets the number of slots in the options
-  const Result<bool> created = co_await lock.change({}, call);
-  if (!created) co_return fail(created.error());
-  const Result<locksmith::SlotView> slot = co_await group.take_in_window(std::move(claim), read_zone, call);
-  if (!slot) co_return fail(slot.error());
-  const locksmith::Claim& held = slot->claim;
-  const core::RebootHolding holding{{LeaseId{}, slot->key, slot->token},
-                                    {held.machine, held.boot, held.host, held.reason, held.at, held.deadline}};
-  co_return holding;
 }
 
 }  // namespace
@@ -97,27 +72,9 @@ struct RebootLock::State {
         machine(machine_of(options)),
         valid(check(group, options)),
         may_hold(valid ? check(machine) : valid),
-        lock(base.hub, {options.ttl, machine.host}, core::key_of(core::kind::reboot, group), machine, options.slots) {
-    if (options.obey_policy) managed.emplace(base.hub, core::KeeperOptions{options.ttl, machine.host}, group);
-  }
+        lock(base.hub, {options.ttl, machine.host}, group, machine, options.slots) {}
 
-  [[nodiscard]] Make<core::RebootHolding> acquiring(const std::string& reason, std::int64_t deadline) const {
-    if (!managed) return std::bind_front(&core::RebootLock::acquire, lock, reason, deadline);
-    const locksmith::Claim claim{.machine = machine.id, .boot = machine.boot, .host = machine.host, .reason = reason,
-                                 .by = history_author, .deadline = deadline};
-    return [hub = base.hub, attempt = std::bind_front(take_by_policy, lock, *managed, claim)](core::Call call) {
-      return core::outlast_outages<core::RebootHolding>(hub->store(), std::move(call), attempt);
-    };
-  }
-  [[nodiscard]] Make<bool> releasing(const std::string& id, locksmith::Deed deed) const {
-    if (managed)
-      return std::bind_front(&locksmith::fleet::Group::release, *managed,
-                             locksmith::fleet::ReleaseRequest{id, machine.boot, deed, history_author, {}, {}});
-    if (deed == locksmith::Deed::evicted) return std::bind_front(&core::RebootLock::evict, lock, id);
-    return std::bind_front(&core::RebootLock::release, lock);
-  }
-
-  void change(const core::RebootLock::Change& change, std::function<void(Result<void>)> done, const Wait& wait) const {
+  void change(const fleet::RebootLock::Change& change, std::function<void(Result<void>)> done, const Wait& wait) const {
     if (!valid) return done(valid);
     run_to_end(
         base.loop, wait, [lock_now = lock, change](core::Call call) { return lock_now.change(change, std::move(call)); },
@@ -125,11 +82,10 @@ struct RebootLock::State {
   }
 
   Base base;
-  core::Machine machine;
+  fleet::Machine machine;
   Result<void> valid;
   Result<void> may_hold;
-  core::RebootLock lock;
-  std::optional<locksmith::fleet::Group> managed;  ///< with obey_policy
+  fleet::RebootLock lock;
 };
 
 RebootLock::RebootLock(Client& client, std::string group, RebootLockOptions options)
@@ -143,9 +99,9 @@ void RebootLock::acquire(std::function<void(Result<RebootSlot>)> done, std::stri
   if (!state_->may_hold) return done(fail(state_->may_hold.error()));
   const std::int64_t millis =
       deadline ? std::chrono::duration_cast<std::chrono::milliseconds>(deadline->time_since_epoch()).count() : 0;
-  run_and_convert<core::RebootHolding>(
-      state_->base.loop, wait, state_->acquiring(reason, millis),
-      std::move(done), [machine = state_->machine](const core::RebootHolding& holding) { return slot_of(holding, machine); });
+  run_and_convert<fleet::RebootHolding>(
+      state_->base.loop, wait, std::bind_front(&fleet::RebootLock::acquire, state_->lock, std::move(reason), millis),
+      std::move(done), [machine = state_->machine](const fleet::RebootHolding& holding) { return slot_of(holding, machine); });
 }
 Result<RebootSlot> RebootLock::acquire(std::string reason, std::optional<std::chrono::system_clock::time_point> deadline,
                                        Wait wait) {
@@ -154,9 +110,9 @@ Result<RebootSlot> RebootLock::acquire(std::string reason, std::optional<std::ch
 
 void RebootLock::mine(std::function<void(Result<std::optional<RebootSlot>>)> done, Wait wait) {
   if (!state_->may_hold) return done(fail(state_->may_hold.error()));
-  run_and_convert<std::optional<core::RebootHolding>>(
+  run_and_convert<std::optional<fleet::RebootHolding>>(
       state_->base.loop, wait, [lock = state_->lock](core::Call call) { return lock.mine(std::move(call)); }, std::move(done),
-      [machine = state_->machine](const std::optional<core::RebootHolding>& found) {
+      [machine = state_->machine](const std::optional<fleet::RebootHolding>& found) {
         return found ? std::optional(slot_of(*found, machine)) : std::nullopt;
       });
 }
@@ -166,7 +122,7 @@ Result<std::optional<RebootSlot>> RebootLock::mine(Wait wait) {
 
 void RebootLock::release(std::function<void(Result<void>)> done, Wait wait) {
   if (!state_->may_hold) return done(state_->may_hold);
-  run_to_end(state_->base.loop, wait, state_->releasing(state_->machine.id, locksmith::Deed::released), std::move(done));
+  run_to_end(state_->base.loop, wait, std::bind_front(&fleet::RebootLock::release, state_->lock), std::move(done));
 }
 Result<void> RebootLock::release(Wait wait) {
   return blocking<void>(*state_->base.loop, [&](auto done) { release(std::move(done), wait); });
@@ -174,7 +130,7 @@ Result<void> RebootLock::release(Wait wait) {
 
 void RebootLock::evict(std::function<void(Result<void>)> done, std::string machine, Wait wait) {
   if (!state_->valid) return done(state_->valid);
-  run_to_end(state_->base.loop, wait, state_->releasing(machine, locksmith::Deed::evicted), std::move(done));
+  run_to_end(state_->base.loop, wait, std::bind_front(&fleet::RebootLock::evict, state_->lock, std::move(machine)), std::move(done));
 }
 Result<void> RebootLock::evict(std::string machine, Wait wait) {
   return blocking<void>(*state_->base.loop, [&](auto done) { evict(std::move(done), std::move(machine), wait); });
@@ -189,7 +145,7 @@ Result<void> RebootLock::resume(Wait wait) {
   return blocking<void>(*state_->base.loop, [&](auto done) { resume(std::move(done), wait); });
 }
 void RebootLock::resize(std::function<void(Result<void>)> done, std::uint64_t slots, Wait wait) {
-  if (auto valid = core::check_reboot_slots(slots); !valid) return done(valid);
+  if (auto valid = fleet::check_reboot_slots(slots); !valid) return done(valid);
   state_->change({slots, {}}, std::move(done), wait);
 }
 Result<void> RebootLock::resize(std::uint64_t slots, Wait wait) {
@@ -198,9 +154,9 @@ Result<void> RebootLock::resize(std::uint64_t slots, Wait wait) {
 
 void RebootLock::status(std::function<void(Result<RebootStatus>)> done, Wait wait) {
   if (!state_->valid) return done(fail(state_->valid.error()));
-  run_and_convert<core::RebootView>(
+  run_and_convert<fleet::RebootView>(
       state_->base.loop, wait, [lock = state_->lock](core::Call call) { return lock.view(std::move(call)); }, std::move(done),
-      [machine = state_->machine](const core::RebootView& view) { return status_of(view, machine); });
+      [machine = state_->machine](const fleet::RebootView& view) { return status_of(view, machine); });
 }
 Result<RebootStatus> RebootLock::status(Wait wait) {
   return blocking<RebootStatus>(*state_->base.loop, [&](auto done) { status(std::move(done), wait); });

@@ -14,7 +14,7 @@ struct RwLock::State {
              core::directory_of(core::kind::rw_lock, name), options.note) {}
 
   template <class T, class Take>
-  void start(std::function<void(Result<T>)> done, const Wait& wait, Take take) {
+  void start(std::function<void(Acquired<T>)> done, const Wait& wait, Take take) {
     if (!valid) return done(fail(valid.error()));
     run_to_hold(
         base.loop, wait, [lock_now = lock, take](core::Call call) { return take(lock_now, std::move(call)); },
@@ -31,31 +31,31 @@ RwLock::RwLock(RwLock&&) noexcept = default;
 RwLock& RwLock::operator=(RwLock&&) noexcept = default;
 RwLock::~RwLock() = default;
 
-void RwLock::lock(std::function<void(Result<Hold>)> done, Wait wait) {
+void RwLock::lock(std::function<void(Acquired<Hold>)> done, Wait wait) {
   state_->start(std::move(done), wait, [](const core::RwLock& lock, core::Call call) { return lock.lock(std::move(call)); });
 }
-void RwLock::lock_shared(std::function<void(Result<Hold>)> done, Wait wait) {
+void RwLock::lock_shared(std::function<void(Acquired<Hold>)> done, Wait wait) {
   state_->start(std::move(done), wait, [](const core::RwLock& lock, core::Call call) { return lock.lock_shared(std::move(call)); });
 }
-void RwLock::try_lock(std::function<void(Result<std::optional<Hold>>)> done, Wait wait) {
+void RwLock::try_lock(std::function<void(Acquired<Hold>)> done, Wait wait) {
   state_->start(std::move(done), wait, [](const core::RwLock& lock, core::Call call) { return lock.try_lock(std::move(call)); });
 }
-void RwLock::try_lock_shared(std::function<void(Result<std::optional<Hold>>)> done, Wait wait) {
+void RwLock::try_lock_shared(std::function<void(Acquired<Hold>)> done, Wait wait) {
   state_->start(std::move(done), wait,
                 [](const core::RwLock& lock, core::Call call) { return lock.try_lock_shared(std::move(call)); });
 }
 
-Result<Hold> RwLock::lock(Wait wait) {
+Acquired<Hold> RwLock::lock(Wait wait) {
   return blocking<Hold>(*state_->base.loop, [&](auto done) { lock(std::move(done), wait); });
 }
-Result<Hold> RwLock::lock_shared(Wait wait) {
+Acquired<Hold> RwLock::lock_shared(Wait wait) {
   return blocking<Hold>(*state_->base.loop, [&](auto done) { lock_shared(std::move(done), wait); });
 }
-Result<std::optional<Hold>> RwLock::try_lock(Wait wait) {
-  return blocking<std::optional<Hold>>(*state_->base.loop, [&](auto done) { try_lock(std::move(done), wait); });
+Acquired<Hold> RwLock::try_lock(Wait wait) {
+  return blocking<Hold>(*state_->base.loop, [&](auto done) { try_lock(std::move(done), wait); });
 }
-Result<std::optional<Hold>> RwLock::try_lock_shared(Wait wait) {
-  return blocking<std::optional<Hold>>(*state_->base.loop, [&](auto done) { try_lock_shared(std::move(done), wait); });
+Acquired<Hold> RwLock::try_lock_shared(Wait wait) {
+  return blocking<Hold>(*state_->base.loop, [&](auto done) { try_lock_shared(std::move(done), wait); });
 }
 
 void RwLock::holders(std::function<void(Result<std::vector<Holder>>)> done, Wait wait) {

@@ -14,9 +14,9 @@ struct Semaphore::State {
                   core::key_of(core::kind::semaphore, name), options.note, options.slots) {}
 
   template <class T, class Take>
-  void start(std::function<void(Result<T>)> done, const Wait& wait, Take take) {
+  void start(std::function<void(Acquired<T>)> done, const Wait& wait, Take take) {
     if (!valid) return done(fail(valid.error()));
-    run_and_convert<core::Semaphore::Held>(
+    run_to_acquire<core::Semaphore::Held>(
         base.loop, wait, [sem = semaphore, take](core::Call call) { return take(sem, std::move(call)); },
         std::move(done), [loop = base.loop](core::Semaphore::Held held) { return hold_of<T>(loop, std::move(held.place)); });
   }
@@ -32,19 +32,19 @@ Semaphore::Semaphore(Semaphore&&) noexcept = default;
 Semaphore& Semaphore::operator=(Semaphore&&) noexcept = default;
 Semaphore::~Semaphore() = default;
 
-void Semaphore::acquire(std::function<void(Result<Hold>)> done, std::uint64_t weight, Wait wait) {
+void Semaphore::acquire(std::function<void(Acquired<Hold>)> done, std::uint64_t weight, Wait wait) {
   state_->start(std::move(done), wait,
                 [weight](const core::Semaphore& sem, core::Call call) { return sem.acquire(weight, std::move(call)); });
 }
-void Semaphore::try_acquire(std::function<void(Result<std::optional<Hold>>)> done, std::uint64_t weight, Wait wait) {
+void Semaphore::try_acquire(std::function<void(Acquired<Hold>)> done, std::uint64_t weight, Wait wait) {
   state_->start(std::move(done), wait,
                 [weight](const core::Semaphore& sem, core::Call call) { return sem.try_acquire(weight, std::move(call)); });
 }
-Result<Hold> Semaphore::acquire(std::uint64_t weight, Wait wait) {
+Acquired<Hold> Semaphore::acquire(std::uint64_t weight, Wait wait) {
   return blocking<Hold>(*state_->base.loop, [&](auto done) { acquire(std::move(done), weight, wait); });
 }
-Result<std::optional<Hold>> Semaphore::try_acquire(std::uint64_t weight, Wait wait) {
-  return blocking<std::optional<Hold>>(*state_->base.loop, [&](auto done) { try_acquire(std::move(done), weight, wait); });
+Acquired<Hold> Semaphore::try_acquire(std::uint64_t weight, Wait wait) {
+  return blocking<Hold>(*state_->base.loop, [&](auto done) { try_acquire(std::move(done), weight, wait); });
 }
 
 void Semaphore::resize(std::function<void(Result<void>)> done, std::uint64_t slots, Wait wait) {

@@ -32,6 +32,10 @@ class ViewHandle {
   [[nodiscard]] bool in_child() const { return forks_.in_child(); }
   /// Empty in a forked child.
   [[nodiscard]] const core::Mirror& mirror() const { return in_child() ? nothing_ : view_->mirror(); }
+  [[nodiscard]] Result<void> check_known() const {
+    return in_child() ? fail(Errc::shutting_down, "the view belongs to the parent of this forked process") : view_->check_known();
+  }
+  [[nodiscard]] const std::string& prefix() const { return view_->prefix(); }
   [[nodiscard]] std::optional<std::chrono::milliseconds> age() const;
 
  private:

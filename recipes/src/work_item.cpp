@@ -96,9 +96,6 @@ Result<void> WorkItem::release(Wait wait) {
 }
 
 void give_back_unseen(WorkItem& item) { WorkItemAccess::refund(std::move(item)); }
-void give_back_unseen(std::optional<WorkItem>& item) {
-  if (item) give_back_unseen(*item);
-}
 void give_back_unseen(std::vector<WorkItem>& items) {
   for (WorkItem& item : items) give_back_unseen(item);
 }
@@ -107,6 +104,14 @@ void give_back_unseen(std::vector<WorkItem>& items) {
 void WorkItemAccess::refund(WorkItem item) {
   if (item.state_) item.state_->loop->post([taken = item.state_->item] { taken->refund(); });
 }
+
+void WorkItemAccess::set_writes(WorkItem& item, std::vector<Op> writes) {
+  if (!item.state_ || writes.empty()) return;
+  item.state_->loop->post([taken = item.state_->item, writes = std::make_shared<std::vector<Op>>(std::move(writes))] {
+    taken->writes = std::move(*writes);
+  });
+}
+void require_writes(WorkItem& item, std::vector<Op> writes) { WorkItemAccess::set_writes(item, std::move(writes)); }
 
 core::TakenItemPtr WorkItemAccess::item_of(const WorkItem& item, const ClientLoop& loop) {
   return item.state_ && item.state_->loop.get() == &loop ? item.state_->item : nullptr;
@@ -129,7 +134,15 @@ void WorkItem::acknowledge(std::function<void(Result<void>)> done, std::vector<O
 }
 Result<void> WorkItem::acknowledge(std::vector<Op> with, Wait wait) {
   if (!state_) return fail(Errc::fenced, "the work item handle is empty");
+  if (state_->loop->is_this_thread()) require_writes(*this, std::exchange(with, {}));  // the call is refused
   return blocking<void>(*state_->loop, [&](auto done) { acknowledge(std::move(done), std::move(with), wait); });
+}
+
+std::vector<Pushed> WorkItem::pushes() const {
+  std::vector<Pushed> pushes;
+  if (!state_) return pushes;
+  for (const core::Pushed& one : state_->item->pushed) pushes.push_back({one.id, one.is_new});
+  return pushes;
 }
 
 void WorkItem::reject(std::function<void(Result<void>)> done, std::string why, std::chrono::milliseconds delay, Wait wait) {

@@ -11,6 +11,7 @@ namespace conclave::recipes {
 struct WorkItemAccess {
   [[nodiscard]] static WorkItem make(std::shared_ptr<ClientLoop> loop, core::TakenItemPtr item);
   static void refund(WorkItem item);
+  static void set_writes(WorkItem& item, std::vector<Op> writes);
   /// Null if the handle is empty or belongs to another client.
   [[nodiscard]] static core::TakenItemPtr item_of(const WorkItem& item, const ClientLoop& loop);
 };

@@ -1,6 +1,10 @@
 #include "conclave/recipes/work_queue.hpp"
 
+#include <random>
+
+#include "conclave/base/format.hpp"
 #include "conclave/recipes_core/names.hpp"
+#include "conclave/recipes_core/queue_transaction.hpp"
 #include "hold_access.hpp"
 #include "work_item.hpp"
 #include "worker.hpp"
@@ -67,6 +71,18 @@ Duration patience_of(const TakeOptions& options) {
 
 }  // namespace
 
+Result<Op> push_op(const std::string& queue, std::string body, PushOptions options) {
+  if (const auto valid = core::check_name(queue); !valid) return fail(valid.error());
+  if (options.id.empty()) {
+    std::random_device random;
+    options.id = formatted("{:08x}{:08x}{:08x}{:08x}", random(), random(), random(), random());
+  }
+  const auto now = std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now().time_since_epoch());
+  return core::push_op({core::directory_of("queue", queue)},
+                       {std::move(body), std::move(options.id), options.priority, options.attempts_max, options.delay}, default_owner(),
+                       now.count());
+}
+
 WorkQueue::WorkQueue(Client& client, std::string name, WorkQueueOptions options)
     : state_(std::make_unique<State>(client, name, options)) {}
 WorkQueue::WorkQueue(WorkQueue&&) noexcept = default;
@@ -103,10 +119,10 @@ Result<std::vector<Pushed>> WorkQueue::push_batch(std::vector<NewItem> items, Wa
   return blocking<std::vector<Pushed>>(*state_->base.loop, [&](auto done) { push_batch(std::move(items), std::move(done), wait); });
 }
 
-void WorkQueue::take_batch(std::size_t count, TakeOptions options, std::function<void(Result<std::vector<WorkItem>>)> done,
+void WorkQueue::take_batch(std::size_t count, TakeOptions options, std::function<void(Acquired<std::vector<WorkItem>>)> done,
                            Wait wait) {
   if (!state_->valid) return done(fail(state_->valid.error()));
-  run_and_convert<std::vector<core::TakenItemPtr>>(
+  run_to_acquire<std::vector<core::TakenItemPtr>>(
       state_->base.loop, wait,
       [queue = state_->queue, count, hold_for = patience_of(options)](core::Call call) {
         return queue.take_batch(count, hold_for, std::move(call));
@@ -117,7 +133,7 @@ void WorkQueue::take_batch(std::size_t count, TakeOptions options, std::function
         return items;
       });
 }
-Result<std::vector<WorkItem>> WorkQueue::take_batch(std::size_t count, TakeOptions options, Wait wait) {
+Acquired<std::vector<WorkItem>> WorkQueue::take_batch(std::size_t count, TakeOptions options, Wait wait) {
   return blocking<std::vector<WorkItem>>(*state_->base.loop, [&](auto done) { take_batch(count, options, std::move(done), wait); });
 }
 
@@ -156,32 +172,33 @@ Result<std::uint64_t> WorkQueue::purge(Purge which, Wait wait) {
   return blocking<std::uint64_t>(*state_->base.loop, [&](auto done) { purge(which, std::move(done), wait); });
 }
 
-void WorkQueue::take(TakeOptions options, std::function<void(Result<WorkItem>)> done, Wait wait) {
+void WorkQueue::take(TakeOptions options, std::function<void(Acquired<WorkItem>)> done, Wait wait) {
   if (!state_->valid) return done(fail(state_->valid.error()));
-  run_and_convert<core::TakenItemPtr>(
+  run_to_acquire<core::TakenItemPtr>(
       state_->base.loop, wait,
       [queue = state_->queue, patience = patience_of(options)](core::Call call) {
         return queue.take(true, patience, std::move(call));
       },
       std::move(done), [loop = state_->base.loop](core::TakenItemPtr item) { return WorkItemAccess::make(loop, std::move(item)); });
 }
-Result<WorkItem> WorkQueue::take(TakeOptions options, Wait wait) {
+Acquired<WorkItem> WorkQueue::take(TakeOptions options, Wait wait) {
   return blocking<WorkItem>(*state_->base.loop, [&](auto done) { take(options, std::move(done), wait); });
 }
 
-void WorkQueue::try_take(TakeOptions options, std::function<void(Result<std::optional<WorkItem>>)> done, Wait wait) {
+void WorkQueue::try_take(TakeOptions options, std::function<void(Acquired<WorkItem>)> done, Wait wait) {
   if (!state_->valid) return done(fail(state_->valid.error()));
-  run_and_convert<core::TakenItemPtr>(
+  run_to_acquire<core::TakenItemPtr>(
       state_->base.loop, wait,
       [queue = state_->queue, patience = patience_of(options)](core::Call call) {
         return queue.take(false, patience, std::move(call));
       },
-      std::move(done), [loop = state_->base.loop](core::TakenItemPtr item) {
-        return item ? std::optional(WorkItemAccess::make(loop, std::move(item))) : std::nullopt;
+      std::move(done), [loop = state_->base.loop](core::TakenItemPtr item) -> Result<WorkItem> {
+        if (!item) return fail(busy, "the queue has no ready item");
+        return WorkItemAccess::make(loop, std::move(item));
       });
 }
-Result<std::optional<WorkItem>> WorkQueue::try_take(TakeOptions options, Wait wait) {
-  return blocking<std::optional<WorkItem>>(*state_->base.loop, [&](auto done) { try_take(options, std::move(done), wait); });
+Acquired<WorkItem> WorkQueue::try_take(TakeOptions options, Wait wait) {
+  return blocking<WorkItem>(*state_->base.loop, [&](auto done) { try_take(options, std::move(done), wait); });
 }
 
 void WorkQueue::acknowledge(std::function<void(Result<void>)> done, Guard detached, Wait wait) {

@@ -1,6 +1,7 @@
 #include "worker.hpp"
 
 #include <atomic>
+#include <condition_variable>
 #include <exception>
 #include <mutex>
 #include <system_error>
@@ -16,6 +17,7 @@ namespace {
 constexpr Duration settle_timeout = seconds(5);
 /// Of an acknowledgement whose outcome is unknown. It stays so at once if the cluster refuses the repeats.
 constexpr int repeats_max = 12;
+constexpr Duration pause_while_full = seconds(1);
 constexpr unsigned concurrency_max = 1000;
 constexpr std::size_t reason_bytes_max = 1000;
 
@@ -37,9 +39,14 @@ core::Task<Result<bool>> supervise_item(std::shared_ptr<ClientLoop> loop, std::s
   const core::TakenItemPtr item = std::move(run->item);
   if (item->lost().raised()) run->stop.request(*loop);
   const core::Subscription on_lost = item->lost().on_raise([&] { run->stop.request(*loop); });
-  core::Call limit = handled;
-  if (options.item_timeout.count() != 0) limit.deadline = loop->now() + client::clamp_span(options.item_timeout);
-  core::Waiting waiting(*loop, limit);
+  core::Waiting waiting(*loop, handled);
+  std::optional<core::Timer> limit;
+  if (options.item_timeout.count() != 0) {
+    limit.emplace(*loop, loop->now() + client::clamp_span(options.item_timeout), [item, promise = waiting.promise()] {
+      const bool is_extended = item->until() != Instant::max();  // then it is given back at its own time
+      if (!is_extended) promise->set(fail(timed_out));
+    });
+  }
   std::optional<core::Timer> grace;
   const auto stopping = std::make_shared<core::Signal>();
   const core::Subscription on_stopping = stopping->on_raise([&] {
@@ -102,14 +109,25 @@ void work_on(WorkItem item, const std::shared_ptr<ClientLoop>& loop, const WorkQ
   if (item.is_held()) static_cast<void>(item.reject(failure->substr(0, reason_bytes_max), options.retry_delay));
 }
 
+void sleep_until_stop(Duration span, const std::stop_token& stop) {
+  std::mutex mutex;
+  std::unique_lock lock(mutex);
+  std::condition_variable_any().wait_for(lock, stop, span, [] { return false; });
+}
+
 Result<void> work_until_stopped(WorkQueue& queue, const std::shared_ptr<ClientLoop>& loop, const WorkQueue::Handler& handler,
                                 const WorkerOptions& options) {
-  while (!options.stop.stop_requested()) {
+  for (bool was_full = false; !options.stop.stop_requested();) {
     Result<WorkItem> item = queue.take({}, {{}, options.stop});
+    const bool is_full = !item && item.error().code == Errc::no_space;
+    if (!std::exchange(was_full, is_full) && is_full)
+      loop->post([loop, text = "cannot take an item until there is room: " + item.error().message()] { loop->warn(text); });
     if (item && options.stop.stop_requested()) {
       static_cast<void>(item->release());
     } else if (item) {
       work_on(std::move(*item), loop, handler, options);
+    } else if (is_full) {
+      sleep_until_stop(pause_while_full, options.stop);
     } else if (item.error().code != lease_lost && !options.stop.stop_requested()) {
       return fail(item.error());
     }

@@ -9,6 +9,7 @@ import time
 import traceback
 
 import verdicts
+from bank import Bank
 from doctor import Doctor
 from faults import Faults
 from harness import CommandFailed, Failure
@@ -29,7 +30,8 @@ class Run:
         self.doctor, self.loads = Doctor(world, faults, self.liveness), Loads(world, self.liveness)
         operations = Operations(world, self.liveness, self.doctor)
         self.doctor.restore = operations.restore
-        self._actors = (faults, operations, self.doctor, self.loads)
+        self.bank = Bank(world, self.liveness)
+        self._actors = (faults, operations, self.doctor, self.loads, self.bank)
         self.taken: list[str] = []  # the verbs
         self.notes: list[str] = []  # what the run has not done
 
@@ -39,6 +41,7 @@ class Run:
         self.doctor.doctor()
         for step in steps if steps and steps[-1].verb == "doctor" else [*steps, Step.of("doctor")]:
             self._take(step)
+        self.bank.close()
         try:
             self.loads.finish()
         except NotPossible as reason:

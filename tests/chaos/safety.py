@@ -70,7 +70,7 @@ class Safety:
         operations += self._acknowledgements()
         done = [row.value for key, row in self._store.items() if key.startswith(DONE)]
         violations = [*History(self.world.programs.tools / "check_history", self._store, operations, self._watches, self.journal.losses).violations(),
-                      *check_items([self._operation(call) for call in self._of("push")], self._queued, done, self.journal.losses),
+                      *check_items([self._operation(call) for call in self._of("push") if call.request["name"] == SHARED], self._queued, done, self.journal.losses),
                       *(violation for name, holds in self._holds().items() for violation in check_holds(name, holds))]
         for violation in violations:
             self.journal.report(*violation, lookback=self.world.ttl)

@@ -18,9 +18,9 @@ FAULTS = {"kill": "MEMBERS", "power-off": "MEMBERS", "pause": "HOSTS", "cut": "H
           "heal": ""}
 OPERATIONS = {"restart": "MEMBERS", "upgrade": "MEMBERS", "hand-over": "MEMBERS", "replace": "MEMBERS", "renew": "", "revoke": "",
               "move-backup": "", "use-safe-copy": "", "restore": "at-start|by-tool", "examine": "", "doctor": ""}
-LOADS = {"burst": "CLIENT put|get COUNT KILOBYTES", "watch": "cpp|python|etcd COUNT", "crowd": "COUNT", "publish": "KILOBYTES", "wait": "SECONDS"}
+LOADS = {"bank": "", "burst": "CLIENT put|get COUNT KILOBYTES", "watch": "cpp|python|etcd COUNT", "crowd": "COUNT", "publish": "KILOBYTES", "wait": "SECONDS"}
 VERBS = FAULTS | OPERATIONS | LOADS
-NEEDS = {"upgrade": "release=mixed", "renew": "tls=on", "move-backup": "backup=on", **dict.fromkeys(("hand-over", "lose", "return"), "members=[2-5]"),
+NEEDS = {"bank": "users=off", "upgrade": "release=mixed", "renew": "tls=on", "move-backup": "backup=on", **dict.fromkeys(("hand-over", "lose", "return"), "members=[2-5]"),
          **dict.fromkeys(("revoke", "use-safe-copy", "reinstall"), "start=setup")}
 
 

@@ -62,6 +62,7 @@ conclave_script_test(scenarios_service scenarios/service_test.py RELEASE TIMEOUT
   ALONE_CASES burst_through_a_proxy ARGS "${bin}")
 conclave_script_test(scenarios_keys scenarios/keys_test.py TIMEOUT 900 PYTHON_PACKAGE SHARDS 2 AFTER go_unit
   ALONE_CASES large_prefix ARGS "${bin}")
+conclave_script_test(scenarios_native_suites scenarios/native_suites_test.py TIMEOUT 900 AFTER go_unit ARGS "${bin}")
 conclave_test_program(cpp_driver scenarios/cpp_driver.cpp LIBS conclave_recipes nlohmann_json::nlohmann_json)
 # A member must load its snapshot within the seven seconds that etcd's client waits there.
 conclave_script_test(scenarios_drill scenarios/drill_test.py RELEASE TIMEOUT 900 PYTHON_PACKAGE BUSY AFTER go_unit ALONE_CASES snapshot_that_loads

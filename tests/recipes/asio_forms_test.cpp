@@ -67,7 +67,7 @@ asio::awaitable<std::string> share(Client& client) {
   auto held = co_await recipes::async_acquire(semaphore, 2, wait, asio::use_awaitable);
   if (!held) co_return held.error().message();
   auto none = co_await recipes::async_try_acquire(semaphore, 1, wait, asio::use_awaitable);
-  if (!none || *none) co_return "a full semaphore had room";
+  if (none || none.error().code != recipes::busy) co_return "a full semaphore had room";
   auto status = co_await recipes::async_status(semaphore, wait, asio::use_awaitable);
   if (!status || status->held != 2) co_return "a wrong status";
   auto released = co_await recipes::async_release(*held, wait, asio::use_awaitable);

@@ -24,9 +24,9 @@ asio::awaitable<std::string> work(recipes::WorkQueue& queue) {
   auto rejected = co_await recipes::async_reject(*item, "again", 0ms, wait, asio::use_awaitable);
   if (!rejected) co_return rejected.error().message();
   auto again = co_await recipes::async_try_take(queue, recipes::TakeOptions{}, wait, asio::use_awaitable);
-  if (!again || !*again) co_return "what was rejected cannot be taken";
+  if (!again) co_return "what was rejected cannot be taken";
   std::vector<Op> nothing;
-  auto done = co_await recipes::async_acknowledge(**again, nothing, wait, asio::use_awaitable);
+  auto done = co_await recipes::async_acknowledge(*again, nothing, wait, asio::use_awaitable);
   if (!done) co_return done.error().message();
   co_return "done";
 }

@@ -22,7 +22,7 @@ asio::awaitable<std::string> use(recipes::Mutex& mutex, recipes::Election& elect
   auto lock = co_await recipes::async_lock(mutex, wait, asio::use_awaitable);
   if (!lock) co_return lock.error().message();
   auto second = co_await recipes::async_try_lock(mutex, wait, asio::use_awaitable);
-  if (!second || *second) co_return "a lock that is held was taken";
+  if (second || second.error().code != recipes::busy) co_return "a lock that is held was taken";
   auto released = co_await recipes::async_release(*lock, wait, asio::use_awaitable);
   if (!released) co_return released.error().message();
   auto lead = co_await recipes::async_campaign(election, "v", wait, asio::use_awaitable);

@@ -80,6 +80,6 @@ TEST_CASE("a handle may go within its own handler") {
     }));
   }
   REQUIRE(seen.get_future().wait_for(20s) == std::future_status::ready);
-  REQUIRE(election.campaign("x", {.timeout = 5s}));
+  REQUIRE_NOTHROW(election.campaign("x", {.timeout = 5s}).value());
   CHECK(times == 1);
 }

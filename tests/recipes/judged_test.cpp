@@ -77,7 +77,7 @@ TEST_CASE("a holder that is stopped past its lease knew in time, and its late wr
   REQUIRE(await(20s, [&] { return text_of(file).starts_with("held "); }));
   Client client = cluster.client();
   recipes::Mutex mutex(client, "judged/hold", {.ttl = 10s});
-  CHECK_FALSE(*mutex.try_lock());
+  CHECK(mutex.try_lock().error().code == recipes::busy);
   holder.signal(SIGSTOP);
   const std::int64_t certain_until = std::stoll(text_of(file).substr(5));
   auto lock = mutex.lock({.timeout = 30s});

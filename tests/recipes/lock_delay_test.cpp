@@ -33,13 +33,13 @@ TEST_CASE("a lock that was given back is the next one's at once, whatever its lo
   REQUIRE(held);
   CHECK(held->certain_for() <= 2s);  // not for as long as the servers keep it
   REQUIRE(held->release());
-  CHECK(theirs.lock({.timeout = 5s}));
+  CHECK_NOTHROW(theirs.lock({.timeout = 5s}).value());
   {
     Client gone = cluster.client();
     recipes::Mutex third(gone, "a", options(30s));
-    REQUIRE(third.lock({.timeout = 5s}));
+    REQUIRE_NOTHROW(third.lock({.timeout = 5s}).value());
   }
-  CHECK(theirs.lock({.timeout = 5s}));  // a client that is closed gives back what it holds
+  CHECK_NOTHROW(theirs.lock({.timeout = 5s}).value());  // a client that is closed gives back what it holds
 }
 
 TEST_CASE("a lock that was lost is nobody's for its lock delay") {
@@ -52,7 +52,7 @@ TEST_CASE("a lock that was lost is nobody's for its lock delay") {
   REQUIRE(await(20s, [&] { return std::filesystem::exists(file) && std::filesystem::file_size(file) > 0; }));
   holder.kill();
   const auto died = Clock::now();
-  REQUIRE(mutex.lock({.timeout = 30s}));
+  REQUIRE_NOTHROW(mutex.lock({.timeout = 30s}).value());
   CHECK(Clock::now() - died > 4s);
   CHECK(Clock::now() - died < 9s);
 }

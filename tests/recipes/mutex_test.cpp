@@ -23,8 +23,8 @@ TEST_CASE("a lock is one program's at a time, in the order of arrival, and its t
   CHECK(lock->certain_for() > 20s);
 
   const auto refused = theirs.try_lock();
-  REQUIRE(refused);
-  CHECK_FALSE(*refused);
+  REQUIRE_FALSE(refused);
+  CHECK(refused.error().code == recipes::busy);
   const auto late = theirs.lock({.timeout = 200ms});
   REQUIRE_FALSE(late);
   CHECK(late.error().code == recipes::timed_out);
@@ -58,7 +58,7 @@ TEST_CASE("taking a free lock is one write and giving it back another") {
   Cluster cluster(1);
   Client client = cluster.client();
   recipes::Mutex mutex(client, "a", {.ttl = 10s});
-  REQUIRE(mutex.lock()->release());  // the lease is there now
+  REQUIRE(mutex.lock().value().release());  // the lease is there now
   const auto before = client.status();
   for (int i = 0; i < 10; ++i) {
     auto lock = mutex.lock();
@@ -71,7 +71,7 @@ TEST_CASE("taking a free lock is one write and giving it back another") {
   auto held = mutex.lock();
   Client other = cluster.client();
   recipes::Mutex theirs(other, "a", {.ttl = 10s});
-  for (int i = 0; i < 5; ++i) CHECK_FALSE(*theirs.try_lock());
+  for (int i = 0; i < 5; ++i) CHECK(theirs.try_lock().error().code == recipes::busy);
   CHECK(client.status()->revision.minus(tried->revision) == 1);
 }
 
@@ -133,10 +133,10 @@ TEST_CASE("a holder is told that its lease was revoked, and a closed client give
   {
     Client other = cluster.client();
     recipes::Mutex theirs(other, "a", {.ttl = 30s});
-    left_over = std::move(*theirs.lock());
+    left_over = theirs.lock().value();
   }
   CHECK_FALSE(left_over.is_held());
-  CHECK(mutex.lock({.timeout = 5s}));
+  CHECK_NOTHROW(mutex.lock({.timeout = 5s}).value());
 }
 
 TEST_CASE("names with empty parts are refused") {
@@ -147,5 +147,5 @@ TEST_CASE("names with empty parts are refused") {
     REQUIRE_FALSE(lock);
     CHECK(lock.error().code == Errc::invalid_argument);
   }
-  CHECK(recipes::Mutex(client, "a/b").lock());
+  CHECK_NOTHROW(recipes::Mutex(client, "a/b").lock().value());
 }

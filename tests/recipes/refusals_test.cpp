@@ -29,7 +29,7 @@ void fill_up(Client& client) {
 
 }  // namespace
 
-TEST_CASE("without disk space every acquisition fails at once with no_space") {
+TEST_CASE("without disk space every acquisition but a take fails at once with no_space") {
   Cluster cluster(1, {"--quota-bytes", "1MiB"});
   Client client = cluster.client();
   fill_up(client);
@@ -43,12 +43,12 @@ TEST_CASE("without disk space every acquisition fails at once with no_space") {
   CHECK(election.campaign("me").error().code == Errc::no_space);
   recipes::WorkQueue queue(client, "q");
   CHECK(queue.push("item").error().code == Errc::no_space);
-  CHECK(queue.take().error().code == Errc::no_space);
+  CHECK(queue.take({}, {.timeout = 200ms}).error().code == recipes::timed_out);  // it waits in the reserve
   recipes::Registration registration(client, "svc", {.address = "127.0.0.1", .port = 1});
   CHECK(registration.ready().error().code == Errc::no_space);
   REQUIRE(client.erase(Keys::prefix("fill/")));
   CHECK(registration.ready({.timeout = 60s}));  // it was tried on
-  CHECK(mutex.lock({.timeout = 60s}));
+  CHECK_NOTHROW(mutex.lock({.timeout = 60s}).value());
 }
 
 TEST_CASE("a wait that ends while no server is reachable does not report the lock as held") {

@@ -17,12 +17,12 @@ TEST_CASE("readers share, a writer is alone, and a reader that comes after a wai
   auto another = lock.lock_shared();
   REQUIRE(reader);
   REQUIRE(another);
-  CHECK_FALSE(*lock.try_lock());
+  CHECK(lock.try_lock().error().code == recipes::busy);
   std::promise<Result<recipes::Hold>> writing;
   auto writer = writing.get_future();
   lock.lock([&](Result<recipes::Hold> held) { writing.set_value(std::move(held)); });
   REQUIRE(await(20s, [&] { return lock.holders()->size() == 3; }));
-  CHECK_FALSE(*lock.try_lock_shared());
+  CHECK(lock.try_lock_shared().error().code == recipes::busy);
   std::promise<Result<recipes::Hold>> reading;
   auto late = reading.get_future();
   lock.lock_shared([&](Result<recipes::Hold> held) { reading.set_value(std::move(held)); });

@@ -34,8 +34,8 @@ TEST_CASE("as many hold as fit into the slots, and a heavy one is not passed by 
   REQUIRE(await(20s, [&] { return semaphore.status()->waiters.size() == 2; }));
   CHECK_FALSE(is_ready(light));
   const auto refused = semaphore.try_acquire(1);
-  REQUIRE(refused);
-  CHECK_FALSE(*refused);
+  REQUIRE_FALSE(refused);
+  CHECK(refused.error().code == recipes::busy);
   const auto status = semaphore.status();
   CHECK(status->slots == 3);
   CHECK(status->held == 2);

@@ -34,8 +34,8 @@ TEST_CASE("items come by priority, then in the order in which they were pushed")
   }
   CHECK(order == "urgent a b c ");
   const auto none = queue.try_take();
-  REQUIRE(none);
-  CHECK_FALSE(*none);
+  REQUIRE_FALSE(none);
+  CHECK(none.error().code == recipes::busy);
   CHECK(client.range(RangeOp{.keys = Keys::prefix("/conclave/queue/q//item/")})->count == 0);
   CHECK(client.range(RangeOp{.keys = Keys::prefix("/conclave/queue/q//held/")})->count == 0);
 }
@@ -203,5 +203,5 @@ TEST_CASE("a take that is called off leaves nothing behind") {
   CHECK(late.error().code == recipes::timed_out);
   CHECK(await(20s, [&] { return other.range(RangeOp{.keys = Keys::prefix("/conclave/queue/q//line/")})->count == 0; }));
   REQUIRE(queue.push("a"));
-  CHECK(queue.take({}, within_reason));
+  CHECK_NOTHROW(queue.take({}, within_reason).value());
 }

@@ -28,7 +28,7 @@ conclave_warnings(conclave-sim)
 set(contract_sources ../server/storage/contract/scenario.cpp ../server/storage/contract/log_store_contract.cpp ../server/storage/contract/state_store_contract.cpp
   ../server/storage/contract/snapshot_store_contract.cpp)
 add_executable(simulation_test simulation_test.cpp recipe_costs_test.cpp recipe_races_test.cpp recipe_handover_test.cpp dead_waiters_test.cpp partition_plan_test.cpp
-  served_test.cpp agent_races_test.cpp campaign_test.cpp storage_contract_test.cpp ${contract_sources})
+  key_map_test.cpp served_test.cpp agent_races_test.cpp campaign_test.cpp storage_contract_test.cpp ${contract_sources})
 target_include_directories(simulation_test PRIVATE "${CMAKE_SOURCE_DIR}/tests/server/storage" "${CMAKE_SOURCE_DIR}/tests/server/storage/contract")
 target_link_libraries(simulation_test PRIVATE conclave_simulation conclave_test_main conclave_test_support)
 conclave_warnings(simulation_test)

@@ -1,11 +1,11 @@
 #include <functional>
 #include <vector>
 
+#include "conclave/locksmith_fleet/reboot_lock.hpp"
 #include "conclave/recipes_core/election.hpp"
 #include "conclave/recipes_core/multi_lock.hpp"
 #include "conclave/recipes_core/mutex.hpp"
 #include "conclave/recipes_core/names.hpp"
-#include "conclave/recipes_core/reboot_lock.hpp"
 #include "conclave/recipes_core/rw_lock.hpp"
 #include "conclave/recipes_core/semaphore.hpp"
 #include "recipe_bench.hpp"
@@ -15,6 +15,7 @@ namespace conclave::sim {
 namespace {
 
 using namespace recipes::core;
+using locksmith::fleet::RebootLock;
 
 struct LongLeases : Bench {
   LongLeases() { one->keeper.ttl = other->keeper.ttl = seconds(60); }
@@ -40,7 +41,7 @@ RwLock rw_lock_of(const LifePtr& life) { return {life->hub, life->keeper, direct
 Semaphore three_slots(const LifePtr& life) { return {life->hub, life->keeper, key_of(kind::semaphore, "a"), "", 3}; }
 Election election_of(const LifePtr& life) { return {life->hub, life->keeper, directory_of(kind::election, "a"), ""}; }
 RebootLock reboots_of(const std::string& machine, const LifePtr& life) {
-  return {life->hub, life->keeper, key_of(kind::reboot, "a"), {machine, "boot", machine}, 1};
+  return {life->hub, life->keeper, "a", {machine, "boot", machine}, 1};
 }
 Task<Result<std::vector<PlacePtr>>> lock_both(const LifePtr& life, Call call = {}) {
   return lock_all(life->hub, life->keeper, {directory_of(kind::lock, "a"), directory_of(kind::lock, "b")}, "", std::move(call));
@@ -168,7 +169,8 @@ TEST_CASE_METHOD(LongLeases, "a dead waiter for several locks is skipped at each
   CHECK(within(soon, both).size() == 2);
 }
 
-TEST_CASE_METHOD(LongLeases, "a dead waiter for a reboot slot is skipped, a living one keeps its position", "[dead_waiters]") {
+TEST_CASE_METHOD(LongLeases, "a dead waiter for a reboot slot goes with its lease, a living one keeps its position",
+                 "[dead_waiters]") {
   run(reboots_of("m1", one).acquire("why", 0, Call{}));
   const auto second = begin(reboots_of("m2", one).acquire("why", 0, Call{}));
   pass(seconds(1));
@@ -179,7 +181,7 @@ TEST_CASE_METHOD(LongLeases, "a dead waiter for a reboot slot is skipped, a livi
   run(reboots_of("m1", one).evict("m1", Call{}));
   within(milliseconds(100), second);
   run(reboots_of("m2", one).evict("m2", Call{}));
-  within(soon, last);
+  within(other->keeper.ttl, last);
 }
 
 TEST_CASE_METHOD(LongLeases, "a waiter that was paused at its turn is skipped and queues up again", "[dead_waiters]") {

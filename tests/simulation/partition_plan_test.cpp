@@ -20,10 +20,14 @@ std::vector<std::string> sorted_parts(std::size_t count) {
 struct PlannedGroup {
   explicit PlannedGroup(std::size_t count) : parts(sorted_parts(count)) {}
   void add(const std::string& key, LeaseId lease) {
-    all[key] = {key, "", Revision(++revision), Revision(revision), 1, lease};
-    plan.apply({key, std::nullopt, all[key]}, all);
+    all.insert_or_assign(key, {key, "", Revision(++revision), Revision(revision), 1, lease});
+    plan.apply({key, std::nullopt, all.at(key)}, all);
   }
-  void erase(const std::string& key) { plan.apply({key, all.extract(key).mapped(), std::nullopt}, all); }
+  void erase(const std::string& key) {
+    const KeyChange change{key, all.at(key), std::nullopt};
+    all.erase(key);
+    plan.apply(change, all);
+  }
   void join(LeaseId lease) { add(keys.members(parts) + to_string(lease), lease); }
   /// Returns how many parts the member had.
   std::size_t leave(LeaseId lease) {

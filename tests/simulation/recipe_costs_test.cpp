@@ -1,11 +1,11 @@
 #include <algorithm>
 
+#include "conclave/locksmith_fleet/reboot_lock.hpp"
 #include "conclave/recipes_core/barrier.hpp"
 #include "conclave/recipes_core/cached_view.hpp"
 #include "conclave/recipes_core/election.hpp"
 #include "conclave/recipes_core/mutex.hpp"
 #include "conclave/recipes_core/names.hpp"
-#include "conclave/recipes_core/reboot_lock.hpp"
 #include "conclave/recipes_core/registration.hpp"
 #include "conclave/recipes_core/rw_lock.hpp"
 #include "conclave/recipes_core/semaphore.hpp"
@@ -18,6 +18,7 @@ namespace conclave::sim {
 namespace {
 
 using namespace recipes::core;
+using locksmith::fleet::RebootLock;
 
 /// Keeps waits short. dead_waiters_test.cpp has the cost of long ones.
 constexpr Duration brief = milliseconds(12);
@@ -139,7 +140,7 @@ TEST_CASE("a semaphore costs one write if there is room; else one notice and one
 TEST_CASE("a reboot lock costs two reads and two writes to take, one of each to give back") {
   Bench bench(brief);
   const auto group_of = [&](const std::string& machine) {
-    return RebootLock(bench.one->hub, bench.one->keeper, key_of(kind::reboot, "a"), {machine, "boot", machine}, 1);
+    return RebootLock(bench.one->hub, bench.one->keeper, "a", {machine, "boot", machine}, 1);
   };
   bench.run(group_of("m1").acquire("why", 0, Call{}));
   bench.run(group_of("m1").evict("m1", Call{}));
@@ -159,6 +160,24 @@ TEST_CASE("a reboot lock costs two reads and two writes to take, one of each to 
   bench.run(group_of("m1").change({3, false}, Call{}));
   CHECK(bench.since() == Cost{2, 2, 1});
   bench.end(third);
+}
+
+TEST_CASE("idle consumers beyond the first few cost nothing, and still get their turn") {
+  const auto reads_of_idle = [](std::size_t consumers) {
+    Bench bench;
+    const WorkQueue queue(bench.one->hub, bench.one->keeper, directory_of("queue", "a"));
+    std::vector<Bench::Later<TakenItemPtr>> takes(consumers);
+    for (auto& take : takes) take = bench.begin(queue.take(true, Duration::max(), Call{}));
+    bench.pass(seconds(10));
+    bench.since();
+    bench.pass(seconds(20));
+    const std::uint64_t reads = bench.since().reads;
+    bench.run(queue.push_batch(std::vector<PushRequest>(consumers), Call{}));
+    bench.pass(seconds(20));
+    CHECK(std::ranges::all_of(takes, [](const auto& take) { return take->has_value() && take->value().has_value(); }));
+    return reads;
+  };
+  CHECK(reads_of_idle(200) < reads_of_idle(32) * 5 / 4);
 }
 
 TEST_CASE("a leader costs one write to elect, one for what it proclaims, and one to resign") {

@@ -1,6 +1,6 @@
+#include "conclave/locksmith_fleet/reboot_lock.hpp"
 #include "conclave/recipes_core/barrier.hpp"
 #include "conclave/recipes_core/names.hpp"
-#include "conclave/recipes_core/reboot_lock.hpp"
 #include "conclave/recipes_core/registration.hpp"
 #include "conclave/recipes_core/work_queue.hpp"
 #include "forwarding_store.hpp"
@@ -9,6 +9,8 @@
 namespace conclave::sim {
 
 using namespace recipes::core;
+using locksmith::fleet::RebootHolding;
+using locksmith::fleet::RebootLock;
 
 namespace {
 
@@ -20,7 +22,7 @@ struct Race {
 /// One process of a machine calls its acquire off at `stop`, while another asks at `ask` for the slot of the same machine.
 void run_race(Bench& bench, const std::string& machine, Duration stop, Duration ask, Race& race) {
   const auto lock_of = [&](const LifePtr& life) {
-    return RebootLock(life->hub, life->keeper, key_of(kind::reboot, "group"), {machine, "boot", "host"}, 1);
+    return RebootLock(life->hub, life->keeper, "group", {machine, "boot", "host"}, 1);
   };
   const Call call;
   const auto first = bench.begin(lock_of(bench.one).acquire("why", 0, call));

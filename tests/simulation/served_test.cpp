@@ -1,4 +1,5 @@
 #include "conclave/recipes_core/served.hpp"
+#include "conclave/locksmith_fleet/served_reboot.hpp"
 
 #include <algorithm>
 
@@ -90,7 +91,8 @@ class ServedBench : public Bench {
   }
   [[nodiscard]] Task<Result<bool>> request(std::string_view of_kind, const served::Attempt& by) const {
     if (of_kind == "queue") return without_value(served::take(by, queue, 1, {}));
-    if (of_kind == kind::reboot) return without_value(served::acquire_reboot_slot(by, {"a", {by.request_id, "boot", "host"}}));
+    if (of_kind == kind::reboot)
+      return without_value(locksmith::fleet::acquire_reboot_slot(by, {"a", {by.request_id, "boot", "host"}}));
     return without_value(served::acquire(by, {.kind = of_kind, .name = "a", .slots = 1}));
   }
   /// Makes further requests wait.
@@ -365,7 +367,8 @@ TEST_CASE("a served call that fails midway does not deny a reboot slot, or a par
       claims.push_back(item.guard);
     served::Attempt by = bench.attempt("r", seconds(1));
     by.store = &store.emplace(bench.one->store, requests);
-    const auto outcome = bench.begin(is_batch ? served::settle(by, bench.queue, claims, {}) : bench.request(kind::reboot, by));
+    const auto outcome =
+        bench.begin(is_batch ? without_value(served::settle(by, bench.queue, claims, {})) : bench.request(kind::reboot, by));
     bench.pass(seconds(10));
     REQUIRE(outcome->has_value());
     const std::string slots = RebootSlots(nullptr, {}, key_of(kind::reboot, "a")).slots_directory();

@@ -12,7 +12,6 @@ static conclave_reboot_lock* rack_of(conclave_client* client, const char* machin
   conclave_reboot_options options = CONCLAVE_REBOOT_OPTIONS;
   options.machine = machine;
   options.boot = boot;
-  options.obey_policy = true; /* also wait for the group's reboot window and for the end of a freeze */
   conclave_reboot_lock* lock = NULL;
   conclave_reboot_lock_new(client, "racks/b", &options, &lock, NULL);
   return lock;

@@ -68,16 +68,10 @@ namespace conclave::c {
 
 using Lines = std::vector<recipes::Holder>;
 
-/// Makes handles of holds; an empty optional is CONCLAVE_HELD.
+/// Makes handles of holds.
 struct ToHold {
-  using Made = Result<std::unique_ptr<conclave_hold>>;
-
-  [[nodiscard]] Made operator()(const Operations& operations, recipes::Hold hold) const {
+  [[nodiscard]] Result<std::unique_ptr<conclave_hold>> operator()(const Operations& operations, recipes::Hold hold) const {
     return std::make_unique<conclave_hold>(operations, std::move(hold));
-  }
-  [[nodiscard]] Made operator()(const Operations& operations, std::optional<recipes::Hold> hold) const {
-    if (!hold) return fail(held);
-    return std::make_unique<conclave_hold>(operations, std::move(*hold));
   }
 };
 

@@ -9,12 +9,10 @@ using recipes::Wait;
 using Done = std::function<void(Result<void>)>;
 
 auto acknowledge_of(conclave_item* item, const conclave_txn* with) {
-  return [=](Arguments& in) {
-    const bool plain = with == nullptr || (with->txn.compares.empty() && with->txn.failure.empty());
-    in.require(plain, "the transaction of an acknowledgement must have no conditions and no ELSE branch");
-    return [item, operations = with == nullptr ? std::vector<Op>() : with->txn.success](const Wait& wait, Done done) {
-      item->thing.acknowledge(std::move(done), operations, wait);
-    };
+  return [=](Arguments&) {
+    const bool is_empty = with == nullptr || (with->txn.compares.empty() && with->txn.success.empty() && with->txn.failure.empty());
+    if (item != nullptr && !is_empty) require_writes(item->thing, {with->txn});
+    return [item](const Wait& wait, Done done) { item->thing.acknowledge(std::move(done), {}, wait); };
   };
 }
 
@@ -75,6 +73,15 @@ conclave_code conclave_item_acknowledge(conclave_item* item, const conclave_txn*
 conclave_code conclave_item_acknowledge_async(conclave_item* item, const conclave_txn* with, int64_t timeout_ms,
                                               conclave_done_callback done, void* user) {
   return carry_out_async(item, timeout_ms, nullptr, acknowledge_of(item, with), done, user);
+}
+bool conclave_item_push_was_new(const conclave_item* item, size_t position) {
+  bool is_new = false;
+  guarded(nullptr, [&] {
+    const auto pushes = item == nullptr ? std::vector<conclave::recipes::Pushed>() : item->thing.pushes();
+    is_new = position < pushes.size() && pushes[position].is_new;
+    return CONCLAVE_OK;
+  });
+  return is_new;
 }
 conclave_code conclave_item_reject(conclave_item* item, const char* why, int64_t delay_ms, int64_t timeout_ms,
                                    conclave_error* error) {

@@ -32,16 +32,10 @@ namespace conclave::c {
   return {std::chrono::milliseconds(hold_for_ms)};
 }
 
-/// Makes handles of items; an empty optional is CONCLAVE_HELD.
+/// Makes handles of items.
 struct ToItem {
-  using Made = Result<std::unique_ptr<conclave_item>>;
-
-  [[nodiscard]] Made operator()(const Operations& operations, recipes::WorkItem item) const {
+  [[nodiscard]] Result<std::unique_ptr<conclave_item>> operator()(const Operations& operations, recipes::WorkItem item) const {
     return std::make_unique<conclave_item>(operations, std::move(item));
-  }
-  [[nodiscard]] Made operator()(const Operations& operations, std::optional<recipes::WorkItem> item) const {
-    if (!item) return fail(held, "the queue has no ready item");
-    return std::make_unique<conclave_item>(operations, std::move(*item));
   }
 };
 

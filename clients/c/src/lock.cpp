@@ -19,9 +19,7 @@ namespace {
 
 using recipes::Hold;
 using recipes::Wait;
-using MaybeHold = std::optional<Hold>;
 using Taken = std::function<void(Result<Hold>)>;
-using Tried = std::function<void(Result<MaybeHold>)>;
 
 auto lock_of(conclave_mutex* mutex) {
   return [mutex](const Wait& wait, Taken done) { mutex->recipe.lock(std::move(done), wait); };
@@ -30,7 +28,7 @@ auto lock_all_of(conclave_multi_lock* lock) {
   return [lock](const Wait& wait, std::function<void(Result<std::vector<Hold>>)> done) { lock->recipe.lock(std::move(done), wait); };
 }
 auto try_lock_of(conclave_mutex* mutex) {
-  return [mutex](const Wait& wait, Tried done) { mutex->recipe.try_lock(std::move(done), wait); };
+  return [mutex](const Wait& wait, Taken done) { mutex->recipe.try_lock(std::move(done), wait); };
 }
 /// Who holds a lock of either kind, and who waits.
 template <class Handle>
@@ -52,7 +50,7 @@ auto take_of(conclave_rw_lock* lock, conclave_rw_mode mode) {
 auto try_take_of(conclave_rw_lock* lock, conclave_rw_mode mode) {
   return [lock, mode](Arguments& in) {
     check(in, mode);
-    return [lock, mode](const Wait& wait, Tried done) {
+    return [lock, mode](const Wait& wait, Taken done) {
       mode == CONCLAVE_RW_WRITE ? lock->recipe.try_lock(std::move(done), wait)
                                 : lock->recipe.try_lock_shared(std::move(done), wait);
     };
@@ -93,11 +91,11 @@ conclave_code conclave_mutex_lock_async(conclave_mutex* mutex, int64_t timeout_m
   return take_async<Hold>(mutex, timeout_ms, stop, lock_of(mutex), done, user, ToHold{});
 }
 conclave_code conclave_mutex_try_lock(conclave_mutex* mutex, int64_t timeout_ms, conclave_hold** hold, conclave_error* error) {
-  return take<MaybeHold>(mutex, timeout_ms, nullptr, hold, error, try_lock_of(mutex), ToHold{});
+  return take<Hold>(mutex, timeout_ms, nullptr, hold, error, try_lock_of(mutex), ToHold{});
 }
 conclave_code conclave_mutex_try_lock_async(conclave_mutex* mutex, int64_t timeout_ms, conclave_hold_taken_callback done,
                                             void* user) {
-  return take_async<MaybeHold>(mutex, timeout_ms, nullptr, try_lock_of(mutex), done, user, ToHold{});
+  return take_async<Hold>(mutex, timeout_ms, nullptr, try_lock_of(mutex), done, user, ToHold{});
 }
 conclave_code conclave_mutex_line(conclave_mutex* mutex, int64_t timeout_ms, conclave_line** line, conclave_error* error) {
   return take<Lines>(mutex, timeout_ms, nullptr, line, error, holders_of(mutex), to_line(holders_of_mutex));
@@ -142,11 +140,11 @@ conclave_code conclave_rw_lock_take_async(conclave_rw_lock* lock, conclave_rw_mo
 }
 conclave_code conclave_rw_lock_try_take(conclave_rw_lock* lock, conclave_rw_mode mode, int64_t timeout_ms, conclave_hold** hold,
                                         conclave_error* error) {
-  return take<MaybeHold>(lock, timeout_ms, nullptr, hold, error, try_take_of(lock, mode), ToHold{});
+  return take<Hold>(lock, timeout_ms, nullptr, hold, error, try_take_of(lock, mode), ToHold{});
 }
 conclave_code conclave_rw_lock_try_take_async(conclave_rw_lock* lock, conclave_rw_mode mode, int64_t timeout_ms,
                                               conclave_hold_taken_callback done, void* user) {
-  return take_async<MaybeHold>(lock, timeout_ms, nullptr, try_take_of(lock, mode), done, user, ToHold{});
+  return take_async<Hold>(lock, timeout_ms, nullptr, try_take_of(lock, mode), done, user, ToHold{});
 }
 conclave_code conclave_rw_lock_line(conclave_rw_lock* lock, int64_t timeout_ms, conclave_line** line, conclave_error* error) {
   return take<Lines>(lock, timeout_ms, nullptr, line, error, holders_of(lock), to_line(holders_of_rw));

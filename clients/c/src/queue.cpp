@@ -20,7 +20,6 @@ using recipes::QueueCounts;
 using recipes::QueuePage;
 using recipes::Wait;
 using recipes::WorkItem;
-using MaybeItem = std::optional<WorkItem>;
 using Done = std::function<void(Result<void>)>;
 
 static_assert(static_cast<int>(recipes::ItemState::dead) == CONCLAVE_ITEM_DEAD);
@@ -44,7 +43,7 @@ auto take_of(conclave_queue* queue, std::int64_t hold_for_ms) {
 }
 auto try_take_of(conclave_queue* queue, std::int64_t hold_for_ms) {
   return [=](Arguments& in) {
-    return [queue, options = take_options(in, hold_for_ms)](const Wait& wait, std::function<void(Result<MaybeItem>)> done) {
+    return [queue, options = take_options(in, hold_for_ms)](const Wait& wait, std::function<void(Result<WorkItem>)> done) {
       queue->recipe.try_take(options, std::move(done), wait);
     };
   };
@@ -185,11 +184,11 @@ conclave_code conclave_queue_take_async(conclave_queue* queue, int64_t hold_for_
 }
 conclave_code conclave_queue_try_take(conclave_queue* queue, int64_t hold_for_ms, int64_t timeout_ms, conclave_item** item,
                                       conclave_error* error) {
-  return take<MaybeItem>(queue, timeout_ms, nullptr, item, error, try_take_of(queue, hold_for_ms), ToItem{});
+  return take<WorkItem>(queue, timeout_ms, nullptr, item, error, try_take_of(queue, hold_for_ms), ToItem{});
 }
 conclave_code conclave_queue_try_take_async(conclave_queue* queue, int64_t hold_for_ms, int64_t timeout_ms,
                                             conclave_item_callback done, void* user) {
-  return take_async<MaybeItem>(queue, timeout_ms, nullptr, try_take_of(queue, hold_for_ms), done, user, ToItem{});
+  return take_async<WorkItem>(queue, timeout_ms, nullptr, try_take_of(queue, hold_for_ms), done, user, ToItem{});
 }
 conclave_code conclave_queue_acknowledge(conclave_queue* queue, const conclave_guard* detached, int64_t timeout_ms,
                                          conclave_error* error) {

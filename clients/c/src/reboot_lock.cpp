@@ -109,7 +109,6 @@ recipes::RebootLockOptions options_of(Arguments& in, const conclave_reboot_optio
   to.machine = Arguments::text(from.machine);
   to.boot = Arguments::text(from.boot);
   to.host = Arguments::text(from.host);
-  to.obey_policy = from.obey_policy;
   return to;
 }
 

@@ -13,7 +13,6 @@ namespace {
 using recipes::Hold;
 using recipes::SemaphoreStatus;
 using recipes::Wait;
-using MaybeHold = std::optional<Hold>;
 
 auto acquire_of(conclave_semaphore* semaphore, std::uint64_t weight) {
   return [semaphore, weight](const Wait& wait, std::function<void(Result<Hold>)> done) {
@@ -21,7 +20,7 @@ auto acquire_of(conclave_semaphore* semaphore, std::uint64_t weight) {
   };
 }
 auto try_acquire_of(conclave_semaphore* semaphore, std::uint64_t weight) {
-  return [semaphore, weight](const Wait& wait, std::function<void(Result<MaybeHold>)> done) {
+  return [semaphore, weight](const Wait& wait, std::function<void(Result<Hold>)> done) {
     semaphore->recipe.try_acquire(std::move(done), weight, wait);
   };
 }
@@ -34,7 +33,7 @@ auto remove_of(conclave_semaphore* semaphore) {
   return [semaphore](const Wait& wait, std::function<void(Result<void>)> done) {
     const auto told = [done = std::move(done)](const Result<bool>& removed) {
       if (!removed) return done(fail(removed.error()));
-      done(*removed ? Result<void>() : fail(held, "the semaphore is in use"));
+      done(*removed ? Result<void>() : fail(Errc::held, "the semaphore is in use"));
     };
     semaphore->recipe.remove(told, wait);
   };
@@ -81,11 +80,11 @@ conclave_code conclave_semaphore_acquire_async(conclave_semaphore* semaphore, ui
 }
 conclave_code conclave_semaphore_try_acquire(conclave_semaphore* semaphore, uint64_t weight, int64_t timeout_ms,
                                              conclave_hold** hold, conclave_error* error) {
-  return take<MaybeHold>(semaphore, timeout_ms, nullptr, hold, error, try_acquire_of(semaphore, weight), ToHold{});
+  return take<Hold>(semaphore, timeout_ms, nullptr, hold, error, try_acquire_of(semaphore, weight), ToHold{});
 }
 conclave_code conclave_semaphore_try_acquire_async(conclave_semaphore* semaphore, uint64_t weight, int64_t timeout_ms,
                                                    conclave_hold_taken_callback done, void* user) {
-  return take_async<MaybeHold>(semaphore, timeout_ms, nullptr, try_acquire_of(semaphore, weight), done, user, ToHold{});
+  return take_async<Hold>(semaphore, timeout_ms, nullptr, try_acquire_of(semaphore, weight), done, user, ToHold{});
 }
 conclave_code conclave_semaphore_resize(conclave_semaphore* semaphore, uint64_t slots, int64_t timeout_ms, conclave_error* error) {
   return carry_out(semaphore, timeout_ms, nullptr, error, resize_of(semaphore, slots));

@@ -1,6 +1,7 @@
 #include "txn.hpp"
 
 #include "client.hpp"
+#include "item.hpp"
 #include "kv.hpp"
 
 namespace conclave::c {
@@ -109,6 +110,15 @@ conclave_code conclave_txn_delete(conclave_txn* txn, conclave_branch branch, con
     in.require(known.guards_size == 0, "an operation in a transaction cannot have guards; set them on the transaction");
     conclave::c::add(txn, in, branch, conclave::c::delete_op(in, keys, known));
   });
+}
+conclave_code conclave_txn_push(conclave_txn* txn, conclave_branch branch, const char* queue, conclave_bytes body,
+                                const conclave_push_options* options) {
+  conclave::Result<conclave::Op> push = conclave::fail(conclave::Errc::internal);
+  const conclave_code code = build(txn, [&](Arguments& in) {
+    push = conclave::recipes::push_op(Arguments::text(queue), in.bytes(body, "the body"), conclave::c::push_options(in, options));
+    if (push) conclave::c::add(txn, in, branch, std::move(*push));
+  });
+  return code != CONCLAVE_OK || push ? code : conclave::c::report(nullptr, push.error());
 }
 conclave_code conclave_txn_nest(conclave_txn* txn, conclave_branch branch, const conclave_txn* inner) {
   return build(txn, [&](Arguments& in) {

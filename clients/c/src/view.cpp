@@ -74,6 +74,17 @@ conclave_code snapshot_of(const conclave_view* view, conclave_view_snapshot** sn
   return report_success(error);
 }
 
+template <class Body>
+conclave_code read_view(conclave_error* error, Body body) {
+  return guarded(error, [&] {
+    try {
+      return body();
+    } catch (const recipes::ViewError& unknown) {
+      return report(error, unknown.error);
+    }
+  });
+}
+
 /// The row of a key; the rows are in the order of their names.
 const conclave_kv* find(const conclave_view_snapshot& snapshot, std::string_view key) {
   if (!snapshot.source.keys) return nullptr;
@@ -117,16 +128,20 @@ conclave_code conclave_view_sync_async(conclave_view* view, int64_t timeout_ms, 
   return learn_async<conclave::Revision>(view, timeout_ms, stop, sync_of(view), done, user, teller(done, user));
 }
 conclave_code conclave_view_get(const conclave_view* view, conclave_bytes key, conclave_reply** reply, conclave_error* error) {
-  return guarded(error, [&] { return get(view, key, reply, error); });
+  return read_view(error, [&] { return get(view, key, reply, error); });
 }
 conclave_revision conclave_view_revision(const conclave_view* view) {
   return view == nullptr ? 0 : view->recipe.revision().value();
 }
-size_t conclave_view_size(const conclave_view* view) { return view == nullptr ? 0 : view->recipe.size(); }
+size_t conclave_view_size(const conclave_view* view) {
+  size_t size = 0;
+  if (view != nullptr) read_view(nullptr, [&] { return size = view->recipe.size(), CONCLAVE_OK; });
+  return size;
+}
 int64_t conclave_view_age_ms(const conclave_view* view) { return age_of(view); }
 
 conclave_code conclave_view_snapshot_of(const conclave_view* view, conclave_view_snapshot** snapshot, conclave_error* error) {
-  return guarded(error, [&] { return snapshot_of(view, snapshot, error); });
+  return read_view(error, [&] { return snapshot_of(view, snapshot, error); });
 }
 conclave_revision conclave_view_snapshot_revision(const conclave_view_snapshot* snapshot) {
   return snapshot == nullptr ? 0 : snapshot->source.revision.value();

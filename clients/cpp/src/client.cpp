@@ -42,6 +42,8 @@ Result<void> validate(const ClientOptions& options) {
 /// Asks and waits.
 template <class T>
 Result<Answer<T>> call(Client& client, Request request, const CallOptions& options) {
+  if (std::holds_alternative<Ask>(request) && !options.guards.empty())
+    return fail(Errc::invalid_argument, "this call cannot check a guard; only calls on keys and leases can");
   if (const auto why = static_cast<const Client::Impl&>(*client.loop()->recipe_loop()).why_not_wait()) return fail(*why);
   return answer_as<T>(client.submit(std::move(request), options.timeout, options.stop).get());
 }

@@ -142,6 +142,10 @@ class Client extends Store {
     return (this.#closing ??= this.#session.close());
   }
 
+  [Symbol.asyncDispose]() {
+    return this.close();
+  }
+
   /**
    * @template T
    * @param {Wanted} wanted @param {new (request: Request, granted: Message) => T} Kind @param {api.CallOptions} [options]

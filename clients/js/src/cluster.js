@@ -19,7 +19,7 @@ const { Writes } = require("./writes.js");
  * @property {boolean} [background] The call does not keep the process running.
  * @property {string} [guard]
  * @property {boolean} [writes] A failure after an uncertain attempt is `unknown-outcome`.
- * @property {{ path: string, body: object, probe: string }} [withoutId] The write gets an id. This is its form without one.
+ * @property {{ path: string, body: object, probe: string } | null} [withoutId] The write gets an id. This is its form without one, if any.
  * @property {boolean} [optional] The client goes on without the call if a proxy hides its path.
  * @property {string} [probe] The write must not be applied twice. A read of this key first finds a working member.
  * @property {boolean} [waits] The member may rightly stay silent.
@@ -97,7 +97,7 @@ class Cluster {
    * @param {Call} call @returns {Promise<Message>}
    */
   async call(path, body, call) {
-    if (call.withoutId) return this.#writes.send(path, body, call, call.withoutId);
+    if (call.withoutId !== undefined) return this.#writes.send(path, body, call, call.withoutId);
     const fixedJson = typeof body === "function" ? "" : toJson(body);
     const { signals = [], timeoutMs = this.settings.timeoutMs } = call;
     using scope = new Scope(...signals, this.#scope);

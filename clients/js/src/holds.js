@@ -7,7 +7,7 @@ const { unescape } = require("./node.js").querystring;
 const { check, decode, encode, fields, wholeDelay } = require("./arguments.js");
 const { ConclaveError, causeOf, hasCode, hasFault, messageOf } = require("./errors.js");
 const { Scope, waitAtMost } = require("./scope.js");
-const { Store, encodePut, once } = require("./store.js");
+const { Store, appliedOf, encodePut, encodeTransaction, once } = require("./store.js");
 
 /** @param {string} guard LEASE:TOKEN:KEY. After the prefix `pct:`, the key is percent-encoded. */
 function partsOf(guard) {
@@ -90,6 +90,11 @@ class Hold extends Store {
     if (lost) throw lost;
   }
 
+  async [Symbol.asyncDispose]() {
+    await Hold.finishWrites(this); // The release would fence a write whose `await` was forgotten.
+    await this.release();
+  }
+
   /**
    * The end of the hold does not cancel a write that is under way: only its response tells whether it happened.
    * @protected
@@ -117,7 +122,7 @@ class Hold extends Store {
    * Ends the hold of an item. If that fails, the item goes back to its queue, since nobody works on it any more.
    * No other holder follows an acknowledgement, so there the hold lasts until the response, and stays if the puts are refused.
    * @protected
-   * @param {"acknowledge" | "reject"} verb @param {Message} body
+   * @param {"acknowledge" | "reject"} verb @param {Message} body @returns {Promise<Message>}
    */
   async settle(verb, body) {
     const [request, guards] = [this.#request, [this.guard]];
@@ -126,12 +131,15 @@ class Hold extends Store {
     if (verb === "reject" || !this.held) this.#end();
     this.#endedByOwner = true;
     try {
-      await request.session.track(request.call(verb, { guards, ...body }, { writes: true }));
+      const response = await request.session.track(request.call(verb, { guards, ...body }, { writes: true }));
       this.#scope.end(this.#released());
       void request.withdrawLateAttempts();
+      return response;
     } catch (error) {
       const isRefused = hasCode(error, "denied", "exhausted");
-      this.#endedByOwner = !(this.held && (isRefused || (hasCode(error, "invalid") && hasFault(error, undefined))));
+      const isInvalid = hasCode(error, "invalid") && hasFault(error, undefined);
+      this.#endedByOwner = !(this.held && (isRefused || isInvalid || hasCode(error, "conflict")));
+      if (verb === "acknowledge") this.#refusal = undefined;
       if (!this.#endedByOwner && isRefused) this.#noteRefusal(error);
       if (!this.#endedByOwner) throw error;
       if (hasCode(error, "unknown-outcome")) this.#inDoubt = { verb, error };
@@ -166,7 +174,7 @@ class Hold extends Store {
     if (verb !== "acknowledge") throw error;
     const request = this.#request;
     try {
-      await request.session.track(request.call(verb, { guards: [this.guard], ...body }, { writes: true }));
+      return await request.session.track(request.call(verb, { guards: [this.guard], ...body }, { writes: true }));
     } catch {
       throw error;
     }
@@ -230,6 +238,9 @@ class Leadership extends Hold {
 }
 
 class Item extends Hold {
+  /** @type {() => Message} Gives the writes that an acknowledgement was last given, or throws what was wrong with them. */
+  #writes = () => ({ puts: [] });
+
   /** @param {Request} request @param {Message} granted */
   constructor(request, granted) {
     super(request, granted);
@@ -239,9 +250,22 @@ class Item extends Hold {
   }
 
   /** @type {api.Item["acknowledge"]} */
-  async acknowledge(puts = []) {
-    check(Array.isArray(puts), "the puts must be an array of { key, value }");
-    await this.settle("acknowledge", { puts: puts.map(encodePut) });
+  async acknowledge(given = []) {
+    try {
+      const body = encodeWrites(given);
+      if (body) this.#writes = () => body;
+    } catch (error) {
+      this.#writes = () => {
+        throw error;
+      };
+    }
+    return appliedOf(await this.settle("acknowledge", this.#writes()));
+  }
+
+  /** A block that ends without an acknowledgement has failed. A release would let such an item come back for ever. */
+  async [Symbol.asyncDispose]() {
+    await Hold.finishWrites(this);
+    if (!Hold.isSettled(this)) await this.reject({ delayMs: RETRY_DELAY_MS, reason: "its block ended without an acknowledgement" });
   }
 
   /** @type {api.Item["reject"]} */
@@ -252,6 +276,17 @@ class Item extends Hold {
     const text = (reason ?? "").slice(0, REASON_LENGTH_MAX).toWellFormed();
     await this.settle("reject", { delay_ms: wholeDelay(delayMs ?? 0), reason: text });
   }
+}
+
+/**
+ * Returns nothing if there are none.
+ * @param {Parameters<api.Item["acknowledge"]>[0]} given
+ */
+function encodeWrites(given) {
+  if (Array.isArray(given)) return given.length > 0 ? { puts: given.map(encodePut) } : undefined;
+  const transaction = encodeTransaction(/** @type {api.Transaction} */ (given));
+  const { conditions, puts, deletes, pushes = [] } = transaction;
+  return conditions.length + puts.length + deletes.length + pushes.length > 0 ? { transaction } : undefined;
 }
 
 exports.Hold = Hold;

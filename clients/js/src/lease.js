@@ -118,3 +118,4 @@ class Lease {
 
 exports.RECEIPT_MS = RECEIPT_MS;
 exports.Lease = Lease;
+exports.startStopwatch = startStopwatch;

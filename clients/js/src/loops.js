@@ -71,7 +71,7 @@ async function work(session, name, handle, options) {
     try {
       await limit.race(Promise.resolve(handle(item)).then(() => Hold.finishWrites(item)));
       if (Hold.isSettled(item)) return;
-      if (Hold.refusalOf(item)) throw Hold.refusalOf(item); // An acknowledgement without the puts that were refused would lose them.
+      if (Hold.refusalOf(item)) throw Hold.refusalOf(item); // It would only be refused again.
       await item.acknowledge();
     } catch (error) {
       session.cluster.settings.log(`the item "${item.id}" of "${name}", attempt ${item.attempt}: ${messageOf(error)}`);

@@ -27,6 +27,7 @@ const REFUSALS = {
   7: ["denied"],
   8: ["exhausted"],
   9: ["invalid"],
+  condition_failed: ["conflict"],
   10: ["not-acquired"],
   11: ["invalid"],
   16: ["denied", "login"],

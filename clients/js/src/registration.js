@@ -68,6 +68,10 @@ class Registration {
     if (this.#lease) await waitAtMost(this.#lease.revoked, this.#cluster.settings.timeoutMs);
   }
 
+  [Symbol.asyncDispose]() {
+    return this.close();
+  }
+
   /** The repeats show whether there is a successor, and undo an older attempt that arrived late. */
   async #maintain() {
     const { reopenMs, backoffMsMax } = this.#cluster.settings;

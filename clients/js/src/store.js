@@ -4,6 +4,7 @@
 /** @import { Message } from "./member.js" */
 const { randomUUID } = require("./node.js").crypto;
 const { check, decode, encode, fields, wholeDelay } = require("./arguments.js");
+const { ConclaveError, hasCode } = require("./errors.js");
 const { rangeOf, readPrefix } = require("./prefix.js");
 
 /** @typedef {(path: string, body: object, call: Call, options?: api.CallOptions) => Promise<Message>} Send */
@@ -37,9 +38,16 @@ class Store {
   }
 
   /** @type {api.Store["put"]} */
-  async put(key, value, options) {
+  async put(key, value, options = {}) {
+    const { ttlMs, ...rest } = fields(options, "signal", "ttlMs");
+    if (ttlMs !== undefined) return (await this.apply({ puts: [{ key, value }], ttlMs }, rest)).revision;
     const put = encodePut({ key, value });
-    await this.#send("/recipes/v1/key/put", put, once("/v3/kv/put", put, put.key), options);
+    return appliedOf(await this.#send("/recipes/v1/key/put", put, once("/v3/kv/put", put, put.key), rest)).revision;
+  }
+
+  /** @type {api.Keys["deletePrefix"]} */
+  async deletePrefix(prefix, options) {
+    return (await this.apply({ deletePrefixes: [prefix] }, options)).revision;
   }
 
   /** @type {api.Store["delete"]} */
@@ -59,19 +67,31 @@ class Store {
     return changed ?? succeeded === true;
   }
 
+  /** @type {api.Keys["apply"]} */
+  async apply(given, options) {
+    const transaction = encodeTransaction(given);
+    const { conditions, puts, deletes, pushes, ttl_ms } = transaction;
+    check(puts.length + deletes.length > 0 || pushes, "the transaction has neither a put nor a delete nor a push");
+    /** @type {Call} */
+    let call = { writes: true, withoutId: null };
+    if (!pushes && !ttl_ms && !given.deletePrefixes?.length) {
+      const success = [...puts.map((put) => ({ request_put: put })), ...deletes.map((one) => ({ request_delete_range: one }))];
+      call = once("/v3/kv/txn", { compare: conditions.map(compareOf), success }, (puts[0] ?? deletes[0]).key);
+    }
+    const response = await this.#send("/recipes/v1/key/swap", { transaction }, call, options);
+    if (!(response.changed ?? response.succeeded)) throw new ConclaveError("conflict", "a condition of the transaction did not hold");
+    return appliedOf(response);
+  }
+
   /** @type {api.Keys["commit"]} */
   async commit(transaction, options) {
-    const given = fields(transaction, "conditions", "puts", "deletes");
-    for (const [name, list] of Object.entries(given)) check(list === undefined || Array.isArray(list), `${name} must be an array`);
-    const [conditions, puts] = [given.conditions?.map(encodeCondition) ?? [], given.puts?.map(encodePut) ?? []];
-    const deletes = [...new Set(given.deletes?.map((key) => encode(key, "a key to delete")))].map((key) => ({ key }));
-    const changed = [...puts, ...deletes].map(({ key }) => key);
-    check(changed.length > 0, "the transaction has neither a put nor a delete");
-    check(new Set(changed).size === changed.length, "the transaction changes a key twice");
-    const success = [...puts.map((put) => ({ request_put: put })), ...deletes.map((one) => ({ request_delete_range: one }))];
-    const call = once("/v3/kv/txn", { compare: conditions.map(compareOf), success }, changed[0]);
-    const response = await this.#send("/recipes/v1/key/swap", { transaction: { conditions, puts, deletes } }, call, options);
-    return response.changed ?? response.succeeded === true;
+    try {
+      await this.apply(transaction, options);
+      return true;
+    } catch (error) {
+      if (hasCode(error, "conflict")) return false;
+      throw error;
+    }
   }
 
   /** @type {api.Store["push"]} */
@@ -79,8 +99,44 @@ class Store {
     check(Array.isArray(items), "the items must be an array of { body }");
     const body = { name, request_id: randomUUID(), owner: this.#owner, items: items.map(encodeItem) };
     const response = await this.#send("/recipes/v1/queue/push", body, { writes: true }, options);
-    return response.items.map((/** @type {Message} */ item) => item.id);
+    const { pushed } = appliedOf({ pushed: response.items });
+    const ids = pushed.map(({ id }) => id);
+    const duplicates = pushed.filter(({ duplicate }) => duplicate).map(({ id }) => id);
+    return /** @type {api.PushedIds} */ (Object.defineProperty(ids, "duplicates", { value: duplicates }));
   }
+}
+
+/** @param {Message} response Of the served recipes, or of etcd's API for a write without an id. @returns {api.Applied} */
+function appliedOf({ revision, header, pushed = [] }) {
+  return {
+    revision: BigInt(revision ?? header?.revision ?? 0),
+    pushed: pushed.map((/** @type {Message} */ { id, duplicate = false }) => ({ id, duplicate })),
+  };
+}
+
+/** @param {api.Transaction} transaction */
+function encodeTransaction(transaction) {
+  const { ttlMs, ...lists } = fields(transaction, "conditions", "puts", "deletes", "deletePrefixes", "pushes", "ttlMs");
+  for (const [name, list] of Object.entries(lists)) check(list === undefined || Array.isArray(list), `${name} must be an array`);
+  check(ttlMs === undefined || (typeof ttlMs === "number" && ttlMs > 0), "ttlMs must be a number of milliseconds above 0");
+  const puts = lists.puts?.map(encodePut) ?? [];
+  const deletes = [...new Set(lists.deletes?.map((key) => encode(key, "a key to delete")))].map((key) => ({ key }));
+  check(new Set([...puts, ...deletes].map(({ key }) => key)).size === puts.length + deletes.length, "the transaction changes a key twice");
+  const prefixes = lists.deletePrefixes?.map((prefix) => ({ key: encode(prefix, "a prefix to delete"), prefix: true })) ?? [];
+  return {
+    conditions: lists.conditions?.map(encodeCondition) ?? [],
+    puts,
+    deletes: [...deletes, ...prefixes],
+    pushes: lists.pushes?.length ? lists.pushes.map(encodePush) : undefined,
+    ttl_ms: ttlMs && Math.ceil(ttlMs),
+  };
+}
+
+/** @param {api.Push} push */
+function encodePush(push) {
+  const { queue, ...item } = fields(push, "queue", "body", "id", "priority", "maxAttempts");
+  check(typeof queue === "string", "a push must name its queue");
+  return { queue, item: encodeItem(item) };
 }
 
 /** @param {{ key: api.Bytes, value: api.Bytes }} put */
@@ -107,4 +163,6 @@ function encodeItem(item) {
 
 exports.once = once;
 exports.Store = Store;
+exports.appliedOf = appliedOf;
 exports.encodePut = encodePut;
+exports.encodeTransaction = encodeTransaction;

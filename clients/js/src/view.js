@@ -3,12 +3,15 @@
 /** @import { Call } from "./cluster.js" */
 /** @import { Message } from "./member.js" */
 /** @import { Session } from "./session.js" */
-const { decode, encode } = require("./arguments.js");
+const { check, decode, encode, fields } = require("./arguments.js");
 const { ConclaveError, hasCode, messageOf } = require("./errors.js");
+const { startStopwatch } = require("./lease.js");
 const { entryOf, rangeOf, readPrefix } = require("./prefix.js");
 const { Scope } = require("./scope.js");
 
 const PAUSE_MS_MIN = 25;
+/** How long a view waits for its watch before it asks the cluster whether there is anything to wait for. */
+const WATCH_PATIENCE_MS = 20;
 
 /** @typedef {Map<string, api.KeyedEntry | undefined>} Changes By the key in base64. A deleted key has no entry. */
 /** @typedef {{ pending: Map<string, boolean>, idle?: Scope }} Reader The keys that it has yet to get, and whether it knows them. */
@@ -16,6 +19,7 @@ const PAUSE_MS_MIN = 25;
 /** index.d.ts documents the methods. */
 class View {
   #cluster;
+  #prefix;
   #range;
   #scope;
   /** @type {Map<string, api.KeyedEntry>} */
@@ -25,6 +29,10 @@ class View {
   #timeline;
   /** @type {Set<Reader>} */
   #readers = new Set();
+  /** @type {Set<Scope>} They end at the next change. */
+  #waits = new Set();
+  /** Runs from the time up to which the view is known to be complete. */
+  #age = startStopwatch();
 
   /** @param {Session} session @param {api.Bytes} prefix @param {AbortSignal} [signal] */
   static async open(session, prefix, signal) {
@@ -46,6 +54,7 @@ class View {
   constructor({ cluster, scope }, prefix) {
     this.#cluster = cluster;
     this.#range = rangeOf(prefix);
+    this.#prefix = Buffer.from(prefix);
     this.#scope = new Scope(scope);
     this.#timeline = cluster.timelines.scope;
   }
@@ -54,6 +63,8 @@ class View {
   get(key) {
     this.#scope.throwIfEnded();
     const entry = this.#entries.get(encode(key, "the key"));
+    if (!entry && !this.#prefix.equals(Buffer.from(key).subarray(0, this.#prefix.length)))
+      throw new ConclaveError("invalid", `the key "${Buffer.from(key)}" is outside the view's prefix "${this.#prefix}"`);
     return entry && { value: entry.value, revision: entry.revision };
   }
 
@@ -87,8 +98,73 @@ class View {
     }
   }
 
+  get ageMs() {
+    return this.#age();
+  }
+
+  /** @type {api.View["sync"]} */
+  async sync(options = {}) {
+    using scope = new Scope(this.#scope, fields(options, "signal").signal).keepProcessRunning();
+    let goal;
+    for (;;) {
+      const found = await this.#check(scope);
+      if (found.isCurrent || found.timeline !== goal?.timeline) goal = found;
+      const isReached = found.isCurrent || (await this.#reach(goal.revision, scope));
+      if (!isReached || goal.timeline !== this.#timeline) continue;
+      if (goal.age() < this.#age()) this.#age = goal.age;
+      return;
+    }
+  }
+
+  /** @type {api.View["waitFor"]} */
+  async waitFor(revision, options = {}) {
+    check(typeof revision === "bigint", "the revision must be a bigint that a write has returned");
+    using scope = new Scope(this.#scope, fields(options, "signal").signal).keepProcessRunning();
+    if (!(await this.#reach(revision, scope))) await this.sync(options);
+  }
+
   close() {
     this.#scope.end(new ConclaveError("closed", "the view is closed"));
+  }
+
+  [Symbol.dispose]() {
+    this.close();
+  }
+
+  /**
+   * Asks whether a key is newer than the view, and whether one is missing.
+   * @param {Scope} scope
+   */
+  async #check(scope) {
+    const [age, size, timeline] = [startStopwatch(), this.#entries.size, this.#timeline];
+    const compare = { ...this.#range, target: "MOD", result: "LESS", mod_revision: this.#revision + 1n };
+    const [count, call] = [{ ...this.#range, count_only: true }, { signals: [scope] }];
+    const { header, responses } = await this.#cluster
+      .call("/v3/kv/txn", { compare: [compare], success: [{ request_range: count }] }, call)
+      .catch((error) => {
+        if (!hasCode(error, "invalid")) throw error;
+        return this.#cluster.call("/v3/kv/range", count, call); // There are too many keys to compare: the watch's progress tells.
+      });
+    const now = this.#cluster.timelines.scope;
+    const isCurrent = now === timeline && responses?.length === 1 && Number(responses[0].response_range?.count ?? 0) === size;
+    return { age, timeline: now, revision: BigInt(header?.revision ?? 0), isCurrent };
+  }
+
+  /**
+   * Waits a moment for the view to reach a revision.
+   * @param {bigint} revision @param {Scope} scope
+   */
+  async #reach(revision, scope) {
+    using patience = new Scope(scope);
+    patience.after(WATCH_PATIENCE_MS, () => patience.end());
+    while (this.#revision < revision && !patience.ended) {
+      const wait = new Scope(patience);
+      this.#waits.add(wait);
+      await wait.untilEnd();
+      this.#waits.delete(wait);
+    }
+    scope.throwIfEnded();
+    return this.#revision >= revision;
   }
 
   /** @param {Changes} changes @param {bigint} revision */
@@ -103,6 +179,7 @@ class View {
     }
     this.#revision = revision;
     for (const { idle } of this.#readers) idle?.end();
+    for (const wait of this.#waits) wait.end();
   }
 
   /**
@@ -110,6 +187,7 @@ class View {
    * @param {Call} options
    */
   async #load(options) {
+    const age = startStopwatch();
     const { entries, revision } = await readPrefix(
       (path, body, call) => this.#cluster.call(path, body, { ...call, ...options }),
       this.#range,
@@ -123,6 +201,7 @@ class View {
       if (old?.revision === entry.revision && old.value.equals(entry.value)) changes.delete(key);
       else changes.set(key, entry);
     }
+    this.#age = age;
     this.#apply(changes, revision);
   }
 

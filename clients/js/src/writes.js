@@ -1,7 +1,7 @@
 "use strict";
 /** @import { Call, Cluster } from "./cluster.js" */
 /** @import { Message } from "./member.js" */
-const { causeOf, hasCode, hasFault } = require("./errors.js");
+const { ConclaveError, causeOf, hasCode, hasFault } = require("./errors.js");
 const { Scope } = require("./scope.js");
 
 /** The cluster remembers the results of so many writes of a session, from the first outstanding one on. */
@@ -27,7 +27,7 @@ class Writes {
 
   /**
    * Repeats a write under one id. If the cluster has no room for a session, it sends `withoutId` instead.
-   * @param {string} path @param {object} body @param {Call} options @param {NonNullable<Call["withoutId"]>} withoutId
+   * @param {string} path @param {object} body @param {Call} options @param {Call["withoutId"]} withoutId
    * @returns {Promise<Message>}
    */
   async send(path, body, options, withoutId) {
@@ -56,6 +56,7 @@ class Writes {
         session.outstanding.delete(id.sequence);
       }
     }
+    if (!withoutId) throw new ConclaveError("exhausted", "the cluster has no room for the session that this write needs");
     return await cluster.call(withoutId.path, withoutId.body, { ...call, probe: withoutId.probe });
   }
 

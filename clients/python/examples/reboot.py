@@ -37,7 +37,7 @@ def main() -> None:
     arguments = parser.parse_args()
 
     with conclave.Client() as client:
-        lock = client.reboot_lock(arguments.group, machine=arguments.machine, boot=arguments.boot, obey_policy=True)
+        lock = client.reboot_lock(arguments.group, machine=arguments.machine, boot=arguments.boot)
         if arguments.verb == "start":
             start(lock, arguments.command)
         else:

@@ -31,6 +31,7 @@ std::string_view name_of(Errc code) {
     case Errc::no_space: return "no space";
     case Errc::outcome_forgotten: return "outcome forgotten";
     case Errc::duplicate_key: return "duplicate key";
+    case Errc::condition_failed: return "condition failed";
     case Errc::not_leader: return "not leader";
     case Errc::no_leader: return "no leader";
     case Errc::dropped: return "dropped";
@@ -52,6 +53,7 @@ std::string_view name_of(Errc code) {
     case Errc::already_exists: return "already exists";
     case Errc::internal: return "internal error";
     case Errc::deadline_exceeded: return "deadline exceeded";
+    case Errc::held: return "held";
   }
   return "error";
 }

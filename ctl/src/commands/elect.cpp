@@ -120,6 +120,7 @@ int run_campaign(Session& session, const ElectFlags& flags) {
     auto got = await_result<Leadership>(
         events, [&](auto done, Wait wait) { election.campaign(flags.value, std::move(done), wait); }, times->wait);
     if (!got.result && got.signal == 0 && flags.repeat && got.result.error().code == recipes::lease_lost) continue;
+    if (!got.result && flags.repeat && waits_for_room(*events, got.result.error(), got.signal)) continue;
     if (!got.result) return not_taken(got.result.error(), got.signal, "leadership of '" + flags.take.name + "'");
     if (got.signal != 0) return exit_of_signal + got.signal;
     const Held held = leadership_held(flags, std::move(*got.result));

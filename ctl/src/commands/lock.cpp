@@ -14,31 +14,26 @@ namespace {
 using recipes::Hold;
 using recipes::Holder;
 using recipes::Wait;
-using MaybeHold = std::optional<Hold>;
 
 /// What differs between the recipes that give a Hold.
 struct Taking {
   std::string what;
   std::function<Result<std::vector<Holder>>(Wait)> holders;
   std::function<void(std::function<void(Result<Hold>)>, Wait)> take;
-  std::function<void(std::function<void(Result<MaybeHold>)>, Wait)> try_take;
+  std::function<void(std::function<void(Result<Hold>)>, Wait)> try_take;
 };
 
 int run_taking(Session& session, const EventsPtr& events, const TakeFlags& flags, const TakeTimes& times, const Taking& taking) {
   // Waiting has no end of its own: that no member answers is to be told at once.
   if (!flags.try_only)
     if (const auto answer = taking.holders({session.timeout_of_first(times.wait), {}}); !answer) return report(answer.error());
-  auto got = flags.try_only ? await_result<MaybeHold>(events, taking.try_take, session.timeout())
-                            : await_result<MaybeHold>(
-                                  events,
-                                  [&](std::function<void(Result<MaybeHold>)> done, Wait wait) {
-                                    taking.take([done = std::move(done)](Result<Hold> hold) { done(std::move(hold)); }, wait);
-                                  },
-                                  times.wait);
+  auto got = flags.try_only ? await_result<Hold>(events, taking.try_take, session.timeout())
+                            : await_result<Hold>(events, taking.take, times.wait);
+  if (!got.result && got.result.error().code == recipes::busy)
+    return nothing_to_take(taking.what + " is busy, and --try does not wait");
   if (!got.result) return not_taken(got.result.error(), got.signal, taking.what);
-  if (!*got.result) return nothing_to_take(taking.what + " is busy, and --try does not wait");
   if (got.signal != 0) return exit_of_signal + got.signal;
-  const Held held = held_of(flags.name, std::move(**got.result));
+  const Held held = held_of(flags.name, std::move(*got.result));
   return run_held(session, events, held, flags.command, times.grace, [&] {
     if (session.json()) return print_json(to_json(held));
     std::puts(held.guard.key.c_str());

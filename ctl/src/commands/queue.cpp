@@ -20,7 +20,6 @@ using recipes::Wait;
 using recipes::WorkItem;
 using recipes::WorkQueue;
 using std::chrono::milliseconds;
-using MaybeItem = std::optional<WorkItem>;
 
 // --- push ---
 
@@ -181,23 +180,23 @@ int run_pop(Session& session, const PopFlags& flags) {
   if (!flags.take.try_only)
     if (const auto answer = queue.counts({session.timeout_of_first(times->wait), {}}); !answer) return report(answer.error());
   for (bool is_first = true;; is_first = false) {
-    auto got = await_result<MaybeItem>(
+    auto got = await_result<WorkItem>(
         events,
-        [&](std::function<void(Result<MaybeItem>)> done, Wait wait) {
-          if (flags.take.try_only) return queue.try_take({}, std::move(done), wait);
-          queue.take(
-              {}, [done = std::move(done)](Result<WorkItem> item) { done(std::move(item)); }, wait);
+        [&](std::function<void(Result<WorkItem>)> done, Wait wait) {
+          flags.take.try_only ? queue.try_take({}, std::move(done), wait) : queue.take({}, std::move(done), wait);
         },
         flags.take.try_only ? session.timeout() : times->wait);
+    const bool is_empty = !got.result && got.result.error().code == recipes::busy;
+    if (is_empty && is_first) return nothing_to_take("no item is ready in queue '" + flags.take.name + "'");
+    if (is_empty) return print_failure("no further item is ready in queue '" + flags.take.name + "'"), exit_condition;
+    if (!got.result && flags.repeat && waits_for_room(*events, got.result.error(), got.signal)) continue;
     if (!got.result) return not_taken(got.result.error(), got.signal, "an item in queue '" + flags.take.name + "'");
-    if (!*got.result && is_first) return nothing_to_take("no item is ready in queue '" + flags.take.name + "'");
-    if (!*got.result) return print_failure("no further item is ready in queue '" + flags.take.name + "'"), exit_condition;
     if (got.signal != 0) {
       recipes::give_back_unseen(*got.result);
       return exit_of_signal + got.signal;
     }
-    if (flags.take.command.empty()) return print_detached(session, std::move(**got.result), flags.hold_for);
-    const Ended ended = work_on(session, events, flags, *times, std::move(**got.result));
+    if (flags.take.command.empty()) return print_detached(session, std::move(*got.result), flags.hold_for);
+    const Ended ended = work_on(session, events, flags, *times, std::move(*got.result));
     // A command that cannot be run would only use up the attempts of all items.
     if (!flags.repeat || ended.asked != 0 || !ended.could_run) return ended.code;
   }

@@ -61,6 +61,12 @@ std::optional<Instant> View::confirmed_at() const {
   return Instant(Duration(confirmed_at_.load()));
 }
 
+Result<void> View::check_known() const {
+  if (replaced_) return fail(Errc::wrong_cluster, "the cluster of the view of '" + prefix_ + "' was restored or replaced");
+  if (!listed_) return fail(Errc::invalid_argument, "the view of '" + prefix_ + "' has not read its keys yet; wait until it is ready");
+  return {};
+}
+
 void View::confirmed(Instant sent) {
   confirmed_at_ = std::max(confirmed_at_.load(), std::int64_t{sent.time_since_epoch().count()});
 }
@@ -79,6 +85,8 @@ Detached View::run(ViewPtr self) {
       why = listed.error();
     }
     if (self->stop_->raised()) break;
+    // A client that follows a restore fails the one read that was under way, and ends its watches as compacted.
+    if (why.code == Errc::wrong_cluster && (listed || (self->refused_ && self->refused_->code == why.code))) self->replaced_ = true;
     if (is_refusal(why.code) && !std::exchange(self->refused_, why) && !self->store_.is_closed()) self->refusals_.tell(why);
     self->moved();
     if (listed && why.code == Errc::compacted) continue;
@@ -94,7 +102,7 @@ Detached View::run(ViewPtr self) {
 /// All pages at the revision of the first one.
 Task<Result<bool>> View::list(ViewPtr self) {
   const Instant sent = self->store_.now();
-  KeyMap keys;
+  std::vector<KeyValue> rows;
   Revision revision;
   RangeOp page;
   page.keys = Keys::prefix(self->prefix_);
@@ -103,14 +111,15 @@ Task<Result<bool>> View::list(ViewPtr self) {
     auto range = co_await execute<RangeResult>(self->store_, newest(page), Call{self->store_.now() + page_patience, self->stop_});
     if (!range) co_return fail(std::move(range.error()));
     if (revision.is_zero()) revision = range->header.revision;
-    for (KeyValue& kv : range->kvs) keys.insert_or_assign(kv.key, std::move(kv));
+    std::ranges::move(range->kvs, std::back_inserter(rows));
     if (!range->more) break;
     page.keys = rest_of_prefix(std::move(range->next_key), self->prefix_);
     page.at = revision;
   }
-  const MirrorChange change = self->mirror_.replace(revision, std::move(keys));
+  const MirrorChange change = self->mirror_.replace(revision, KeyMap(std::move(rows)));
   self->confirmed(sent);
   self->listed_ = true;
+  self->replaced_ = false;
   self->refused_.reset();
   self->changed_.tell(change);
   self->moved();

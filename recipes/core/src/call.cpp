@@ -35,7 +35,9 @@ Error out_of_time(const Store& store, const std::string& what) {
   return {unanswered, what.find(trouble) == std::string::npos ? what + " (" + trouble + ")" : what};
 }
 
-Task<Result<Reply>> execute(Store& store, Request request, Call call) {
+namespace {
+
+Task<Result<Reply>> execute_once(Store& store, Request request, Call call) {
   if (call.stop->raised()) co_return fail(Errc::cancelled, "the caller cancelled the request");
   const bool reads = std::holds_alternative<Read>(request);  // nothing can have come of it
   const auto promise = std::make_shared<Promise<Result<Reply>>>();
@@ -46,6 +48,24 @@ Task<Result<Reply>> execute(Store& store, Request request, Call call) {
   if (!reply && reads && reply.error().certainty() == Certainty::unknown)
     co_return fail(out_of_time(store, "no response before the timeout: " + reply.error().message()));
   co_return reply;
+}
+
+/// The first try asks for no reserve, because a cluster that is being upgraded would refuse it.
+Task<Result<Reply>> execute_with_reserve(Store& store, Write write, Call call) {
+  Result<Reply> first = co_await execute_once(store, write, call);
+  if (first || first.error().code != Errc::no_space) co_return first;
+  write.reserve = call.reserve;
+  Result<Reply> second = co_await execute_once(store, std::move(write), std::move(call));
+  if (!second && second.error().code == Errc::unsupported) co_return first;
+  co_return second;
+}
+
+}  // namespace
+
+Task<Result<Reply>> execute(Store& store, Request request, Call call) {
+  auto* const write = std::get_if<Write>(&request);
+  if (write == nullptr || call.reserve == Reserve::none) return execute_once(store, std::move(request), std::move(call));
+  return execute_with_reserve(store, std::move(*write), std::move(call));
 }
 
 Task<Result<Reply>> execute(Store& store, Write place, Call call, std::shared_ptr<ComingTurn> turn) {

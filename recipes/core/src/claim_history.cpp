@@ -36,50 +36,55 @@ Task<Result<Revision>> deletion_of(Store& store, std::string key, Revision after
   co_return *revision;
 }
 
-enum class ClaimEnd { none, acknowledged, rejected };
+struct ClaimEnd {
+  enum class Kind : std::uint8_t { none, acknowledged, rejected };
+  Kind kind = Kind::none;
+  Revision revision{};
+};
 
 /// What the write that deleted the claim did. Only an acknowledgement deletes the item with it, and only a rejection changes the
 /// item's record with it. A claim whose lease ends is deleted alone.
 Task<Result<ClaimEnd>> end_of(Store& store, QueueKeys keys, Guard claim, Call call) {
   const Result<KeyValue> now = co_await key_at(store, claim.key, Revision(), call);
   if (!now) co_return fail(now.error());
-  if (now->create_revision == claim.create_revision) co_return ClaimEnd::none;
+  if (now->create_revision == claim.create_revision) co_return ClaimEnd();
   // A guard that never was a claim has no deletion to wait for.
   const Result<KeyValue> start = co_await key_at(store, claim.key, claim.create_revision, call);
   if (!start && start.error().code != Errc::future_revision) co_return fail(start.error());
-  if (!start || start->create_revision.is_zero() || start->create_revision != claim.create_revision) co_return ClaimEnd::none;
+  if (!start || start->create_revision.is_zero() || start->create_revision != claim.create_revision) co_return ClaimEnd();
   const Result<Revision> deleted = co_await deletion_of(store, claim.key, claim.create_revision, call);
   if (!deleted) co_return fail(deleted.error());
   const std::string id = item_of_claim(keys, claim.key);
   const Result<KeyValue> item = co_await key_at(store, keys.item(id), *deleted, call);
   if (!item) co_return fail(item.error());
-  if (item->create_revision.is_zero()) co_return ClaimEnd::acknowledged;
+  if (item->create_revision.is_zero()) co_return ClaimEnd{ClaimEnd::Kind::acknowledged, *deleted};
   const Result<KeyValue> record = co_await key_at(store, keys.held_item(id), *deleted, call);
   if (!record) co_return fail(record.error());
-  co_return record->create_revision.is_zero() || record->mod_revision == *deleted ? ClaimEnd::rejected : ClaimEnd::none;
+  const bool is_rejected = record->create_revision.is_zero() || record->mod_revision == *deleted;
+  co_return is_rejected ? ClaimEnd{ClaimEnd::Kind::rejected, *deleted} : ClaimEnd();
 }
 
-Result<bool> result_of_repeat(const Result<ClaimEnd>& found, ClaimEnd wanted, Error fenced) {
+Result<Revision> result_of_repeat(const Result<ClaimEnd>& found, ClaimEnd::Kind wanted, Error fenced) {
   if (!found)
     return fail(Errc::unknown_outcome,
                 "the item is no longer held, and an earlier call may have taken effect: " + found.error().message());
-  if (*found != wanted) return fail(std::move(fenced));
-  return true;
+  if (found->kind != wanted) return fail(std::move(fenced));
+  return found->revision;
 }
 
 }  // namespace
 
-Task<Result<bool>> find_acknowledgement(Store& store, QueueKeys keys, Guard claim, Error fenced, Call call) {
+Task<Result<Revision>> find_acknowledgement(Store& store, QueueKeys keys, Guard claim, Error fenced, Call call) {
   // An item that still exists was not acknowledged, whatever is left of the history.
   const Result<KeyValue> item = co_await key_at(store, keys.item(item_of_claim(keys, claim.key)), Revision(), call);
   if (item && !item->create_revision.is_zero() && item->create_revision < claim.create_revision) co_return fail(std::move(fenced));
   const Result<ClaimEnd> found = co_await end_of(store, std::move(keys), std::move(claim), std::move(call));
-  co_return result_of_repeat(found, ClaimEnd::acknowledged, std::move(fenced));
+  co_return result_of_repeat(found, ClaimEnd::Kind::acknowledged, std::move(fenced));
 }
 
-Task<Result<bool>> find_rejection(Store& store, QueueKeys keys, Guard claim, Error fenced, Call call) {
+Task<Result<Revision>> find_rejection(Store& store, QueueKeys keys, Guard claim, Error fenced, Call call) {
   const Result<ClaimEnd> found = co_await end_of(store, std::move(keys), std::move(claim), std::move(call));
-  co_return result_of_repeat(found, ClaimEnd::rejected, std::move(fenced));
+  co_return result_of_repeat(found, ClaimEnd::Kind::rejected, std::move(fenced));
 }
 
 }  // namespace conclave::recipes::core

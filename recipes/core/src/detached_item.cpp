@@ -1,3 +1,4 @@
+#include "conclave/recipes_core/queue_transaction.hpp"
 #include "conclave/recipes_core/record.hpp"
 #include "conclave/recipes_core/work_queue.hpp"
 
@@ -6,7 +7,7 @@ namespace {
 
 /// Without compares: once the guard held it was done.
 Task<Result<bool>> settle_claim(Store& store, Txn txn, Guard claim, Call call) {
-  Result<Reply> reply = co_await execute(store, Write{std::move(txn), {std::move(claim)}}, std::move(call));
+  Result<Reply> reply = co_await execute(store, Write{std::move(txn), {std::move(claim)}}, with_reserve(call, Reserve::all));
   if (!reply) co_return fail(std::move(reply.error()));
   co_return true;
 }
@@ -27,14 +28,16 @@ std::string item_of_claim(const QueueKeys& keys, const std::string& key) {
 }
 
 Txn acknowledgement_of(const QueueKeys& keys, const std::string& id, const std::string& claim_key, std::vector<Op> with) {
-  Txn txn;
-  txn.success = std::move(with);
+  Txn txn = all_or_nothing(std::move(with));
   for (std::string key : {keys.item(id), keys.held_item(id), claim_key}) txn.then(DeleteOp{Keys::one(std::move(key)), false});
   return txn;
 }
 
 Task<Result<Guard>> WorkQueue::detach(TakenItemPtr item, milliseconds ttl, Call call) {
   if (!item->is_held()) co_return fail(Errc::fenced, "this consumer no longer holds the item");
+  if (!item->writes.empty())
+    co_return fail(Errc::invalid_argument, "the item cannot be detached, because it would be acknowledged without its writes");
+  call.reserve = Reserve::all;
   Store& store = item->claim()->hub().store();
   Write::LeaseGrant body{LeaseId{}, client::clamp_span(ttl), "item " + item->record().item, "a detached item"};
   Result<Reply> granted = co_await execute(store, Write{std::move(body), {}}, call);
@@ -65,9 +68,9 @@ Task<Result<bool>> acknowledge_claim(HubPtr hub, QueueKeys keys, Guard claim, Ca
   Result<bool> settled = co_await settle_claim(hub->store(), std::move(txn), claim, call);
   if (settled || settled.error().code != Errc::fenced) co_return settled;
   // The guard may have passed through other programs, so any call may be a repeat.
-  Result<bool> found =
+  const Result<Revision> found =
       co_await find_acknowledgement(hub->store(), std::move(keys), std::move(claim), settled.error(), std::move(call));
-  co_return found;
+  co_return found.transform([](Revision) { return true; });
 }
 
 Task<Result<Txn>> rejection_of_claim(Store& store, QueueKeys keys, Guard claim, milliseconds delay, std::optional<std::string> why,
@@ -94,8 +97,8 @@ Task<Result<bool>> reject_claim(HubPtr hub, QueueKeys keys, Guard claim, millise
     settled = co_await settle_claim(hub->store(), std::move(*txn), claim, call);
   }
   if (settled || settled.error().code != Errc::fenced) co_return settled;
-  Result<bool> found = co_await find_rejection(hub->store(), std::move(keys), std::move(claim), settled.error(), std::move(call));
-  co_return found;
+  const Result<Revision> found = co_await find_rejection(hub->store(), std::move(keys), std::move(claim), settled.error(), std::move(call));
+  co_return found.transform([](Revision) { return true; });
 }
 
 Task<Result<Txn>> rejection_of(Store& store, QueueKeys keys, ItemRecord record, std::string claim_key, milliseconds delay,
@@ -106,7 +109,7 @@ Task<Result<Txn>> rejection_of(Store& store, QueueKeys keys, ItemRecord record, 
   if (delay <= milliseconds::zero() || record.attempts >= record.attempts_max) {
     txn.then(put_back(keys, record)).then(DeleteOp{Keys::one(keys.held_item(record.item)), false});
   } else {
-    Result<LeaseId> lease = co_await grant_delay(store, delay, "delay of " + record.item, std::move(call));
+    Result<LeaseId> lease = co_await grant_delay(store, delay, "delay of " + record.item, with_reserve(call, Reserve::half));
     if (!lease) co_return fail(std::move(lease.error()));
     PutOp held{keys.held_item(record.item), to_json(record)};
     PutOp mark{keys.delay(record.item), {}, *lease};

@@ -1,4 +1,4 @@
-#include "end_request.hpp"
+#include "conclave/recipes_core/end_request.hpp"
 
 #include "attempt_stamp.hpp"
 #include "conclave/base/rare_branch.hpp"

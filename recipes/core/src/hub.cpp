@@ -58,8 +58,7 @@ Detached Hub::run_removal(Removal removal) {
   const Subscription delay = removal.undo ? delay_close() : Subscription();
   const KeptLease& lease = *removal.lease;
   while (!store_.is_closed() && (removal.undo || lease.is_alive() || (removal.after_loss && lease.has_expired()))) {
-    Call call;
-    call.deadline = store_.now() + attempt_timeout;
+    const Call call{.deadline = store_.now() + attempt_timeout, .reserve = Reserve::all};
     const Subscription on_lost = removal.lease->lost().on_raise([stop = call.stop] { stop->raise(); });
     const Result<Reply> reply = co_await execute(store_, write_of(removal), call);
     if (reply) co_return;

@@ -78,6 +78,7 @@ Task<Result<KeptLeasePtr>> Keeper::lease(Call call) {
   }
   const auto promise = std::make_shared<Promise<Granted>>();
   waiting_.push_back(promise);
+  reserve_ = std::max(reserve_, call.reserve);
   if (!granting_) run_grant();
   const Timer timer(store_, call.deadline, [promise, this] { promise->set(fail(too_late())); });
   const Subscription on_stop = call.stop->on_raise([promise] { promise->set(fail(Errc::cancelled, "the caller cancelled the request")); });
@@ -115,8 +116,7 @@ Detached Keeper::run_grant() {
 
 Task<Keeper::Granted> Keeper::grant() {
   const Instant sent = store_.now();
-  Call call;
-  call.deadline = sent + std::min<Duration>(grant_patience, options_.ttl);
+  const Call call{.deadline = sent + std::min<Duration>(grant_patience, options_.ttl), .reserve = reserve_};
   Write::LeaseGrant body{LeaseId{}, options_.ttl + at_the_servers(options_.afterwards), options_.owner, "recipes"};
   Result<Reply> reply = co_await execute(store_, Write{std::move(body), {}}, call);
   if (!reply) co_return fail(std::move(reply.error()));

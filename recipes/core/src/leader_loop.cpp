@@ -6,6 +6,7 @@ namespace {
 
 constexpr Duration resign_timeout = seconds(5);
 constexpr Duration campaign_pause = milliseconds(100);
+constexpr Duration pause_while_full = seconds(1);
 
 /// True if the work ended by itself while this candidate still led.
 Task<Result<bool>> serve_term(Store& store, PlacePtr place, LeaderLoop loop, Call call) {
@@ -36,15 +37,17 @@ Task<Result<bool>> serve_term(Store& store, PlacePtr place, LeaderLoop loop, Cal
 
 Task<Result<bool>> lead(Election election, LeaderLoop loop, Call call) {
   Store& store = election.store();
-  while (true) {
+  for (bool was_full = false;;) {
     Result<PlacePtr> place = co_await election.campaign(loop.value, call);
-    if (!place && place.error().code != lease_lost) co_return fail(std::move(place.error()));
+    const bool is_full = !place && place.error().code == Errc::no_space;
+    if (!std::exchange(was_full, is_full) && is_full) store.warn("cannot campaign until there is room: " + place.error().message());
+    if (!place && place.error().code != lease_lost && !is_full) co_return fail(std::move(place.error()));
     if (place) {
       Result<bool> done = co_await serve_term(store, *place, loop, call);
       (void)co_await Place::leave(*place, Call{store.now() + resign_timeout});  // after an error it goes on in the background
       if (!done || *done) co_return done;
     }
-    Result<bool> rested = co_await pause(store, campaign_pause, call);
+    Result<bool> rested = co_await pause(store, is_full ? pause_while_full : campaign_pause, call);
     if (!rested) co_return rested;
   }
 }

@@ -50,7 +50,7 @@ MirrorChange Mirror::apply(const WatchEvents& events) {
       step.after = event.kv;
       keys.insert_or_assign(event.kv.key, event.kv);
     } else if (found != keys.end()) {
-      keys.erase(found);
+      keys.erase(event.kv.key);
     }
     change.keys.push_back(std::move(step));
   }

@@ -139,7 +139,7 @@ Task<Result<Entered>> enter_served(HubPtr hub, PlaceRequest request, Call call) 
   if (is_claim) txn.then(DeleteOp{Keys::one(served.place), false}).then(DeleteOp{Keys::one(repeat_key(served.place)), false});
   PutOp receipt{gone_key(served.place), {}};
   for (const std::string& key : keys) receipt.value += key + "\n";
-  const Write write{std::move(txn), {}};
+  const Write write{std::move(txn), is_claim ? served.guards : std::vector<Guard>()};
   auto writing =
       is_claim ? served.receipts->write(store, write, receipt, Receipts::Need::required, call) : make_or_find_place(hub, write, call);
   Result<Reply> reply = co_await std::move(writing);
@@ -162,7 +162,7 @@ Task<Result<Entered>> enter(HubPtr hub, std::shared_ptr<Keeper> keeper, PlaceReq
     std::vector<std::string> keys;
     keys.push_back(request.directory + lease->unique_name());
     for (const PlaceRequest::Further& further : request.further) keys.push_back(further.directory + lease->unique_name());
-    Call under_lease{call.deadline, std::make_shared<Signal>()};
+    const Call under_lease{.deadline = call.deadline, .reserve = call.reserve};
     const Subscription on_stop = call.stop->on_raise([stop = under_lease.stop] { stop->raise(); });
     const Subscription on_lost = lease->lost().on_raise([stop = under_lease.stop] { stop->raise(); });
     if (call.stop->raised()) co_return fail(may_go_on(store, call).error());

@@ -97,7 +97,7 @@ Task<Result<bool>> Place::leave(PlacePtr place, Call call) {
     co_return true;
   }
   const Subscription delay = place->undo_ ? hub.delay_close() : Subscription();
-  Result<Reply> reply = co_await execute(hub.store(), write_of(place->removal()), call);
+  Result<Reply> reply = co_await execute(hub.store(), write_of(place->removal()), with_reserve(call, Reserve::all));
   if (reply) co_return true;
   hub.remove(place->removal());
   co_return fail(std::move(reply.error()));

@@ -112,7 +112,8 @@ Task<Result<std::vector<TakenItemPtr>>> WorkQueue::claim_batch(WorkQueue self, s
     }
     PlaceRequest request = batch_claim_of(self.keys_, ready->kvs, claims, ready->header.revision);
     request.value = to_json(Record{self.keeper_.owner, "", store.wall_millis(), 1, {}});
-    Result<Entered> entered = co_await enter(self.hub_, self.hub_->keeper(self.keeper_), std::move(request), call);
+    Result<Entered> entered =
+        co_await enter(self.hub_, self.hub_->keeper(self.keeper_), std::move(request), with_reserve(call, Reserve::all));
     if (!entered) co_return fail(std::move(entered.error()));
     if (!entered->place) continue;
     self.consumer_->next.clear();
@@ -172,7 +173,9 @@ Task<Result<std::vector<std::string>>> WorkQueue::acknowledge_batch(std::vector<
     for (; next < items.size() && some.size() < acknowledgements_per_write; ++next)
       if (items[next]->is_held() || is_in_doubt(items[next])) some.push_back(items[next]);
     if (some.empty()) break;
-    const Result<bool> all = co_await acknowledge_together(some, call);
+    Result<bool> all = false;
+    if (std::ranges::all_of(some, [](const TakenItemPtr& item) { return item->writes.empty(); }))
+      all = co_await acknowledge_together(some, call);
     if (!all) co_return failure(all.error());
     if (*all) continue;
     std::vector<Task<Result<bool>>> singles;

@@ -23,20 +23,6 @@ std::string random_id(Store& store) {
   return to_hex({bytes, sizeof bytes});
 }
 
-Result<void> check(const PushRequest& request, bool is_alone) {
-  if (!request.id.empty())
-    if (const auto valid = check_item_id(request.id); !valid) return valid;
-  if (request.body.size() > limits::request_bytes_max)
-    return fail(Errc::too_large, "the item has too many bytes; the limit is " + std::to_string(limits::request_bytes_max));
-  if (!is_alone && request.body.size() > batch_item_bytes_max)
-    return fail(Errc::too_large, "an item of more than " + std::to_string(batch_item_bytes_max) + " bytes must be pushed alone");
-  if (request.priority > priority_max) return fail(Errc::invalid_argument, "the priority must be at most 99");
-  if (request.attempts_max == 0) return fail(Errc::invalid_argument, "the maximum number of attempts must be at least 1");
-  if (request.delay < milliseconds::zero() || request.delay > delay_max)
-    return fail(Errc::invalid_argument, "the delay must be between 0 and 24 hours");
-  return {};
-}
-
 /// The puts of one item, and its position in the batch.
 struct PlannedPush {
   std::size_t index = 0;
@@ -102,6 +88,18 @@ Task<Result<std::vector<Pushed>>> write_pushes(Store& store, std::vector<Planned
 
 }  // namespace
 
+Result<void> check_push(const PushRequest& request) {
+  if (!request.id.empty())
+    if (const auto valid = check_item_id(request.id); !valid) return valid;
+  if (request.body.size() > limits::request_bytes_max)
+    return fail(Errc::too_large, "the item has too many bytes; the limit is " + std::to_string(limits::request_bytes_max));
+  if (request.priority > priority_max) return fail(Errc::invalid_argument, "the priority must be at most 99");
+  if (request.attempts_max == 0) return fail(Errc::invalid_argument, "the maximum number of attempts must be at least 1");
+  if (request.delay < milliseconds::zero() || request.delay > delay_max)
+    return fail(Errc::invalid_argument, "the delay must be between 0 and 24 hours");
+  return {};
+}
+
 Task<Result<LeaseId>> grant_delay(Store& store, milliseconds ttl, std::string owner, Call call) {
   Write::LeaseGrant body{LeaseId{}, std::max(ttl, delay_min), std::move(owner), "a delay"};
   Result<Reply> reply = co_await execute(store, Write{std::move(body), {}}, std::move(call));
@@ -112,8 +110,12 @@ Task<Result<LeaseId>> grant_delay(Store& store, milliseconds ttl, std::string ow
 }
 
 Task<Result<std::vector<Pushed>>> WorkQueue::push_items(WorkQueue self, std::vector<PushRequest> requests, Call call) {
-  for (const PushRequest& request : requests)
-    if (auto valid = check(request, requests.size() == 1); !valid) co_return fail(std::move(valid.error()));
+  for (const PushRequest& request : requests) {
+    if (auto valid = check_push(request); !valid) co_return fail(std::move(valid.error()));
+    if (requests.size() > 1 && request.body.size() > batch_item_bytes_max)
+      co_return fail(Errc::too_large,
+                     "an item of more than " + std::to_string(batch_item_bytes_max) + " bytes must be pushed alone");
+  }
   Store& store = self.hub_->store();
   std::vector<Pushed> pushed;
   std::vector<PlannedPush> pushes;

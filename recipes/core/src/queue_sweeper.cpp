@@ -63,7 +63,7 @@ Task<Result<bool>> sweep_once(Store& store, QueueKeys keys, Call call) {
     for (std::size_t next = 0; next < returns.size();) {
       Txn txn;
       while (next < returns.size() && txn.success.size() < returns_per_write) txn.then(std::move(returns[next++]));
-      const Result<Reply> reply = co_await execute(store, Write{std::move(txn), {}}, call);
+      const Result<Reply> reply = co_await execute(store, Write{std::move(txn), {}}, with_reserve(call, Reserve::all));
       if (!reply) co_return fail(reply.error());
     }
     if (!due->more || !std::ranges::all_of(due->records, dies)) break;  // else nothing has become ready yet
@@ -91,7 +91,7 @@ Detached Sweeper::run(SweeperPtr self) {
 /// Waits to be the oldest, and sweeps until the lease is lost.
 Task<Result<bool>> Sweeper::serve(SweeperPtr self) {
   Store& store = self->hub_->store();
-  const Call call{Instant::max(), self->stop_};
+  const Call call{.stop = self->stop_, .reserve = Reserve::half};
   PlaceRequest request;
   request.directory = self->keys_.sweepers();
   request.value = to_json(Record{self->keeper_.owner, "", store.wall_millis(), 1, {}});
@@ -154,7 +154,8 @@ Task<Result<bool>> Sweeper::put_back_one(SweeperPtr self, std::string id) {
   const auto row = self->view_ ? self->view_->mirror().get(self->keys_.held_item(id)) : std::nullopt;
   if (!row) co_return true;
   Txn txn = return_of(self->keys_, id, *row);
-  Result<Reply> reply = co_await execute(store, Write{std::move(txn), {}}, Call{store.now() + patience, self->stop_});
+  const Call call{.deadline = store.now() + patience, .stop = self->stop_, .reserve = Reserve::all};
+  Result<Reply> reply = co_await execute(store, Write{std::move(txn), {}}, call);
   if (!reply) co_return fail(std::move(reply.error()));
   co_return true;
 }

@@ -19,7 +19,9 @@ Write grant_write(const RebootSlots& slots, const std::string& machine, const Pl
   if (!mutants::give_slot_unseen) txn.when(Compare::mod_revision_is(slots.group_key(), offer.settings));
   txn.when(Compare::missing(slot)).when(Compare::missing(slots.machine_key(machine)));
   txn.then(PutOp{slot, offer.record}).then(PutOp{slots.machine_key(machine), slot}).then(erase(place.key()));
-  return {std::move(txn), {place.guard()}};
+  Write write{std::move(txn), {place.guard()}};
+  if (const auto& served = place.shared_hub()->served()) write.guards.append_range(served->guards);
+  return write;
 }
 
 /// Takes back a grant whose outcome is unknown. Either branch deletes the place, so the grant cannot succeed afterwards.
@@ -97,7 +99,7 @@ Task<Result<std::optional<Guard>>> RebootSlots::grant(std::string machine, Place
   const Subscription delay = hub_->delay_close();
   const Result<Reply> reply = co_await execute(store(), grant_write(*this, machine, *place, offer), call);
   if (!reply) {
-    if (reply.error().code == Errc::fenced)
+    if (reply.error().code == Errc::fenced && (!hub_->served() || hub_->served()->guards.empty()))
       co_return fail(lease_lost, "the waiter's key was deleted from the wait queue; nothing was acquired");
     if (reply.error().certainty() == Certainty::definite) co_return fail(reply.error());
     // Another attempt of a served request may have reported the slot.

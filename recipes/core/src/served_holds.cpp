@@ -1,20 +1,13 @@
+#include "conclave/recipes_core/end_request.hpp"
 #include "conclave/recipes_core/names.hpp"
 #include "conclave/recipes_core/rw_lock.hpp"
 #include "conclave/recipes_core/semaphore.hpp"
 #include "conclave/recipes_core/served.hpp"
-#include "end_request.hpp"
 #include "mutants.hpp"
 
 namespace conclave::recipes::core::served {
 
 namespace {
-
-Unexpected not_acquired(Errc why) {
-  if (why == request_ended)
-    return fail(request_ended, "not acquired: this request_id was released or has timed out; use a new one");
-  if (why == lease_lost) return fail(request_ended, "not acquired: the lease ended while waiting, or the request was cancelled");
-  return fail(request_ended, "not acquired: its turn did not come before the timeout");
-}
 
 Queue queue_of(const HoldRequest& request) {
   const std::string directory = directory_of(request.kind, request.name);
@@ -27,14 +20,23 @@ Semaphore semaphore_of(const Attempt& attempt, const HubPtr& hub, const HoldRequ
   return {hub, attempt.keeper(), key_of(kind::semaphore, request.name), request.note, request.slots};
 }
 
-/// Changes the mod revision of a semaphore's place that has waited, after which withdraw() cannot delete it.
-Task<Result<PlacePtr>> confirm(Attempt attempt, PlacePtr place) {
-  Write write{PutOp{place->key(), place->value(), attempt.lease}, {}};
-  write.guards.push_back(place->guard());
+/// Changes the mod revision of a place whose turn has come, if the caller's guards hold. Nobody withdraws it afterwards.
+Task<Result<Guard>> confirm(Attempt attempt, Guard place) {
+  Write write{PutOp{.key = place.key, .value = {}, .lease = attempt.lease, .ignore_value = true}, attempt.guards};
+  write.guards.push_back(place);
   const Result<Reply> reply = co_await execute(*attempt.store, std::move(write), attempt.without_deadline());
   if (reply) co_return place;
-  if (reply.error().code == Errc::fenced) co_return not_acquired(lease_lost);
-  co_return fail(reply.error());
+  if (reply.error().code != Errc::fenced) co_return fail(reply.error());
+  if (attempt.guards.empty()) co_return not_acquired({lease_lost, {}});
+  const Result<Reply> ended =
+      co_await end_request(attempt, Txn().when(Compare::mod_revision_is(place.key, place.create_revision)), place.key);
+  if (!ended) co_return fail(ended.error());
+  if (txn_succeeded(*ended).value_or(false)) co_return not_acquired(reply.error());
+  // Another attempt may have confirmed it while the guards held.
+  const auto own = co_await execute<RangeResult>(*attempt.store, newest(row_of(place.key)), attempt.without_deadline());
+  if (!own) co_return fail(own.error());
+  if (own->kvs.empty() || own->kvs[0].create_revision != place.create_revision) co_return not_acquired({lease_lost, {}});
+  co_return place;
 }
 
 Task<Result<PlacePtr>> take_slots(Attempt attempt, HubPtr hub, HoldRequest request, Call call) {
@@ -43,7 +45,8 @@ Task<Result<PlacePtr>> take_slots(Attempt attempt, HubPtr hub, HoldRequest reque
   const Result<Semaphore::Held> held = co_await std::move(taking);
   if (!held) co_return fail(held.error());
   if (!held->has_waited) co_return held->place;
-  co_return co_await confirm(attempt, held->place);
+  const Result<Guard> confirmed = co_await confirm(attempt, held->place->guard());
+  co_return confirmed.transform([&](const Guard&) { return held->place; });
 }
 
 Task<Result<PlacePtr>> take_place(const Attempt& attempt, const HubPtr& hub, const HoldRequest& request) {
@@ -65,7 +68,7 @@ Task<Result<std::optional<Compare>>> proof_of_waiting(Attempt attempt, HoldReque
         co_await Semaphore::is_let_in(semaphore_of(attempt, place->shared_hub(), request), place, request.weight, call);
     if (!is_in) co_return fail(is_in.error());
     if (!*is_in) co_return Compare::mod_revision_is(place->key(), modified);
-    const Result<PlacePtr> confirmed = co_await confirm(attempt, place);
+    const Result<Guard> confirmed = co_await confirm(attempt, place->guard());
     if (!confirmed) co_return fail(confirmed.error());
     co_return std::nullopt;
   }
@@ -102,25 +105,8 @@ Task<Result<Guard>> withdraw(Attempt attempt, HubPtr hub, HoldRequest request, E
     }
     const Result<Reply> reply = co_await end_request(attempt, Txn().when(**proof), key);
     if (!reply) co_return fail(reply.error());
-    if (txn_succeeded(*reply).value_or(false)) co_return not_acquired(why);
+    if (txn_succeeded(*reply).value_or(false)) co_return not_acquired({why, {}});
   }
-}
-
-/// The write that takes a slot is guarded by the place. So once the place is gone, the machine has its slot or never gets one.
-Task<Result<RebootHolding>> take_reboot_slot(Attempt attempt, RebootLock lock, std::string place, std::string reason) {
-  Result<RebootHolding> held = co_await lock.acquire(reason, 0, attempt.call);
-  if (!held && !ends_wait(held.error().code)) co_return held;
-  const Result<Reply> removed = co_await end_request(attempt, Txn(), place);
-  const auto in_doubt = [](const Error& why) {
-    return fail(Errc::unknown_outcome, "the machine may have its slot: " + why.message());
-  };
-  if (!removed && removed.error().code != Errc::no_space) co_return held ? in_doubt(removed.error()) : fail(removed.error());
-  if (held) co_return held;
-  const Result<std::optional<RebootHolding>> mine = co_await lock.mine(attempt.without_deadline());
-  if (!mine) co_return in_doubt(mine.error());
-  if (!*mine && !removed) co_return fail(removed.error());
-  if (!*mine) co_return not_acquired(held.error().code);
-  co_return **mine;
 }
 
 /// Leaves out the note and the value, which may be large.
@@ -132,7 +118,7 @@ Wait wait_of(const Hub& hub, const HoldRequest& request) {
 Task<Result<Guard>> end_without_turn(const Attempt& attempt, const HubPtr& hub, const HoldRequest& request,
                                      const Result<PlacePtr>& place) {
   const Errc why = place ? deadline_passed : place.error().code;
-  if (why == request_ended) co_return not_acquired(why);
+  if (why == request_ended || why == Errc::fenced) co_return not_acquired({why, {}});
   Result<Guard> guard = fail(place ? Error{} : place.error());
   if (ends_wait(why)) guard = co_await withdraw(attempt, hub, request, why);
   if (!guard) attempt.note_failure(guard.error(), wait_of(*hub, request));
@@ -141,12 +127,23 @@ Task<Result<Guard>> end_without_turn(const Attempt& attempt, const HubPtr& hub, 
 
 }  // namespace
 
+bool is_earlier_hold(std::string_view kind, const std::string& name, const std::string& guard_key) {
+  const bool has_one_holder = kind == kind::lock || kind == kind::election;
+  return has_one_holder && guard_key.starts_with(directory_of(kind, name));
+}
+
 Task<Result<Guard>> acquire(Attempt attempt, HoldRequest request) {
+  std::erase_if(attempt.guards, [&](const Guard& guard) { return is_earlier_hold(request.kind, request.name, guard.key); });
   const Result<HubPtr> hub = attempt.hub_for(queue_of(request).enter);
   if (!hub) co_return fail(hub.error());
   const Result<PlacePtr> place = co_await take_place(attempt, *hub, request);
-  if (place && *place) co_return (*place)->guard();
-  co_return co_await end_without_turn(attempt, *hub, request, place);
+  Result<Guard> guard;
+  if (place && *place)
+    guard = (*place)->guard();
+  else
+    guard = co_await end_without_turn(attempt, *hub, request, place);
+  if (!guard || attempt.guards.empty()) co_return guard;
+  co_return co_await confirm(attempt, *guard);
 }
 
 Task<Result<bool>> release(Attempt attempt, std::string directory, Guard guard) {
@@ -190,17 +187,6 @@ Task<Result<bool>> end_wait(Attempt attempt, Wait wait, KeyValue place, Compare 
   const Result<Reply> reply = co_await end_request(attempt, std::move(txn), place.key);
   if (!reply) co_return fail(reply.error());
   co_return txn_succeeded(*reply).value_or(false);
-}
-
-Task<Result<RebootHolding>> acquire_reboot_slot(Attempt attempt, RebootRequest request) {
-  const std::string budget = key_of(kind::reboot, request.group);
-  const Result<HubPtr> hub = attempt.hub_for(RebootSlots(nullptr, {}, budget).queue_directory());
-  if (!hub) co_return fail(hub.error());
-  const RebootLock lock(*hub, attempt.keeper(), budget, request.machine, request.slots);
-  const Wait wait{(*hub)->served()->place};
-  Result<RebootHolding> held = co_await take_reboot_slot(attempt, lock, wait.place, request.reason);
-  if (!held) attempt.note_failure(held.error(), wait);
-  co_return held;
 }
 
 }  // namespace conclave::recipes::core::served

@@ -4,9 +4,10 @@
 #include "conclave/base/limits.hpp"
 #include "conclave/base/name_hash.hpp"
 #include "conclave/base/rare_branch.hpp"
+#include "conclave/recipes_core/end_request.hpp"
+#include "conclave/recipes_core/queue_transaction.hpp"
 #include "conclave/recipes_core/run_together.hpp"
 #include "conclave/recipes_core/served.hpp"
-#include "end_request.hpp"
 
 namespace conclave::recipes::core::served {
 
@@ -44,6 +45,7 @@ Task<Result<std::vector<Item>>> end_take(Attempt attempt, QueueKeys keys, std::s
   Result<Reply> reply = co_await end_request(attempt, std::move(txn), place);
   if (!reply) co_return fail(reply.error());
   if (txn_succeeded(*reply).value_or(false)) {
+    if (why == Errc::fenced) co_return not_acquired({why, {}});
     if (why == lease_lost) co_return fail(request_ended, "nothing was taken: the lease ended while waiting");
     co_return std::vector<Item>();
   }
@@ -54,19 +56,48 @@ Task<Result<std::vector<Item>>> end_take(Attempt attempt, QueueKeys keys, std::s
   co_return co_await items_of_receipt(attempt, keys, receipt);
 }
 
+/// The receipt of an item that was not pushed because the queue had its id. That of an item that was pushed is empty.
+constexpr std::string_view duplicate_receipt = "duplicate";
+
+/// Corrects `pushed` for the items that an earlier attempt has pushed.
+Task<Result<std::vector<Pushed>>> read_receipts(Attempt attempt, const std::vector<PushRequest>& items,
+                                                std::vector<Pushed> pushed) {
+  for (std::size_t next = 0; next < items.size();) {
+    Txn txn;
+    std::vector<std::size_t> asked;
+    for (; next < items.size() && asked.size() < limits::txn_ops_min; ++next) {
+      if (pushed[next].is_new) continue;
+      txn.then(row_of(items[next].receipt->key));
+      asked.push_back(next);
+    }
+    if (asked.empty()) break;
+    auto found = co_await execute<TxnResult>(*attempt.store, Read{std::move(txn)}, attempt.call);
+    if (!found) co_return fail(Errc::unknown_outcome, found.error().message());
+    for (std::size_t at = 0; at < asked.size(); ++at) {
+      const RangeResult receipt = result_at<RangeResult>(found->results, at).value_or(RangeResult());
+      pushed[asked[at]].is_new = !receipt.kvs.empty() && receipt.kvs[0].value.empty();
+    }
+  }
+  co_return pushed;
+}
+
 /// An item that was not pushed because the queue had its id must not be pushed by a repeat either.
 Task<Result<std::vector<Pushed>>> note_duplicates(Attempt attempt, const std::vector<PushRequest>& items,
                                                   std::vector<Pushed> pushed) {
   for (std::size_t next = 0; next < items.size();) {
     Txn txn;
-    for (; next < items.size() && txn.success.size() < limits::txn_ops_min; ++next)
-      if (!pushed[next].is_new) txn.then(*items[next].receipt);
+    for (; next < items.size() && txn.success.size() < limits::txn_ops_min / 2; ++next) {
+      if (pushed[next].is_new) continue;
+      PutOp receipt = *items[next].receipt;
+      receipt.value = duplicate_receipt;
+      txn.then(Txn().when(Compare::missing(receipt.key)).then(receipt));
+    }
     if (txn.success.empty()) break;
     const Result<Reply> reply = co_await execute(*attempt.store, Write{std::move(txn), {}}, attempt.call);
     if (!reply && reply.error().code == Errc::lease_not_found) attempt.receipts->forget();
     if (!reply && reply.error().code != Errc::no_space) co_return fail(Errc::unknown_outcome, reply.error().message());
   }
-  co_return pushed;
+  co_return co_await read_receipts(attempt, items, std::move(pushed));
 }
 
 /// A push that is fenced now may have been done while its guard held. Its items were written in order.
@@ -76,15 +107,11 @@ Task<Result<std::vector<Pushed>>> earlier_push(Attempt attempt, const std::vecto
   std::vector<Pushed> pushed;
   pushed.reserve(items.size());
   for (const PushRequest& item : items) pushed.push_back({item.id, false});
-  co_return pushed;
+  co_return co_await read_receipts(attempt, items, std::move(pushed));
 }
 
-/// A repeat of an acknowledgement has the same writes.
 std::string receipt_text(const Settlement& how) {
-  NameHash writes;
-  for (const Op& op : how.with)
-    if (const auto* put = std::get_if<PutOp>(&op.body)) writes.add(put->key).add(put->value);
-  return how.kind == Settlement::Kind::acknowledge ? "acknowledged " + std::to_string(writes.value()) : "returned";
+  return how.kind == Settlement::Kind::acknowledge ? "acknowledged " + std::to_string(how.digest) : "returned";
 }
 
 Task<Result<Response<LeaseInfo>>> read_lease(const Attempt& attempt, LeaseId lease) {
@@ -115,11 +142,12 @@ Task<bool> revoke_if_empty(Attempt attempt, LeaseId lease) {
   co_return reply.has_value();
 }
 
-Task<Result<bool>> settle_one(Attempt attempt, QueueKeys keys, Guard claim, Settlement how) {
+Task<Result<Applied>> settle_one(Attempt attempt, QueueKeys keys, Guard claim, Settlement how) {
   using Kind = Settlement::Kind;
-  if (how.kind == Kind::extend) co_return co_await extend(attempt, claim);
+  if (how.kind == Kind::extend) co_return (co_await extend(attempt, claim)).transform([](bool) { return Applied(); });
   const PutOp receipt{gone_key(claim.key), receipt_text(how)};
   Result<Txn> txn = acknowledgement_of(keys, item_of_claim(keys, claim.key), claim.key, how.with);
+  std::vector<PushInTxn> pushes = pushes_in(*txn);
   if (how.kind != Kind::acknowledge) {
     const auto why = how.kind == Kind::reject ? std::optional(how.reason) : std::nullopt;
     txn = co_await rejection_of_claim(*attempt.store, keys, claim, how.delay, why, attempt.call);
@@ -127,14 +155,17 @@ Task<Result<bool>> settle_one(Attempt attempt, QueueKeys keys, Guard claim, Sett
   Result<Reply> reply = fail(txn ? Error{} : txn.error());
   if (txn) {
     const Write write{std::move(*txn), std::vector(1, claim)};
-    reply = co_await attempt.receipts->write(*attempt.store, write, receipt, Receipts::Need::optional, attempt.call);
+    const Call call = with_reserve(attempt.call, how.kind == Kind::acknowledge ? Reserve::half : Reserve::all);
+    reply = co_await attempt.receipts->write(*attempt.store, write, receipt, Receipts::Need::optional, call);
   }
-  if (reply) co_return true;
-  if (reply.error().code != Errc::fenced) co_return fail(reply.error());
-  const auto earlier = co_await execute<RangeResult>(*attempt.store, newest(row_of(receipt.key)), attempt.call);
-  if (!earlier) co_return fail(earlier.error());
-  if (earlier->kvs.empty() || earlier->kvs[0].value != receipt.value) co_return fail(reply.error());
-  co_return true;
+  if (!reply && reply.error().code == Errc::fenced) {
+    const auto earlier = co_await execute<RangeResult>(*attempt.store, newest(row_of(receipt.key)), attempt.call);
+    if (!earlier) co_return fail(earlier.error());
+    if (!earlier->kvs.empty() && earlier->kvs[0].value == receipt.value) reply = reply_at(earlier->kvs[0].mod_revision);
+  }
+  if (!reply) co_return fail(reply.error());
+  if (!txn_succeeded(*reply).value_or(false)) co_return fail(condition_failed());
+  co_return co_await applied_with(*attempt.store, std::move(pushes), std::move(*reply), attempt.call);
 }
 
 Task<Result<std::vector<Item>>> take_or_end(Attempt attempt, HubPtr hub, QueueKeys keys, std::size_t count) {
@@ -194,7 +225,7 @@ Task<Result<std::vector<Item>>> take(Attempt attempt, QueueKeys keys, std::size_
 }
 
 /// All writes are sent at once, so they share their flushes.
-Task<Result<bool>> settle(Attempt attempt, QueueKeys keys, std::vector<Guard> claims, Settlement how) {
+Task<Result<Applied>> settle(Attempt attempt, QueueKeys keys, std::vector<Guard> claims, Settlement how) {
   std::set<LeaseId> own_leases;
   for (const Guard& claim : claims) {
     if (item_of_claim(keys, claim.key).empty())
@@ -202,17 +233,17 @@ Task<Result<bool>> settle(Attempt attempt, QueueKeys keys, std::vector<Guard> cl
     if (has_own_lease(claim) && how.kind != Settlement::Kind::extend) own_leases.insert(claim.lease);
   }
   (void)co_await attempt.receipts->lease_for(*attempt.store, claims.size(), attempt.call);  // or each write would grant one
-  std::deque<Promise<Result<bool>>> outcomes;
+  std::deque<Promise<Result<Applied>>> outcomes;
   for (const Guard& claim : claims)
     start(settle_one(attempt, keys, claim, how),
-          [&outcome = outcomes.emplace_back()](Result<bool> done) { outcome.set(std::move(done)); });
-  Result<bool> all = true;
+          [&outcome = outcomes.emplace_back()](Result<Applied> done) { outcome.set(std::move(done)); });
+  Result<Applied> all;
   std::string lost;
   bool is_any_done = false;
   for (std::size_t index = 0; index < claims.size(); ++index) {
-    const Result<bool> one = co_await outcomes[index].wait();
+    const Result<Applied> one = co_await outcomes[index].wait();
     if (!one && one.error().code == Errc::fenced) lost += " " + item_of_claim(keys, claims[index].key);
-    if (!one && one.error().code != Errc::fenced) all = one;
+    if (one ? all.has_value() : one.error().code != Errc::fenced) all = one;
     is_any_done = is_any_done || one.has_value();
   }
   if (!all && is_any_done) attempt.store->warn("some of the items are done, and an unchanged repeat does the rest");

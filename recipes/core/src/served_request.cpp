@@ -20,10 +20,11 @@ Task<Result<LeaseId>> Receipts::lease_for(Store& store, std::size_t keys, Call c
 }
 
 Task<Result<Reply>> Receipts::write(Store& store, Write write, PutOp receipt, Need need, Call call) {
+  const Call with_receipt = need == Need::required ? call : with_reserve(call, Reserve::none);
   Result<Reply> reply = fail(Errc::lease_not_found);
   for (int tries = 0; tries < 2 && !reply && reply.error().code == Errc::lease_not_found; ++tries) {
     if (tries > 0) forget();
-    const Result<LeaseId> lease = co_await lease_for(store, 1, call);
+    const Result<LeaseId> lease = co_await lease_for(store, 1, with_receipt);
     if (!lease) {
       reply = fail(lease.error());
       break;
@@ -31,7 +32,7 @@ Task<Result<Reply>> Receipts::write(Store& store, Write write, PutOp receipt, Ne
     Write whole = write;
     receipt.lease = *lease;
     std::get<Txn>(whole.body).then(receipt);
-    reply = co_await execute(store, std::move(whole), call);
+    reply = co_await execute(store, std::move(whole), with_receipt);
   }
   if (reply || need == Need::required || reply.error().code != Errc::no_space) co_return reply;
   co_return co_await execute(store, std::move(write), call);
@@ -44,9 +45,18 @@ Result<void> served::check_request_id(std::string_view id) {
   return fail(Errc::invalid_argument, "request_id must be 1 to 64 ASCII characters without spaces, '/' and '+'; a UUID will do");
 }
 
+Unexpected served::not_acquired(const Error& why) {
+  if (why.code == Errc::fenced) return fail(Errc::fenced, "not acquired: a hold in conclave-guard was lost or released");
+  if (why.code == request_ended)
+    return fail(request_ended, "not acquired: this request_id was released or has timed out; use a new one");
+  if (why.code == lease_lost)
+    return fail(request_ended, "not acquired: the lease ended while waiting, or the request was cancelled");
+  return fail(request_ended, "not acquired: its turn did not come before the timeout");
+}
+
 bool served::is_final(Errc code) {
   return code == request_ended || code == Errc::invalid_argument || code == Errc::malformed || code == Errc::too_large ||
-         code == Errc::lease_not_found || code == Errc::unauthenticated || code == Errc::permission_denied;
+         code == Errc::lease_not_found || code == Errc::fenced || code == Errc::unauthenticated || code == Errc::permission_denied;
 }
 
 void served::Attempt::note_failure(const Error& error, const Wait& wait) const {
@@ -59,7 +69,7 @@ Result<HubPtr> served::Attempt::hub_for(const std::string& directory, millisecon
   if (auto valid = check_request_id(request_id); !valid) return fail(valid.error());
   // With the length, no name is the beginning of another.
   const std::string name = to_string(lease) + "-" + std::to_string(request_id.size()) + "-" + request_id;
-  return std::make_shared<Hub>(*store, ServedRequest{lease, name, directory + name, receipts, hold_for});
+  return std::make_shared<Hub>(*store, ServedRequest{lease, name, directory + name, receipts, hold_for, guards});
 }
 
 }  // namespace conclave::recipes::core

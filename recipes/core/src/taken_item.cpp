@@ -1,6 +1,6 @@
 #include <utility>
 
-#include "conclave/recipes_core/work_queue.hpp"
+#include "conclave/recipes_core/queue_transaction.hpp"
 
 namespace conclave::recipes::core {
 namespace {
@@ -8,16 +8,29 @@ namespace {
 constexpr Duration leave_patience = seconds(5);
 constexpr const char* acknowledged_already = "this consumer has acknowledged the item already";
 
-Task<Result<bool>> settle_by(TakenItemPtr item, Txn txn, bool acknowledges, Call call) {
-  const Subscription postponed = item->claim()->postpone_loss();
+/// The caller has postponed the loss of the claim, which this write deletes.
+Task<Result<Reply>> write_as_holder(TakenItemPtr item, Txn txn, Call call) {
   Write write{std::move(txn), {item->claim()->guard()}};
   Result<Reply> reply = co_await execute(item->claim()->hub().store(), std::move(write), std::move(call));
-  if (reply) {
-    item->settle(acknowledges);
-    co_return true;
+  if (!reply && reply.error().code == Errc::fenced) item->claim()->lose();
+  co_return reply;
+}
+
+/// After an unknown outcome, a refused guard may mean that the earlier write took effect.
+Task<Result<Applied>> write_acknowledgement(TakenItemPtr item, bool is_repeat, Call call) {
+  Store& store = item->claim()->hub().store();
+  Txn txn = acknowledgement_of(item->keys(), item->record().item, item->claim()->key(), item->writes);
+  std::vector<PushInTxn> pushes = pushes_in(txn);
+  Result<Reply> reply = co_await write_as_holder(item, std::move(txn), with_reserve(call, Reserve::half));
+  if (reply && !txn_succeeded(*reply).value_or(false)) reply = fail(condition_failed());
+  if (is_repeat && !reply && reply.error().code == Errc::fenced) {
+    const Result<Revision> found = co_await find_acknowledgement(store, item->keys(), item->claim()->guard(), reply.error(), call);
+    reply = found.transform(reply_at);
+  } else if (is_repeat && !reply && reply.error().certainty() == Certainty::definite) {
+    reply = fail(Errc::unknown_outcome, "the earlier acknowledgement may have taken effect; this one failed: " + reply.error().message());
   }
-  if (reply.error().code == Errc::fenced) item->claim()->lose();
-  co_return fail(std::move(reply.error()));
+  if (!reply) co_return fail(std::move(reply.error()));
+  co_return co_await applied_with(store, std::move(pushes), std::move(*reply), std::move(call));
 }
 
 /// For an item that is not held. After a failed rejection or release it comes back in the background, but nobody can tell a repeat
@@ -70,20 +83,17 @@ void TakenItem::settle(bool acknowledged) {
 Task<Result<bool>> WorkQueue::acknowledge(TakenItemPtr item, std::vector<Op> with, Call call) {
   const bool is_repeat = item->doubt == TakenItem::Doubt::acknowledged;
   if (item->is_acknowledged()) co_return fail(Errc::fenced, acknowledged_already);
+  if (!with.empty()) item->writes = std::move(with);
   // A repeat asks the servers even so: once they have refused the guard, the first write cannot take effect any more.
   if (!is_repeat && !item->is_held()) co_return fail(Errc::fenced, "this consumer no longer holds the item");
-  Txn txn = acknowledgement_of(item->keys(), item->record().item, item->claim()->key(), std::move(with));
-  Result<bool> settled = co_await settle_by(item, std::move(txn), true, call);
-  if (is_repeat && !settled && settled.error().code == Errc::fenced) {
-    settled =
-        co_await find_acknowledgement(item->claim()->hub().store(), item->keys(), item->claim()->guard(), settled.error(), call);
-    if (settled) item->settle(true);
-  } else if (is_repeat && !settled && settled.error().certainty() == Certainty::definite) {
-    settled = fail(Errc::unknown_outcome, "the earlier acknowledgement may have taken effect; this one failed: " + settled.error().message());
-  }
-  const bool is_unknown = !settled && settled.error().certainty() == Certainty::unknown;
+  const Subscription postponed = item->claim()->postpone_loss();
+  Result<Applied> applied = co_await write_acknowledgement(item, is_repeat, std::move(call));
+  const bool is_unknown = !applied && applied.error().certainty() == Certainty::unknown;
   if (is_unknown || is_repeat) item->doubt = is_unknown ? TakenItem::Doubt::acknowledged : TakenItem::Doubt::none;
-  co_return settled;
+  if (!applied) co_return fail(std::move(applied.error()));
+  item->pushed = std::move(applied->pushed);
+  item->settle(true);
+  co_return true;
 }
 
 Task<Result<bool>> WorkQueue::release(TakenItemPtr item, Call call) {
@@ -105,7 +115,10 @@ Task<Result<bool>> WorkQueue::reject(TakenItemPtr item, milliseconds delay, std:
   Result<Txn> txn = co_await rejection_of(claim->hub().store(), item->keys(), std::move(record), claim->key(), delay, call);
   Result<bool> settled = txn ? Result<bool>(true) : Result<bool>(fail(txn.error()));
   if (txn) {
-    settled = co_await settle_by(item, std::move(*txn), false, std::move(call));
+    const Subscription postponed = claim->postpone_loss();
+    const Result<Reply> reply = co_await write_as_holder(item, std::move(*txn), with_reserve(call, Reserve::all));
+    if (reply) item->settle();
+    if (!reply) settled = fail(reply.error());
   }
   if (!settled) {
     if (settled.error().code != Errc::fenced && item->doubt == TakenItem::Doubt::none) item->doubt = TakenItem::Doubt::given_back;

@@ -14,9 +14,12 @@ constexpr std::uint64_t rows_min = 4;
 /// An item that is ready or due for so long has been missed by the consumer whose job it was, which may be dead.
 constexpr Duration missed_after = milliseconds(200);
 
+/// So many of the first in line look for missed items. They may all be threads of one dead process.
+constexpr std::uint64_t lookers_max = 32;
+
 /// How long a waiter rests between two looks. A long line looks about ten times a second in all.
 Duration look_interval(Store& store, std::uint64_t waiters) {
-  const Duration mean = milliseconds(100) * static_cast<std::int64_t>(std::clamp<std::uint64_t>(waiters, 10, 50));
+  const Duration mean = milliseconds(100) * static_cast<std::int64_t>(std::clamp<std::uint64_t>(waiters, 10, lookers_max));
   return mean + Duration(static_cast<Duration::rep>(store.random() % static_cast<std::uint64_t>(mean.count() / 4)));
 }
 
@@ -103,20 +106,21 @@ struct WorkQueue::Line {
 };
 
 /// The consumers that find nothing queue up. The first of them alone hears of new items; once it has one, the next is the first.
-/// The others look now and then and take what has been missed, because the first may be dead.
+/// The next few look now and then and take what has been missed, because the first may be dead. The rest only wait.
 Task<Result<TakenItemPtr>> WorkQueue::take_in_line(WorkQueue self, Call call) {
   Store& store = self.hub_->store();
   PlaceRequest request;
   request.directory = self.keys_.line();
   request.value = to_json(Record{self.keeper_.owner, "", store.wall_millis(), 1, {}});
-  Result<Entered> entered = co_await enter(self.hub_, self.hub_->keeper(self.keeper_), std::move(request), call);
+  request.reads.emplace_back(count_of(self.keys_.line()));
+  Result<Entered> entered =
+      co_await enter(self.hub_, self.hub_->keeper(self.keeper_), std::move(request), with_reserve(call, Reserve::half));
   if (!entered) co_return fail(std::move(entered.error()));
   const auto line = std::make_shared<Line>();
   line->place = entered->place;
   const auto on_turn = [weak = std::weak_ptr(line)](const WatchNotice& notice) {
     if (const auto waiter = weak.lock()) waiter->on_turn(notice);
   };
-  const WatchHold turn(store, store.watch_turn({self.keys_.line(), line->place->key(), 1}, on_turn));
   WatchHold own_key;
   if (self.hub_->served()) {  // nothing else tells that the caller's lease has ended, or that another attempt has taken an item
     const WatchOptions deletion{.keys = Keys::one(line->place->key()), .from = entered->revision.next(), .no_put = true};
@@ -124,6 +128,11 @@ Task<Result<TakenItemPtr>> WorkQueue::take_in_line(WorkQueue self, Call call) {
       if (std::holds_alternative<WatchEvents>(notice)) on_turn(TurnFired{.gone = true});
     }));
   }
+  if (const auto ahead = result_at<RangeResult>(entered->reads, 0); !ahead || ahead->count >= lookers_max) {
+    Result<bool> is_near = co_await await_turn(line->place, self.keys_.line(), lookers_max, call);
+    if (!is_near) co_return fail(why_wait_failed(*line->place, std::move(is_near.error())));
+  }
+  const WatchHold turn(store, store.watch_turn({self.keys_.line(), line->place->key(), 1}, on_turn));
   const std::vector<KeyValue>& next = self.consumer_->next;
   while (true) {
     Result<bool> told = co_await await_item(self, line, call);
@@ -240,6 +249,7 @@ void WorkQueue::learn(Entered& entered, const KeyValue& claimed) const {
 
 /// One write. Null if another was faster.
 Task<Result<TakenItemPtr>> WorkQueue::claim(WorkQueue self, KeyValue ready, PlacePtr in_line, Call call) {
+  call.reserve = Reserve::all;
   const QueueKeys& keys = self.keys_;
   auto plan = plan_claim(self.hub_->store(), keys, ready);
   if (!plan) {

@@ -37,7 +37,7 @@ struct CommandWriter {
 
 }  // namespace
 
-Bytes encode_command(const mvcc::CommandBody& body, std::span<const mvcc::Guard> guards, const WriteId& id) {
+Bytes encode_command(const mvcc::CommandBody& body, std::span<const mvcc::Guard> guards, const WriteId& id, Reserve reserve) {
   Builder builder(256);
   CommandWriter writer{builder};
   const auto [kind, offset] = std::visit(writer, body);
@@ -45,8 +45,8 @@ Bytes encode_command(const mvcc::CommandBody& body, std::span<const mvcc::Guard>
   for (const mvcc::Guard& guard : guards)
     offsets.push_back(wire::CreateGuard(builder, guard.lease.value(), bytes_of(builder, guard.key), guard.create_revision.value()));
   const auto list = guards.empty() ? 0 : builder.CreateVector(offsets);
-  builder.Finish(
-      wire::CreateWriteRequest(builder, id.session.value(), id.sequence.value(), id.first_outstanding.value(), list, kind, offset));
+  builder.Finish(wire::CreateWriteRequest(builder, id.session.value(), id.sequence.value(), id.first_outstanding.value(), list, kind,
+                                          offset, static_cast<wire::Reserve>(reserve)));
   return Bytes::copy_of(view_of(builder));  // readers need it at a multiple of 8, where a built buffer need not stand
 }
 

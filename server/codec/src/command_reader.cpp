@@ -117,7 +117,7 @@ Result<ReadCommand> read_command(ByteView bytes, Arena& arena, const mvcc::Limit
   if (request == nullptr) return fail(Errc::malformed, "cannot decode the write request");
   OpReader reader(bytes.size(), arena, limits);
   if (is_large) reader.note_version(mvcc::large_changes);
-  if (!reader.knows(request, wire::WriteRequest::VT_BODY)) return unknown_field();
+  if (!reader.knows(request, wire::WriteRequest::VT_RESERVE) || request->reserve() > wire::Reserve::all) return unknown_field();
   if (request->body() == nullptr) return fail(Errc::malformed, "the write request has no body");
   const auto envelope = envelope_of(*request);
   if (!envelope) return fail(envelope.error());
@@ -128,7 +128,7 @@ Result<ReadCommand> read_command(ByteView bytes, Arena& arena, const mvcc::Limit
   if (!body) return fail(body.error());
 
   ReadCommand read;
-  read.command = mvcc::Command{*envelope, *guards, *body};
+  read.command = mvcc::Command{*envelope, *guards, *body, static_cast<Reserve>(request->reserve())};
   read.adds_data = adds_data(request->body_type(), reader);
   read.leased_key = reader.leased_key();
   read.needs = reader.needs();

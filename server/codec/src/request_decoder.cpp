@@ -59,6 +59,7 @@ Result<ClientBody> decode_write(const Bytes& payload, const mvcc::Limits& limits
   const auto* open = std::get_if<mvcc::SessionOpen>(&read->command.body);
   request.opens_session = open != nullptr && open->nonce != 0;
   request.adds_data = read->adds_data;
+  request.uses_reserve = read->command.reserve != Reserve::none;
   request.needs = read->needs;
   request.leased_key = read->leased_key;
   if (const auto* renew = std::get_if<mvcc::LeaseRenew>(&read->command.body)) {

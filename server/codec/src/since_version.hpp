@@ -26,6 +26,10 @@ struct Since {
 template <class Table>
 inline constexpr std::array<Since<flatbuffers::voffset_t>, 0> newer_fields{};
 
+template <>
+inline constexpr std::array newer_fields<wire::WriteRequest>{
+    Since<flatbuffers::voffset_t>{wire::WriteRequest::VT_RESERVE, MachineVersion(8)}};
+
 /// Members of a union and enumerators: specialize it for the enumeration.
 template <class Enum>
 inline constexpr std::array<Since<Enum>, 0> newer_choices{};

@@ -275,6 +275,7 @@ void Engine::Parts::handle_write(ConnectionId connection, RequestId request, std
                              write.streamed,
                              client};
   command.must_compact = write.must_compact;
+  command.uses_reserve = write.uses_reserve;
   proposals.submit(std::move(command), [this, connection, request, since = context.now](const Outcome& outcome) {
     context.usage.on_served(connection, "write", since);
     if (outcome) {

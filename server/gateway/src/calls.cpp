@@ -36,10 +36,10 @@ std::vector<mvcc::Guard> engine_guards(const std::vector<GuardFields>& guards) {
 }
 
 void carry_out(const CallContext& context, const Identity& identity, const mvcc::CommandBody& command,
-               std::function<void(const Outcome&)> then, EngineLink::Rows rows) {
+               std::function<void(const Outcome&)> then, EngineLink::Rows rows, Reserve reserve) {
   if (!identity.guards) return then(std::unexpected(api_error(identity.guards.error().code, identity.guards.error().context)));
   // Decoded again as if it had come from the network: one place decides what may go into the log.
-  const Bytes bytes = codec::encode_command(command, engine_guards(*identity.guards));
+  const Bytes bytes = codec::encode_command(command, engine_guards(*identity.guards), {}, reserve);
   if (bytes.size() > context.settings.command_bytes_max)
     return then(std::unexpected(request_too_large));
   auto decoded = codec::decode_request(protocol::FrameKind::write, bytes, context.settings.limits);

@@ -85,7 +85,8 @@ using Outcome = std::expected<Applied, ApiError>;
 
 /// Puts a command into the log, with the identity's guards; `then` is called once.
 void carry_out(const CallContext& context, const Identity& identity, const mvcc::CommandBody& command,
-               std::function<void(const Outcome&)> then, EngineLink::Rows rows = EngineLink::Rows::copied);
+               std::function<void(const Outcome&)> then, EngineLink::Rows rows = EngineLink::Rows::copied,
+               Reserve reserve = Reserve::none);
 
 /// A linearizable read, whose views `keep` keeps alive. Its result is never cut short, unless the query has a limit.
 [[nodiscard]] engine::ClientBody read_of(const std::shared_ptr<const void>& keep, decltype(engine::ReadRequest::query) query,

@@ -177,7 +177,7 @@ Result<void> ApplyRun::add_lease(LeaseRow row) {
   if (!row.user.empty() && !state_.quotas.empty()) {
     const ByteView home = home_of(state_, row);
     // While access control is off the lease is counted, but not refused.
-    if (auto room = state_.quotas.admits_lease(home); !room.has_value() && rights_ != nullptr) return room;
+    if (auto room = state_.quotas.admits_lease(home, reserve_); !room.has_value() && rights_ != nullptr) return room;
     state_.quotas.on_lease(home, true);
   }
   leases_changed_.push_back(row.id);

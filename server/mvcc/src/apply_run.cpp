@@ -136,6 +136,7 @@ Limits ApplyRun::limits_in_force() const {
 
 Response ApplyRun::execute(const Command& command) {
   envelope_ = command.envelope;
+  reserve_ = command.reserve;
   if (auto may = check_access(command); !may.has_value()) return {state_.meta.revision, refused(may.error())};
   if (auto valid = validate(command.guards, state_.config.limits); !valid.has_value()) {
     return {state_.meta.revision, refused(valid.error())};
@@ -154,9 +155,9 @@ Result<ResponseBody> ApplyRun::body(const Op& op) {
   KvChange change(state_.kv, state_.leases, limits, state_.meta.revision.next());
   Result<OpResult> result = OpRun(change, state_.leases, limits, state_.meta.stamp).run(op);
   if (!result.has_value()) return fail(result.error());
-  if (change.grows() && state_.kv.data_bytes() > quota_bytes_) return no_room("the data would take", change.bytes_before());
+  if (change.grows() && state_.kv.data_bytes() > bytes_allowed()) return no_room("the data would take", change.bytes_before());
   if (!state_.quotas.empty()) {
-    if (auto room = state_.quotas.admits(change.events()); !room.has_value()) return fail(room.error());
+    if (auto room = state_.quotas.admits(change.events(), reserve_); !room.has_value()) return fail(room.error());
   }
   finish(change);
   return std::visit([](auto&& each) { return ResponseBody(std::forward<decltype(each)>(each)); }, std::move(result->body));
@@ -220,9 +221,12 @@ void ApplyRun::close_gap(Revision end) {
   state_.window.drop_below(end);
 }
 
-bool ApplyRun::has_room() const {
-  return quota_bytes_ >= KeyValue::overhead_bytes && state_.kv.data_bytes() <= quota_bytes_ - KeyValue::overhead_bytes;
+std::uint64_t ApplyRun::bytes_allowed() const {
+  if (quota_bytes_ == 0) return reserve_ == Reserve::none ? 0 : UINT64_MAX;
+  return with_reserve(quota_bytes_, reserve_bytes_min, reserve_);
 }
+
+bool ApplyRun::has_room() const { return state_.kv.data_bytes() + KeyValue::overhead_bytes <= bytes_allowed(); }
 
 Unexpected ApplyRun::no_room(std::string_view data, std::uint64_t bytes_before) {
   if (quota_bytes_ == 0) return fail(Errc::no_space, "the leader has no room for more");

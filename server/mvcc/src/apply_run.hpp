@@ -45,6 +45,8 @@ class ApplyRun {
   [[nodiscard]] Result<ResponseBody> body(const Undecodable& undecodable);
   [[nodiscard]] Result<ResponseBody> body(const AccessChange& change);
 
+  /// What the data may take after the command that is executed.
+  [[nodiscard]] std::uint64_t bytes_allowed() const;
   /// False: not even a key without name and value fits into the quota.
   [[nodiscard]] bool has_room() const;
   /// `data` begins the sentence; `bytes_before` is what there was before the command.
@@ -69,6 +71,7 @@ class ApplyRun {
   std::uint64_t position_ = 0;  // of the command in the batch
   std::uint64_t quota_bytes_ = 0;
   Envelope envelope_;               // of the command that is executed
+  Reserve reserve_ = Reserve::none;  // likewise
   const Rights* rights_ = nullptr;  // of whose command it is; null: access control is off
   ByteView user_;                   // who sent the command, also while access control is off
   std::vector<LeaseId> leases_changed_;

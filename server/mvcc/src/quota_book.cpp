@@ -8,6 +8,9 @@
 namespace conclave::mvcc {
 namespace {
 
+constexpr std::uint64_t reserve_keys_min = 256;
+constexpr std::uint64_t reserve_leases_min = 16;
+
 Unexpected over(const QuotaRow& limit, std::string_view what, std::uint64_t number, std::uint64_t allowed) {
   return fail(Errc::no_space, "the quota of " + in_quotes(limit.prefix) + ": " + std::to_string(number) + " " + std::string(what) +
                                   "; the limit is " + std::to_string(allowed));
@@ -18,6 +21,12 @@ std::uint64_t with(std::uint64_t used, std::int64_t more) { return used + static
 std::int64_t size_of_kv(const KeyValuePtr& kv) { return kv ? static_cast<std::int64_t>(kv->size()) : 0; }
 
 }  // namespace
+
+std::uint64_t with_reserve(std::uint64_t limit, std::uint64_t reserve_min, Reserve part) {
+  if (part == Reserve::none) return limit;
+  const std::uint64_t reserve = std::max(limit / 16, reserve_min) / (part == Reserve::half ? 2 : 1);
+  return limit + std::min(reserve, UINT64_MAX - limit);
+}
 
 template <class Visit>
 void QuotaBook::each_over(ByteView key, Visit visit) const {
@@ -69,13 +78,14 @@ std::vector<QuotaBook::Change> QuotaBook::sum(std::span<const Event> events) con
   return changes;
 }
 
-Result<void> QuotaBook::admits(std::span<const Event> events) const {
+Result<void> QuotaBook::admits(std::span<const Event> events, Reserve reserve) const {
   for (const Change& change : sum(events)) {
     const QuotaRow& limit = change.entry->limit;
     const QuotaRow& used = change.entry->used;
-    if (change.bytes > 0 && limit.bytes != 0 && with(used.bytes, change.bytes) > limit.bytes)
+    if (change.bytes > 0 && limit.bytes != 0 &&
+        with(used.bytes, change.bytes) > with_reserve(limit.bytes, reserve_bytes_min, reserve))
       return over(limit, "bytes", with(used.bytes, change.bytes), limit.bytes);
-    if (change.keys > 0 && limit.keys != 0 && with(used.keys, change.keys) > limit.keys)
+    if (change.keys > 0 && limit.keys != 0 && with(used.keys, change.keys) > with_reserve(limit.keys, reserve_keys_min, reserve))
       return over(limit, "keys", with(used.keys, change.keys), limit.keys);
   }
   return {};
@@ -89,10 +99,13 @@ void QuotaBook::on_events(std::span<const Event> events) {
   }
 }
 
-Result<void> QuotaBook::admits_lease(ByteView home) const {
+Result<void> QuotaBook::admits_lease(ByteView home, Reserve reserve) const {
+  // Every grant over etcd's API may use half of the reserve, and would only raise this limit.
+  const Reserve part = reserve == Reserve::all ? reserve : Reserve::none;
   Result<void> admitted;
   each_over(home, [&](const Entry& entry) {
-    if (entry.limit.leases != 0 && entry.used.leases >= entry.limit.leases && admitted.has_value())
+    if (entry.limit.leases != 0 && entry.used.leases >= with_reserve(entry.limit.leases, reserve_leases_min, part) &&
+        admitted.has_value())
       admitted = over(entry.limit, "leases", entry.used.leases + 1, entry.limit.leases);
   });
   return admitted;

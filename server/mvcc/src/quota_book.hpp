@@ -7,12 +7,18 @@
 #include <string>
 #include <vector>
 
+#include "conclave/base/reserve.hpp"
 #include "conclave/base/result.hpp"
 #include "conclave/mvcc/access.hpp"
 #include "conclave/mvcc/key_value.hpp"
 #include "key_index.hpp"
 
 namespace conclave::mvcc {
+
+inline constexpr std::uint64_t reserve_bytes_min = 64 << 10;
+/// A limit with the part of its reserve that a command may use. The reserve is a sixteenth of the limit, and at least
+/// `reserve_min`.
+[[nodiscard]] std::uint64_t with_reserve(std::uint64_t limit, std::uint64_t reserve_min, Reserve part);
 
 /// Quotas of prefixes, and what lies under them. Which quotas there are is part of the state; the counts follow from the keys and
 /// leases. Costs nothing while there is no quota.
@@ -25,11 +31,11 @@ class QuotaBook {
 
   /// Errc::no_space, with the quota's prefix, if these changes would take more than a quota lets them. What frees room is always
   /// fine.
-  [[nodiscard]] Result<void> admits(std::span<const Event> events) const;
+  [[nodiscard]] Result<void> admits(std::span<const Event> events, Reserve reserve) const;
   void on_events(std::span<const Event> events);
 
   /// The same for a lease of a user with this home.
-  [[nodiscard]] Result<void> admits_lease(ByteView home) const;
+  [[nodiscard]] Result<void> admits_lease(ByteView home, Reserve reserve) const;
   void on_lease(ByteView home, bool granted);
   void forget_leases();
 

@@ -41,12 +41,12 @@ double member_seconds() {
 
 void one_by_one(recipes::WorkQueue& queue, const std::string& body) {
   for (std::size_t i = 0; i < batch_items; ++i) must(queue.push(body));
-  for (std::size_t i = 0; i < batch_items; ++i) must(must(queue.take()).acknowledge());
+  for (std::size_t i = 0; i < batch_items; ++i) must(queue.take().value().acknowledge());
 }
 
 void in_a_batch(recipes::WorkQueue& queue, const std::string& body) {
   must(queue.push_batch(std::vector<recipes::NewItem>(batch_items, {body})));
-  std::vector<recipes::WorkItem> items = must(queue.take_batch(batch_items));
+  std::vector<recipes::WorkItem> items = must<std::vector<recipes::WorkItem>>(queue.take_batch(batch_items));
   if (items.size() != batch_items || !must(queue.acknowledge_batch(items)).empty()) std::exit(1);
 }
 

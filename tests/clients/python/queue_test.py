@@ -37,6 +37,37 @@ class Queues:
         with self.assertRaisesRegex(conclave.ItemLostError, "already been acknowledged"):
             await item.reject()
 
+    async def test_a_condition_covers_the_acknowledgement_which_can_push(self, client):
+        queue, following = client.queue("q"), client.queue("next")
+        await queue.push("first")
+        known = conclave.Push("next", "old", id="known")
+        self.assertEqual((await client.txn(then=[known])).results, (conclave.Pushed("known", True),))
+        item = await queue.take()
+        with self.assertRaises(conclave.ConditionFailedError):
+            await item.acknowledge(conclave.Compare.exists("absent"), Put("result", "1"), conclave.Push("next", "lost"))
+        for again in item.acknowledge, lambda: queue.acknowledge_batch([item]):
+            with self.assertRaises(conclave.ConditionFailedError):
+                await again()
+        self.assertEqual(await item.acknowledge(conclave.Compare.missing("absent"), known, conclave.Push("next", "new", id="new")),
+                         [conclave.Pushed("known", False), conclave.Pushed("new", True)])
+        self.assertIsNone(await client.get("result"))
+        self.assertEqual((await following.counts()).ready, 2)
+        await self.assert_empty(queue)
+
+    async def test_operations_of_the_wrong_type_keep_the_item(self, client):
+        queue = client.queue("q")
+        await queue.push("first")
+        with self.assertRaises(TypeError):
+            async with await queue.take() as item:
+                with self.assertRaises(TypeError):
+                    await item.acknowledge("not an operation")
+        self.assertEqual(await self.attempts(queue), [1])
+
+    async def test_an_empty_try_is_no_guard(self, client):
+        with self.assertRaisesRegex(TypeError, "guard is None"):
+            await client.put("k", "v", guard=await client.queue("q").try_take())
+        await client.put("k", "v", guard=conclave.UNGUARDED)
+
     async def test_an_exception_costs_an_attempt_until_the_item_is_dead(self, client):
         queue = client.queue("q")
         await queue.push("x", id="1", max_attempts=2)

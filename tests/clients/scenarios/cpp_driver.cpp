@@ -61,7 +61,7 @@ class Driver {
     if (op == "connect") return connect(request);
     if (op == "lock") return acquired(request, recipes::Mutex(*client_, name, {.ttl = ttl_}).lock());
     if (op == "campaign") return acquired(request, recipes::Election(*client_, name, {.ttl = ttl_}).campaign(request["value"]));
-    if (op == "push") return outcome(queue(name).push(request["body"], {}, limit()));
+    if (op == "push") return push(name, request);
     if (op == "take") return take(name, request);
     if (op == "register") return register_instance(name, request);
     if (op == "put") return put(request, {});
@@ -127,11 +127,16 @@ class Driver {
   }
 
   template <class Hold>
-  json acquired(const json& request, conclave::Result<Hold> hold) {
+  json acquired(const json& request, recipes::Acquired<Hold> hold) {
     if (!hold) return failure(hold.error());
     json response{{"token", to_string(hold->token())}};
     keep(request, std::move(*hold));
     return response;
+  }
+
+  json push(const std::string& name, const json& request) {
+    const auto pushed = queue(name).push(request["body"], {}, limit());
+    return pushed ? json{{"item", pushed->id}} : failure(pushed.error());
   }
 
   json take(const std::string& name, const json& request) {

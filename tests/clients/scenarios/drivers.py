@@ -18,7 +18,7 @@ either the results or `error` (the client's kind of error, `cancelled` or `other
     release, reject hold
     proclaim        hold value
     acknowledge     hold [key value]
-    push            name body [hold]
+    push            name body [hold]                                                    item: its id; only from C++
     get             key                                                                 value revision
     put             key value [hold]                                                    revision, except from Go and JavaScript
     delete          key [hold]

@@ -31,8 +31,8 @@ REPLACEMENTS = {
     "ttl=2)": "ttl=600)",
     "time.sleep(3)": "pass",
     # A container may have no /etc/machine-id.
-    "{.obey_policy = true}": '{.machine = "m1", .obey_policy = true}',
-    "options.obey_policy = true;": 'options.obey_policy = true, options.machine = "m1";',
+    'group(*client, "web")': 'group(*client, "web", {.machine = "m1"})',
+    '"web", NULL, &group': '"web", &(conclave_reboot_options){.struct_size = sizeof(conclave_reboot_options), .machine = "m1"}, &group',
     "needs_reboot()": "true",
     "reboot_machine()": 'put_and_exit("rebooted")',
     "conclave::testing::Cluster::start({.members = 3})": "std::optional(TestCluster{})",

@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "cluster.hpp"
+#include "conclave/recipes/acquired.hpp"
 #include "conclave/test/catch.hpp"
 #include "conclave/testing/cluster.hpp"
 
@@ -17,7 +18,12 @@ T must(Result<T> result) {
 }
 
 template <class T>
-std::string code_of(const Result<T>& result) {
+T must(recipes::Acquired<T> acquired) {
+  return must<T>(Result<T>(std::move(acquired)));
+}
+
+template <class Outcome>
+std::string code_of(const Outcome& result) {
   return result ? "ok" : std::string(name_of(result.error().code));
 }
 

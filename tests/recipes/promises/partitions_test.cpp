@@ -102,7 +102,7 @@ TEST_CASE("a member with another list is refused until the others have left; one
   CHECK_FALSE(part->is_held());
   part.reset();
   must(old.leave({20s}));
-  CHECK(await(20s, [&] { return fresh.next({1s}).has_value(); }));
+  CHECK(await(20s, [&] { return code_of(fresh.next({1s})) == "ok"; }));
   must(members.client.erase(Keys::prefix("/conclave/partition/a//member/")));
   CHECK(await(20s, [&] { return members.count("/conclave/partition/a//member/") == 1; }));
   CHECK(code_of(Partitions(members.client, "b", {"x", "x"}).next()) == "invalid argument");

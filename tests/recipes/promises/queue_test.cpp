@@ -16,7 +16,7 @@ TEST_CASE("a take that times out while its claim is under way uses no attempt, e
     WorkQueue consumer(*client, "a", {.ttl = 1h});
     must(must(consumer.take()).acknowledge());  // it knows of the second item now, so its next request is the claim
     must(members.cluster.pause(0));
-    CHECK_FALSE(consumer.take({}, {200ms}));
+    CHECK(code_of(consumer.take({}, {200ms})) != "ok");
     must(members.cluster.resume(0));
   }
   client.reset();
@@ -58,8 +58,7 @@ TEST_CASE("items on their last attempt do not hide one that is due from a try") 
   REQUIRE(await(20s, [&] { return must(queue.counts()).delayed == 0; }));
   CHECK(must(queue.counts()).returning > 2500);
   const auto item = must(queue.try_take({}, {60s}));
-  REQUIRE(item);
-  CHECK(item->body() == "living");
+  CHECK(item.body() == "living");
 }
 
 TEST_CASE("a batch with an item that is too large pushes nothing") {
@@ -88,8 +87,7 @@ TEST_CASE("a consumer that tries once gets an item that is due, before less urge
   REQUIRE(await(20s, [&] { return must(queue.counts()).returning == 1; }));
   Client once = members.another();
   const auto item = must(WorkQueue(once, "a").try_take());
-  REQUIRE(item);
-  CHECK(item->body() == "due");
+  CHECK(item.body() == "due");
 }
 
 TEST_CASE("dead consumers at the head of the line hold up neither ready nor delayed items") {

@@ -42,6 +42,7 @@ TEST_CASE("a replaced cluster ends waits with wrong_cluster, unless the client f
     CHECK(code_of(client.get("a")) == "wrong cluster");
     CHECK(code_of(election.run([](auto, auto) { FAIL("it leads"); })) == "wrong cluster");
     CHECK(await(20s, [&] { return view_errors == 1; }));
+    CHECK_THROWS_AS(view.snapshot(), ViewError);
     return;
   }
   must(queue.push("work", {}, {30s}));

@@ -87,13 +87,15 @@ class Served(TestCase):
         wait = {"lease": self.lease, "request_id": "r"}
         results = {}
         for path, request in (("lock/acquire", wait), ("queue/take", wait), ("reboot/acquire", {**wait, "machine": "m", "boot": "1"}),
-                              ("partition/join", {"lease": self.lease, "parts": ["x"]}), ("/v3/auth/role/add", {"name": "r"}),
                               ("service/register", {"lease": self.lease, "instance": {"id": "one", "address": "127.0.0.1"}})):
             for guard, cause in ((f"{held}, {lost}", "fenced"), ("", "the guard is empty")):
                 self.assertIn(cause, self.call(path, 400, headers={"Conclave-Guard": guard}, **request)["message"])
             response = self.open(path, headers={"Conclave-Guard": held}, **request)
             results[path] = json.loads(response.readline())
             self.assertEqual(response.status, 200, results[path])
+        for path, request in (("partition/join", {"lease": self.lease, "parts": ["x"]}), ("/v3/auth/role/add", {"name": "r"})):
+            self.assertIn("cannot check a guard", self.call(path, 400, headers={"Conclave-Guard": held}, **request)["message"])
+            self.assertEqual(self.open(path, **request).status, 200)
 
         item = [results["queue/take"]["items"][0]["guard"]]
         for guard in (lost, ""):
@@ -218,7 +220,7 @@ class Served(TestCase):
         self.assertEqual(self.call("/v3/kv/range", key=encode("done"))["kvs"][0]["version"], "1")
         self.call("queue/reject", 400, guards=[item["guard"]])
         self.ask("queue/take", 409, request_id="t")
-        self.assertTrue(all(one["duplicate"] for one in self.call("queue/push", request_id="p", items=items, at=2)["items"]))
+        self.assertEqual(self.call("queue/push", request_id="p", items=items, at=2)["items"], pushed)
         self.assertFalse(self.call("queue/push", request_id="p", items=items[:1])["items"][0]["duplicate"])
         batch = self.ask("queue/take", request_id="b", max_items=100)["items"]
         self.assertEqual(self.ask("queue/take", request_id="b", max_items=100, at=2)["items"], batch)
@@ -232,6 +234,51 @@ class Served(TestCase):
         self.assertEqual([one["attempt"] for one in self.ask("queue/take", name="b", max_items=2)["items"]], [2])
         for verb in ("extend", "acknowledge"):
             self.assertIn("no longer held", self.call(f"queue/{verb}", 400, name="b", guards=guards)["message"])
+
+    def test_a_guard_that_is_lost_during_the_wait_gets_nothing(self):
+        self.call("reboot/release", machine="none", evict=True)
+        for path, more, free in (("lock/acquire", {}, "lock/release"), ("semaphore/acquire", {"slots": 1}, "semaphore/release"), ("queue/take", {}, None),
+                                 ("reboot/acquire", {"machine": "second", "boot": "1"}, None)):
+            kind = path.partition("/")[0]
+            first = {} if kind == "queue" else self.ask(path, **more | ({"machine": "first"} if kind == "reboot" else {}))
+            guard = self.ask("lock/acquire", name="outer")["guard"]
+            waiting = self.pool.submit(self.ask, path, 400, headers={"Conclave-Guard": guard}, **more)
+            line = f"/conclave/{kind}/a//" + {"queue": "line/", "reboot": "queue/"}.get(kind, "")
+
+            def places(prefix=line):
+                return len(self.rows(prefix, range_end=encode(prefix[:-1] + "0")))
+
+            wait_for("the waiter", lambda: places() == (2 if free else 1))  # noqa: B023
+            self.call("lock/release", name="outer", guard=guard)
+            if free:
+                self.call(free, guard=first["guard"])
+            elif kind == "queue":
+                self.call("queue/push", request_id="push", items=[{}])
+            else:
+                self.call("reboot/release", machine="first", evict=True)
+            self.assertEqual(waiting.result()["cause"], "fenced")
+            self.assertEqual(places(), 0)
+        self.assertEqual(self.call("queue/count")["ready"], 1)
+        self.assertEqual(self.call("reboot/show")["holders"], [])
+
+    def test_a_reboot_slot_obeys_the_spacing_of_its_group(self):
+        self.call("/v3/kv/put", key=encode("/conclave/reboot/a"), value=encode('{"slots": 2, "spacing": "10m"}'))
+        self.ask("reboot/acquire", machine="first", boot="1")
+        self.assertIn("spacing", self.ask("reboot/acquire", 409, machine="second", boot="1", timeout_ms=300)["message"])
+
+    def test_a_repeated_acknowledgement_tells_the_same_of_its_pushes(self):
+        push = {"request_id": "push", "items": [{"id": "known"}, {"id": "known"}]}
+        for _ in range(2):
+            self.assertEqual([item["duplicate"] for item in self.call("queue/push", **push)["items"]], [False, True])
+        self.call("queue/push", name="next", **push)
+        guards = [self.ask("queue/take")["items"][0]["guard"]]
+        pushes = [{"queue": "next", "item": {"id": "known"}}, {"queue": "next", "item": {}}]
+        refused = self.call("queue/acknowledge", 409, guards=guards, transaction={"conditions": [{"key": encode("k"), "revision": 1}], "pushes": pushes})
+        self.assertEqual(refused["cause"], "condition_failed")
+        first, repeat = (self.call("queue/acknowledge", at=at, guards=guards, transaction={"pushes": pushes}) for at in (0, 1))
+        self.assertEqual([item["duplicate"] for item in first["pushed"]], [True, False])
+        self.assertEqual(repeat, first)
+        self.assertEqual(self.call("queue/count", name="next")["ready"], 2)
 
     def test_queues_with_lost_guards_ended_leases_and_large_items(self):
         guards = [self.ask("lock/acquire", name=name)["guard"] for name in ("a", "b, c")]

@@ -260,6 +260,28 @@ TEST_CASE("growth is refused while the leader's disk is low and no other can lea
   CHECK(bench.response(0, del) != nullptr);
 }
 
+TEST_CASE("a leader whose disk is low takes writes into its reserve, until that is used up") {
+  Bench bench(1);
+  bench.elect();
+  const auto passes = [&] {
+    WriteRequest write;
+    write.request = Bytes("put a " + std::string(1'000'000, 'x'));
+    write.adds_data = write.uses_reserve = true;
+    const RequestId request = bench.ask(0, std::move(write));
+    bench.settle();
+    return bench.refusal(0, request) != Errc::no_space;
+  };
+  for (int shortage = 0; shortage < 2; ++shortage) {
+    bench[0].engine->deliver(DiskSpace{true, false});
+    bench.settle();
+    for (int i = 0; i < 4; ++i) CHECK(passes());
+    CHECK_FALSE(passes());
+    bench[0].engine->deliver(DiskSpace{false, false});
+    bench.settle();
+    CHECK(passes());
+  }
+}
+
 TEST_CASE("full followers store deletes while their reserve lasts, and the leader refuses at once what they cannot store") {
   Bench bench(3);
   const std::size_t leader = bench.elect();

@@ -153,6 +153,19 @@ TEST_CASE("a lease holds a bounded number of keys") {
   CHECK_FALSE(world.run(put("c", "1", lease)).refused());
 }
 
+TEST_CASE("a command may go beyond the quota by its part of the reserve") {
+  World world;
+  world.quota_bytes = 1000;
+  const auto put_with = [&](Reserve reserve, std::size_t bytes) {
+    return errc_of(world.run(Command{{}, {}, put("a", world.keep().text(std::string(bytes, 'v'))), reserve}));
+  };
+  CHECK(put_with(Reserve::none, 2000) == Errc::no_space);
+  CHECK_FALSE(put_with(Reserve::half, 32'000));
+  CHECK(put_with(Reserve::half, 34'000) == Errc::no_space);
+  CHECK_FALSE(put_with(Reserve::all, 65'000));
+  CHECK(put_with(Reserve::all, 67'000) == Errc::no_space);
+}
+
 TEST_CASE("over the quota only what adds data is refused") {
   World world;
   world.quota_bytes = 2 * KeyValue::overhead_bytes + 100;

@@ -1,12 +1,12 @@
 #include "recipes/cancel_program.hpp"
 
+#include "conclave/locksmith_fleet/reboot_lock.hpp"
 #include "conclave/recipes_core/barrier.hpp"
 #include "conclave/recipes_core/election.hpp"
 #include "conclave/recipes_core/multi_lock.hpp"
 #include "conclave/recipes_core/mutex.hpp"
 #include "conclave/recipes_core/names.hpp"
 #include "conclave/recipes_core/partitions.hpp"
-#include "conclave/recipes_core/reboot_lock.hpp"
 #include "conclave/recipes_core/registration.hpp"
 #include "conclave/recipes_core/rw_lock.hpp"
 #include "conclave/recipes_core/semaphore.hpp"
@@ -16,6 +16,8 @@
 namespace conclave::sim {
 
 using namespace recipes::core;
+using locksmith::fleet::RebootHolding;
+using locksmith::fleet::RebootLock;
 
 namespace {
 
@@ -150,7 +152,7 @@ CancelProgram::Done CancelProgram::use_gates() {
 /// A slot is on no lease, so only the undo of a failed acquire() removes one that the program does not know of.
 CancelProgram::Done CancelProgram::use_reboot_lock() {
   const std::string machine = std::to_string(life_.store.endpoint());
-  const RebootLock lock(life_.hub, life_.keeper, key_of(kind::reboot, "a"), {machine, "boot", "host"}, 2);
+  const RebootLock lock(life_.hub, life_.keeper, "a", {machine, "boot", "host"}, 2);
   const std::uint64_t choice = prng_.below(4);
   auto other = choice == 0   ? drop(lock.view(hasty_call()))
                : choice == 1 ? drop(lock.mine(hasty_call()))

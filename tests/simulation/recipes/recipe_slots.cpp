@@ -2,14 +2,16 @@
 #include <limits>
 #include <set>
 
+#include "conclave/locksmith_fleet/reboot_lock.hpp"
 #include "conclave/recipes_core/names.hpp"
-#include "conclave/recipes_core/reboot_lock.hpp"
 #include "conclave/recipes_core/semaphore.hpp"
 #include "recipes/recipe_program.hpp"
 
 namespace conclave::sim {
 
 using namespace recipes::core;
+using locksmith::fleet::RebootHolding;
+using locksmith::fleet::RebootLock;
 
 /// Slots change while they are held. Those who are let in fit into the slots as they were told of them.
 Detached RecipeProgram::use_semaphore(LifePtr life) {
@@ -62,7 +64,7 @@ void RecipeProgram::check_admission(const Place& place, std::uint64_t weight) co
 /// An operator who changes slots and budgets all the time.
 Detached RecipeProgram::meddle(LifePtr life) {
   const Semaphore semaphore(life->hub, life->keeper, key_of(kind::semaphore, "slots"), "", 3);
-  const RebootLock lock(life->hub, life->keeper, key_of(kind::reboot, "group"), {"operator", "1", "host"}, 2);
+  const RebootLock lock(life->hub, life->keeper, "group", {"operator", "1", "host"}, 2);
   while (goes_on(life)) {
     Result<bool> rested = co_await rest(life, 10);
     if (!*rested) co_return;
@@ -80,7 +82,7 @@ Detached RecipeProgram::meddle(LifePtr life) {
 /// Takes a slot, reboots or dies without a reboot, gives it back; now and then an operator meddles.
 Detached RecipeProgram::use_reboot_lock(LifePtr life) {
   const std::string id = std::to_string(client_.endpoint());
-  const RebootLock lock(life->hub, life->keeper, key_of(kind::reboot, "group"), {id, std::to_string(boots_), "host"}, 2);
+  const RebootLock lock(life->hub, life->keeper, "group", {id, std::to_string(boots_), "host"}, 2);
   while (goes_on(life)) {
     Result<bool> rested = co_await rest(life, 60);
     if (!*rested) co_return;

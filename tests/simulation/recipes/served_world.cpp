@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "conclave/locksmith_fleet/served_reboot.hpp"
 #include "conclave/recipes_core/abandoned_waits.hpp"
 #include "conclave/recipes_core/names.hpp"
 #include "conclave/recipes_core/served.hpp"
@@ -12,6 +13,8 @@
 namespace conclave::sim {
 
 using namespace recipes::core;
+using locksmith::fleet::RebootHolding;
+using locksmith::fleet::RebootLock;
 
 namespace {
 
@@ -169,7 +172,9 @@ class ServedProgram final : public MortalProgram {
     if (!taken) co_return fail(taken.error());
     std::vector<Guard> claims;
     for (const served::Item& item : *taken) claims.push_back(item.guard);
-    co_return co_await served::settle(attempt, keys, claims, {served::Settlement::Kind::release});
+    co_return (co_await served::settle(attempt, keys, claims, {served::Settlement::Kind::release})).transform([](auto) {
+      return true;
+    });
   }
 
   Detached work(LifePtr life) {
@@ -234,8 +239,8 @@ class ServedProgram final : public MortalProgram {
   }
 
   Task<bool> reboot(LifePtr life, Attempt attempt) {
-    const served::RebootRequest wanted{"group", {std::to_string(prng_.next()), "1", "host"}, 2};
-    const std::function request = [wanted](Attempt each) { return served::acquire_reboot_slot(std::move(each), wanted); };
+    const locksmith::fleet::RebootRequest wanted{"group", {std::to_string(prng_.next()), "1", "host"}, 2};
+    const std::function request = [wanted](Attempt each) { return locksmith::fleet::acquire_reboot_slot(std::move(each), wanted); };
     const bool still_waits = co_await place_survives_hangup(life, attempt, request);
     require(!still_waits, [&] { return attempt.request_id + " waits for a reboot slot beyond its timeout"; });
     const Result<RebootHolding> held = co_await repeat(life, attempt, request);
@@ -244,7 +249,7 @@ class ServedProgram final : public MortalProgram {
     const std::string budget = key_of(kind::reboot, wanted.group);
     require(held.has_value() == exists(budget + "//machine/" + wanted.machine.id),
             [] { return std::string("a machine is wrong about its slot"); });
-    (void)co_await RebootLock(life->hub, life->keeper, budget, {}, 2).evict(wanted.machine.id, Call{});
+    (void)co_await RebootLock(life->hub, life->keeper, wanted.group, {}, 2).evict(wanted.machine.id, Call{});
     co_return true;
   }
 
@@ -271,7 +276,7 @@ class ServedProgram final : public MortalProgram {
       served::Settlement how;
       if (prng_.chance(1, 4)) how.kind = prng_.chance(1, 2) ? served::Settlement::Kind::reject : served::Settlement::Kind::release;
       how.with.emplace_back(PutOp{"effect/" + item.record.item, {}});
-      const Result<bool> settled = co_await repeat<bool>(life, attempt, [keys = keys_, item, how](Attempt each) {
+      const Result<Applied> settled = co_await repeat<Applied>(life, attempt, [keys = keys_, item, how](Attempt each) {
         return served::settle(std::move(each), keys, {item.guard}, how);
       });
       if (settled && how.kind == served::Settlement::Kind::acknowledge) queue_->queue.acknowledged(item.record.item);

@@ -56,9 +56,10 @@ ByteView view_of(const FlatBufferBuilder& built) {
 constexpr std::size_t buffer_bytes_kept = 256 * 1024;
 
 Bytes write_frame(FlatBufferBuilder& to, std::uint64_t id, const SessionStamp& stamp,
-                  Offset<flatbuffers::Vector<Offset<wire::Guard>>> guards, wire::CommandBody kind, Offset<void> body) {
+                  Offset<flatbuffers::Vector<Offset<wire::Guard>>> guards, wire::CommandBody kind, Offset<void> body,
+                  Reserve reserve = Reserve::none) {
   to.Finish(wire::CreateWriteRequest(to, stamp.session.value(), stamp.sequence.value(), stamp.first_outstanding.value(), guards,
-                                     kind, body));
+                                     kind, body, static_cast<wire::Reserve>(reserve)));
   return protocol::make_frame(protocol::FrameKind::write, id, view_of(to));
 }
 
@@ -81,7 +82,7 @@ Bytes Encoder::write(std::uint64_t id, const Write& write, const SessionStamp& s
   FlatBufferBuilder& to = begin();
   const auto guards = write.guards.empty() ? Offset<flatbuffers::Vector<Offset<wire::Guard>>>{} : encode_guards(to, write.guards);
   const auto [kind, body] = std::visit(BodyEncoder{Writer(to)}, write.body);
-  return write_frame(to, id, stamp, guards, kind, body);
+  return write_frame(to, id, stamp, guards, kind, body, write.reserve);
 }
 
 Bytes Encoder::session_open(std::uint64_t id, std::uint64_t nonce, std::chrono::milliseconds ttl, std::string_view owner) {

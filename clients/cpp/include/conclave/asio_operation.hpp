@@ -111,8 +111,8 @@ class Delivery {
   std::unique_ptr<Result<T>> result_;
 };
 
-template <class T, class Handler>
-class Operation final : public PendingOperation, public std::enable_shared_from_this<Operation<T, Handler>> {
+template <class T, class Outcome, class Handler>
+class Operation final : public PendingOperation, public std::enable_shared_from_this<Operation<T, Outcome, Handler>> {
  public:
   Operation(Handler handler, const std::stop_token& outer) : forward_(outer, [this] { stop_.request_stop(); }) {
     const Executor executor = io::get_associated_executor(handler);
@@ -158,7 +158,7 @@ class Operation final : public PendingOperation, public std::enable_shared_from_
       const std::lock_guard lock(mutex_);  // keeps the context from shutting down while its executor is used
       if (const auto waiter = std::move(waiter_)) {
         auto call = [handler = std::move(waiter->handler), delivery = std::move(delivery), stop = stop_]() mutable {
-          std::move(handler)(delivery.deliver(stop.stop_requested()));
+          std::move(handler)(Outcome(delivery.deliver(stop.stop_requested())));
         };
         // A handler with an executor of its own must not run inside the initiating function.
         if (list_ && !begun_)
@@ -181,13 +181,13 @@ class Operation final : public PendingOperation, public std::enable_shared_from_
 };
 
 /// `start(callback, stop_token)` begins the call, whose callback takes a Result<T>. The stop token is raised by `stop`, by the
-/// cancellation slot of `token`, and when the execution context shuts down.
-template <class T, class Start, class Token>
+/// cancellation slot of `token`, and when the execution context shuts down. The handler gets the result as an Outcome.
+template <class T, class Outcome = Result<T>, class Start, class Token>
 auto initiate(Start start, std::stop_token stop, Token&& token) {
   const auto begin = [](auto handler, Start how, const std::stop_token& outer) {
-    std::make_shared<Operation<T, decltype(handler)>>(std::move(handler), outer)->begin(how);
+    std::make_shared<Operation<T, Outcome, decltype(handler)>>(std::move(handler), outer)->begin(how);
   };
-  return io::async_initiate<Token, void(Result<T>)>(begin, token, std::move(start), std::move(stop));
+  return io::async_initiate<Token, void(Outcome)>(begin, token, std::move(start), std::move(stop));
 }
 
 }  // namespace with_boost or standalone

@@ -111,7 +111,7 @@ struct ClientOptions {
 /// How long a call may take, and what it is conditional on.
 struct CallOptions {
   std::optional<std::chrono::milliseconds> timeout{};  ///< none: ClientOptions::request_timeout; milliseconds::max(): no limit
-  std::vector<Guard> guards{};
+  std::vector<Guard> guards{};                         ///< status, and changes of access, members or settings, refuse them
   /// Ends the call at once: with `cancelled`, or with unknown_outcome if it changes something and was already sent.
   std::stop_token stop{};
 };

@@ -25,29 +25,29 @@ from ._blocking._watches import Watch
 from ._recipe_types import (Holder, Instance, InstanceState, ItemLostError, ItemState, Leader, LeadershipLostError, Line,
                             LockLostError, NewItem, PartLostError, Pushed, QueueCounts, QueuedItem, RebootSlot, RebootStatus,
                             RegistrationState, ViewChange, ViewSnapshot, ViewStep)
-from ._transactions import Compare, Delete, Get, Put, Txn
-from ._types import (KEEP, AccessRules, DeleteResult, EventKind, Grant, Guard, KeyValue, Keys, LeaseInfo, LeaseState, Member,
-                     MemberStatus, PutResult, Quota, RangeResult, StateHash, Stats, TxnResult, User, WatchEvent, prefix)
-from .errors import (AlreadyExistsError, ClosedError, CompactedError, ConnectionLostError, DeadlineExceededError, DefiniteError,
-                     Error, FencedError, FutureRevisionError, HeldError, InvalidArgumentError, KeyNotFoundError, LeaseExistsError,
-                     LeaseNotFoundError, LostError, NoSpaceError, NotSentError, OutcomeForgottenError, PermissionDeniedError,
-                     RequestTimeoutError, SessionExpiredError, TooLargeError, UnauthenticatedError, UnavailableError,
-                     UnknownOutcomeError, UnsupportedError, WrongClusterError)
+from ._transactions import Compare, Delete, Get, Push, Put, Txn
+from ._types import (KEEP, UNGUARDED, AccessRules, DeleteResult, EventKind, Grant, Guard, KeyValue, Keys, LeaseInfo, LeaseState,
+                     Member, MemberStatus, PutResult, Quota, RangeResult, StateHash, Stats, TxnResult, User, WatchEvent, prefix)
+from .errors import (AlreadyExistsError, ClosedError, CompactedError, ConditionFailedError, ConnectionLostError,
+                     DeadlineExceededError, DefiniteError, Error, FencedError, FutureRevisionError, HeldError, InvalidArgumentError,
+                     KeyNotFoundError, LeaseExistsError, LeaseNotFoundError, LostError, NoSpaceError, NotSentError,
+                     OutcomeForgottenError, PermissionDeniedError, RequestTimeoutError, SessionExpiredError, TooLargeError,
+                     UnauthenticatedError, UnavailableError, UnknownOutcomeError, UnsupportedError, WrongClusterError)
 
 __all__ = [
     "Access", "AccessRules", "AlreadyExistsError", "Barrier", "Campaign", "Client", "ClosedError", "ClusterAdmin",
-    "CompactedError", "Compare", "ConnectionLostError", "Counter", "DeadlineExceededError", "DefiniteError", "Delete",
-    "DeleteResult", "Discovery", "DoubleBarrier", "Election", "Error", "Event", "EventKind", "Feed", "FencedError",
-    "FutureRevisionError", "Get", "Grant", "Guard", "Held", "HeldError", "Hold", "Holder", "Instance", "InstanceState",
-    "InvalidArgumentError", "Item", "ItemLostError", "ItemState", "Items", "KEEP", "KeyNotFoundError", "KeyValue", "Keys",
-    "Latch", "Leader", "Leadership", "LeadershipLostError", "Lease", "LeaseExistsError", "LeaseInfo", "LeaseNotFoundError",
-    "LeaseState", "Line", "Lock", "LockLostError", "LostError", "Member", "MemberStatus", "MultiHold", "MultiLock", "NewItem",
-    "NoSpaceError", "NotSentError", "Observation", "OutcomeForgottenError", "Part", "PartLostError", "Partitions",
-    "PermissionDeniedError", "Pushed", "Put", "PutResult", "Queue", "QueueCounts", "QueuedItem", "Quota", "RangeResult",
-    "ReadWriteLock", "RebootLock", "RebootSlot", "RebootStatus", "Registration", "RegistrationState", "RequestTimeoutError",
-    "Semaphore", "SessionExpiredError", "StateHash", "Stats", "TooLargeError", "Txn", "TxnResult", "UnauthenticatedError",
-    "UnavailableError", "UnknownOutcomeError", "UnsupportedError", "User", "View", "ViewChange", "ViewSnapshot", "ViewStep",
-    "Watch", "WatchEvent", "WrongClusterError", "prefix",
+    "CompactedError", "Compare", "ConditionFailedError", "ConnectionLostError", "Counter", "DeadlineExceededError",
+    "DefiniteError", "Delete", "DeleteResult", "Discovery", "DoubleBarrier", "Election", "Error", "Event", "EventKind", "Feed",
+    "FencedError", "FutureRevisionError", "Get", "Grant", "Guard", "Held", "HeldError", "Hold", "Holder", "Instance",
+    "InstanceState", "InvalidArgumentError", "Item", "ItemLostError", "ItemState", "Items", "KEEP", "KeyNotFoundError",
+    "KeyValue", "Keys", "Latch", "Leader", "Leadership", "LeadershipLostError", "Lease", "LeaseExistsError", "LeaseInfo",
+    "LeaseNotFoundError", "LeaseState", "Line", "Lock", "LockLostError", "LostError", "Member", "MemberStatus", "MultiHold",
+    "MultiLock", "NewItem", "NoSpaceError", "NotSentError", "Observation", "OutcomeForgottenError", "Part", "PartLostError",
+    "Partitions", "PermissionDeniedError", "Push", "Pushed", "Put", "PutResult", "Queue", "QueueCounts", "QueuedItem", "Quota",
+    "RangeResult", "ReadWriteLock", "RebootLock", "RebootSlot", "RebootStatus", "Registration", "RegistrationState",
+    "RequestTimeoutError", "Semaphore", "SessionExpiredError", "StateHash", "Stats", "TooLargeError", "Txn", "TxnResult",
+    "UNGUARDED", "UnauthenticatedError", "UnavailableError", "UnknownOutcomeError", "UnsupportedError", "User", "View",
+    "ViewChange", "ViewSnapshot", "ViewStep", "Watch", "WatchEvent", "WrongClusterError", "prefix",
 ]
 
 __version__: str = _native.conclave_version().decode()

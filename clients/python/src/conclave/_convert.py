@@ -6,7 +6,7 @@ from typing import Any, Literal, Protocol, TypeVar
 from . import _native as N
 from ._checks import (Data, Duration, c_text, flag, millis, option_millis, positive_or_none, required_text, signed, to_bytes, unsigned,
                       wrong_type)
-from ._types import Guard, Keys, Permission
+from ._types import UNGUARDED, Guard, Keys, Permission
 
 __all__ = ["Data", "Duration", "GuardLike", "KeysLike", "LeaseLike", "PERMISSIONS", "c_bytes", "c_guard", "c_keys", "c_text", "flag",
            "from_bytes", "from_text", "guard_of", "guards_in", "keys_of", "lease_id", "millis", "new_options", "option_millis",
@@ -106,7 +106,7 @@ def guards_in(guard: object) -> list[Guard]:
     if not isinstance(guard, (list, tuple, set, frozenset)):
         raise wrong_type("guard", "a Guard, something that is held, or a list of these", guard)
     if not guard:
-        raise ValueError("guard is an empty list; pass None for a request without a guard")
+        raise ValueError("guard is an empty list; pass UNGUARDED for a request without a guard")
     return [one for each in guard for one in guards_in(each)]
 
 
@@ -126,7 +126,9 @@ def guard_of(guard: N.conclave_guard) -> Guard:
 
 
 def set_guards(options: Any, guard: object) -> None:
-    if guard is not None:
+    if guard is None:
+        raise TypeError("guard is None, as from a try that got nothing; for a request without a guard, leave it out or pass UNGUARDED")
+    if guard is not UNGUARDED:
         guards = [_c_guard(one) for one in guards_in(guard)]
         options.guards = (N.conclave_guard * len(guards))(*guards)
         options.guards_size = len(guards)

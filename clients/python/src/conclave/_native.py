@@ -34,6 +34,7 @@ CONCLAVE_SEQUENCE_WINDOW = 18
 CONCLAVE_NO_SPACE = 19
 CONCLAVE_OUTCOME_FORGOTTEN = 20
 CONCLAVE_DUPLICATE_KEY = 21
+CONCLAVE_CONDITION_FAILED = 22
 CONCLAVE_NOT_LEADER = 30
 CONCLAVE_NO_LEADER = 31
 CONCLAVE_DROPPED = 32
@@ -1259,6 +1260,15 @@ conclave_queue_push_async: Any = function(
     c_void_p,
     c_void_p,
 )
+conclave_txn_push: Any = function(
+    "conclave_txn_push",
+    c_uint,
+    c_void_p,
+    c_uint,
+    c_char_p,
+    conclave_bytes,
+    POINTER(conclave_push_options),
+)
 conclave_queue_take_async: Any = function(
     "conclave_queue_take_async",
     c_uint,
@@ -1298,6 +1308,7 @@ conclave_item_acknowledge_async: Any = function(
     c_void_p,
     c_void_p,
 )
+conclave_item_push_was_new: Any = function("conclave_item_push_was_new", c_bool, c_void_p, c_size_t)
 conclave_item_reject_async: Any = function(
     "conclave_item_reject_async",
     c_uint,

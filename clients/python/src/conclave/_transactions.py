@@ -1,13 +1,16 @@
 """The conditions and operations of transactions."""
+import uuid
 from collections.abc import Iterable
 from dataclasses import KW_ONLY, dataclass
 from typing import Any, Literal
 
 from . import _native as N
 from . import _replies
-from ._checks import Data, choice, flag, positive_or_none, several, to_bytes, unsigned
+from ._checks import Data, choice, flag, positive_or_none, required_text, several, to_bytes, unsigned
 from ._convert import KeysLike, LeaseLike, c_bytes, c_keys, lease_id, new_options, to_keys
 from ._handles import Handle
+from ._recipe_convert import push_options
+from ._recipe_types import NewItem, Pushed
 from ._types import KEEP, DeleteResult, Keep, Keys, PutResult, RangeResult, TxnResult
 from .errors import check
 
@@ -119,6 +122,24 @@ class Delete:
         flag(self.previous, "previous")
 
 
+@dataclass(frozen=True, slots=True)
+class Push:
+    """`Queue.push` as an operation of a transaction or an acknowledgement. Without an `id` it gets a random one."""
+
+    queue: str
+    body: Data
+    _: KW_ONLY
+    id: str | None = None
+    priority: int = 0
+    max_attempts: int | None = None
+
+    def __post_init__(self) -> None:
+        object.__setattr__(self, "body", to_bytes(self.body, "body"))
+        if self.id is None:
+            object.__setattr__(self, "id", uuid.uuid4().hex)
+        push_arguments(self)
+
+
 @dataclass(frozen=True, slots=True, init=False)
 class Txn:
     """`Client.txn` as an operation of another transaction. Four levels are allowed."""
@@ -133,10 +154,10 @@ class Txn:
         object.__setattr__(self, "otherwise", several(otherwise, "otherwise", _OPERATIONS))
 
 
-Operation = Put | Get | Delete | Txn
+Operation = Put | Get | Delete | Push | Txn
 Operations = Operation | Iterable[Operation]
 Conditions = Compare | Iterable[Compare]
-_OPERATIONS: tuple[type[Operation], ...] = (Put, Get, Delete, Txn)
+_OPERATIONS: tuple[type[Operation], ...] = (Put, Get, Delete, Push, Txn)
 
 
 def put_options(put: Put) -> N.conclave_put_options:
@@ -148,6 +169,11 @@ def put_options(put: Put) -> N.conclave_put_options:
 
 def put_arguments(put: Put) -> tuple[N.conclave_bytes, N.conclave_bytes, N.conclave_put_options]:
     return c_bytes(put.key, "key"), c_bytes(b"" if put.value is KEEP else put.value, "value"), put_options(put)
+
+
+def push_arguments(push: Push) -> tuple[bytes, N.conclave_bytes, N.conclave_push_options]:
+    item = NewItem(push.body, id=push.id, priority=push.priority, max_attempts=push.max_attempts)
+    return required_text(push.queue, "queue"), c_bytes(push.body, "body"), push_options(item)
 
 
 def range_options(get: Get) -> N.conclave_range_options:
@@ -189,6 +215,8 @@ def _add(built: Handle, branch: int, operation: Operation) -> None:
     elif isinstance(operation, Delete):
         options = new_options(N.conclave_delete_options, want_previous=operation.previous)
         check(N.conclave_txn_delete(built, branch, c_keys(operation.keys), options))
+    elif isinstance(operation, Push):
+        check(N.conclave_txn_push(built, branch, *push_arguments(operation)))
     else:
         with c_txn(operation) as inner:
             check(N.conclave_txn_nest(built, branch, inner))
@@ -201,11 +229,13 @@ def txn_result(reply: Any, txn: Txn) -> TxnResult:
     return TxnResult(_replies.revision(reply), succeeded, results)
 
 
-def _result(reply: Any, operation: Operation) -> PutResult | RangeResult | DeleteResult | TxnResult:
+def _result(reply: Any, operation: Operation) -> PutResult | RangeResult | DeleteResult | Pushed | TxnResult:
     if isinstance(operation, Put):
         return _replies.put_result(reply, to_bytes(operation.key, "key"))
     if isinstance(operation, Get):
         return _replies.range_result(reply)
     if isinstance(operation, Delete):
         return _replies.delete_result(reply)
+    if isinstance(operation, Push):
+        return Pushed(str(operation.id), N.conclave_reply_succeeded(reply))
     return txn_result(reply, operation)

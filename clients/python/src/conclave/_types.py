@@ -3,10 +3,13 @@ import enum
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass
-from typing import Literal
+from typing import TYPE_CHECKING, Literal
 from urllib.parse import unquote_to_bytes
 
 from ._checks import Data, to_bytes, unsigned
+
+if TYPE_CHECKING:
+    from ._recipe_types import Pushed
 
 
 @dataclass(frozen=True, slots=True, init=False)
@@ -97,6 +100,16 @@ KEEP = Keep.KEEP
 """As the value of a put, leaves the key's value as it is."""
 
 
+class Unguarded(enum.Enum):
+    """The type of `UNGUARDED`."""
+
+    UNGUARDED = enum.auto()
+
+
+UNGUARDED = Unguarded.UNGUARDED
+"""The default of `guard`. It is not None, because that is what a try returns when it gets nothing."""
+
+
 @dataclass(frozen=True, slots=True)
 class KeyValue:
     """A key as it was at one revision. `version` counts its changes from 1."""
@@ -155,7 +168,7 @@ class TxnResult:
 
     revision: int
     succeeded: bool
-    results: tuple["PutResult | RangeResult | DeleteResult | TxnResult", ...]
+    results: tuple["PutResult | RangeResult | DeleteResult | Pushed | TxnResult", ...]
 
     def __bool__(self) -> bool:
         return self.succeeded

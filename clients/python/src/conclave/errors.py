@@ -49,6 +49,10 @@ class FencedError(DefiniteError):
     """A guard did not hold: the lock, leadership or item behind it is no longer held."""
 
 
+class ConditionFailedError(DefiniteError):
+    """A condition of an acknowledgement did not hold. Nothing was written, and the item is still held."""
+
+
 class CompactedError(DefiniteError):
     """The revision is no longer in the history."""
 
@@ -127,6 +131,7 @@ _CLASSES: dict[int, type[Error]] = {
     N.CONCLAVE_UNSUPPORTED: UnsupportedError,
     N.CONCLAVE_KEY_NOT_FOUND: KeyNotFoundError,
     N.CONCLAVE_FENCED: FencedError,
+    N.CONCLAVE_CONDITION_FAILED: ConditionFailedError,
     N.CONCLAVE_COMPACTED: CompactedError,
     N.CONCLAVE_FUTURE_REVISION: FutureRevisionError,
     N.CONCLAVE_LEASE_NOT_FOUND: LeaseNotFoundError,

@@ -22,7 +22,7 @@ std::string key_of(const InstanceName& name, std::string_view prefix) {
   return std::string(prefix).append(name.service).append("//").append(name.id);
 }
 
-Services services_in(const std::map<std::string, KeyValue, std::less<>>& keys) {
+Services services_in(const recipes::core::KeyMap& keys) {
   Services services;
   for (const auto& [key, kv] : keys) {
     auto name = instance_name(key);

@@ -63,7 +63,7 @@ class OverviewReader {
 
   [[nodiscard]] Overview read() const {
     const auto instances = services_.snapshot().keys;
-    const auto clashes = clashes_.snapshot().keys;
+    const auto clashes = keys_if_readable(clashes_);
     Overview overview{services_in(*instances), {}, {}, {}};
     add_maintenance_to(overview);
     add_absent_to(overview, *instances);
@@ -79,11 +79,16 @@ class OverviewReader {
   }
 
  private:
+  /// Null if the user may not read them.
+  static std::shared_ptr<const recipes::ViewSnapshot::Keys> keys_if_readable(const recipes::CachedView& view) {
+    return view.age() ? view.snapshot().keys : nullptr;
+  }
+
   void add_maintenance_to(Overview& overview) const {
     for (const auto& [service, instances] : overview.services)
       for (const auto& [id, record] : instances)
         if (const Maintenance found = maintenance_in(record); found.is_active()) overview.maintenance[machine_of(record)] = found;
-    const auto requests = requests_.snapshot().keys;
+    const auto requests = keys_if_readable(requests_);
     if (!requests) return;
     for (const auto& [key, kv] : *requests)
       if (const auto machine = machine_of_maintenance_key(key))
@@ -91,7 +96,7 @@ class OverviewReader {
   }
 
   void add_absent_to(Overview& overview, const recipes::ViewSnapshot::Keys& instances) const {
-    const auto roster = roster_.snapshot().keys;
+    const auto roster = keys_if_readable(roster_);
     if (!roster) return;
     for (const auto& [key, kv] : *roster) {
       const auto name = instance_name(key, roster_prefix);  // its id is the machine

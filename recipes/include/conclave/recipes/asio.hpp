@@ -27,7 +27,7 @@
 ///     const conclave::recipes::Wait wait{.timeout = 10s};
 ///     auto lock = co_await conclave::recipes::async_lock(mutex, wait, asio::use_awaitable);
 ///
-/// They complete with a Result, on the token's associated executor. The recipe object must outlive the call, not the operation.
+/// They complete with a Result or an Acquired, on the token's associated executor. The recipe object must outlive the call, not the operation.
 /// Cancelling the operation by the token's slot is the same as the wait's stop token. What has no name here is written with async()
 /// of asio_call.hpp, which takes any member function that has a form with a callback. client_asio.hpp describes Boost.Asio, and the
 /// lifetimes of client and executor.
@@ -39,8 +39,6 @@ template <class Thing, class Token>
 auto async_lock(Thing& thing, Wait wait, Token&& token) {
   return async(thing, &Thing::lock, std::move(wait), std::forward<Token>(token));
 }
-/// Beware: the Result is true also when another has the lock, because it then has an empty optional.
-/// Prefer async_lock() with `{.timeout = 0ms}`, whose Result is false then.
 template <class Thing, class Token>
 auto async_try_lock(Thing& thing, Wait wait, Token&& token) {
   return async(thing, &Thing::try_lock, std::move(wait), std::forward<Token>(token));
@@ -49,8 +47,6 @@ template <class Token>
 auto async_lock_shared(RwLock& thing, Wait wait, Token&& token) {
   return async(thing, &RwLock::lock_shared, std::move(wait), std::forward<Token>(token));
 }
-/// Beware: the Result is true also when a writer has the lock, because it then has an empty optional.
-/// Prefer async_lock_shared() with `{.timeout = 0ms}`, whose Result is false then.
 template <class Token>
 auto async_try_lock_shared(RwLock& thing, Wait wait, Token&& token) {
   return async(thing, &RwLock::try_lock_shared, std::move(wait), std::forward<Token>(token));
@@ -59,8 +55,6 @@ template <class Token>
 auto async_acquire(Semaphore& thing, std::uint64_t weight, Wait wait, Token&& token) {
   return async(thing, &Semaphore::acquire, weight, std::move(wait), std::forward<Token>(token));
 }
-/// Beware: the Result is true also when there is no room, because it then has an empty optional.
-/// Prefer async_acquire() with `{.timeout = 0ms}`, whose Result is false then.
 template <class Token>
 auto async_try_acquire(Semaphore& thing, std::uint64_t weight, Wait wait, Token&& token) {
   return async(thing, &Semaphore::try_acquire, weight, std::move(wait), std::forward<Token>(token));
@@ -208,8 +202,6 @@ template <class Token>
 auto async_take(WorkQueue& thing, TakeOptions options, Wait wait, Token&& token) {
   return async(thing, &WorkQueue::take, options, std::move(wait), std::forward<Token>(token));
 }
-/// Beware: the Result is true also when there is no item, because it then has an empty optional.
-/// Prefer async_take() with `{.timeout = 0ms}`, whose Result is false then.
 template <class Token>
 auto async_try_take(WorkQueue& thing, TakeOptions options, Wait wait, Token&& token) {
   return async(thing, &WorkQueue::try_take, options, std::move(wait), std::forward<Token>(token));

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "conclave/asio_operation.hpp"
+#include "conclave/recipes/acquired.hpp"
 #include "conclave/recipes/wait.hpp"
 
 /// How a member function with a callback becomes one that takes any Asio completion token.
@@ -14,13 +15,13 @@ namespace conclave::recipes {
 
 namespace detail {
 
-/// `start(callback, wait)` begins; the callback takes Result<T>.
-template <class T, class Start, class Token>
+/// `start(callback, wait)` begins; the callback takes Result<T>, which the handler gets as an Outcome.
+template <class T, class Outcome = Result<T>, class Start, class Token>
 auto initiate(Start start, Wait wait, Token&& token) {
   auto begin = [start = std::move(start), timeout = wait.timeout](auto done, std::stop_token stop) mutable {
     start(std::move(done), Wait{timeout, std::move(stop)});
   };
-  return conclave::detail::initiate<T>(std::move(begin), std::move(wait.stop), std::forward<Token>(token));
+  return conclave::detail::initiate<T, Outcome>(std::move(begin), std::move(wait.stop), std::forward<Token>(token));
 }
 
 template <class Param>
@@ -30,7 +31,12 @@ struct Callback {
 template <class T>
 struct Callback<std::function<void(Result<T>)>> {
   static constexpr bool is = true;
-  using Value = T;
+  using Outcome = Result<T>;
+};
+template <class T>
+struct Callback<std::function<void(Acquired<T>)>> {
+  static constexpr bool is = true;
+  using Outcome = Acquired<T>;
 };
 
 /// Which of the parameters is the callback.
@@ -55,13 +61,13 @@ auto async_call(Thing& thing, void (Thing::*method)(Params...), std::tuple<All..
   constexpr std::size_t at = callback_at<Params...>();
   static_assert(at < sizeof...(Params), "the function has no form with a callback");
   static_assert(sizeof...(All) == sizeof...(Params), "all arguments but the callback, the wait, and a completion token");
-  using T = typename Callback<std::tuple_element_t<at, std::tuple<Params...>>>::Value;
+  using Outcome = typename Callback<std::tuple_element_t<at, std::tuple<Params...>>>::Outcome;
   auto arguments = std::make_tuple(std::get<Front>(std::move(all))...);
   auto start = [&thing, method, arguments = std::move(arguments)](auto done, Wait with) mutable {
     call_with(thing, method, std::move(done), arguments, std::move(with), std::make_index_sequence<at>(),
               std::make_index_sequence<sizeof...(Front) - at>());
   };
-  return initiate<T>(std::move(start), Wait(std::get<sizeof...(Front)>(std::move(all))),
+  return initiate<typename Outcome::value_type, Outcome>(std::move(start), Wait(std::get<sizeof...(Front)>(std::move(all))),
                      std::get<sizeof...(Front) + 1>(std::move(all)));
 }
 

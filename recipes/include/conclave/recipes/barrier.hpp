@@ -136,8 +136,8 @@ class DoubleBarrier {
   ~DoubleBarrier();
 
   /// Waits until all are inside; the hold is the own presence.
-  [[nodiscard]] Result<Hold> enter(Wait wait = {});
-  void enter(std::function<void(Result<Hold>)> done, Wait wait = {});
+  Acquired<Hold> enter(Wait wait = {});
+  void enter(std::function<void(Acquired<Hold>)> done, Wait wait = {});
   /// Leaves, and waits until all have. It is not held from the call on, whatever the outcome.
   Result<void> leave(Hold inside, Wait wait = {});
   void leave(Hold inside, std::function<void(Result<void>)> done, Wait wait = {});

@@ -2,15 +2,16 @@
 
 #include <chrono>
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
+#include <stdexcept>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "conclave/client/types.hpp"
 #include "conclave/recipes/wait.hpp"
+#include "conclave/recipes_core/key_map.hpp"
 
 namespace conclave {
 class Client;
@@ -31,9 +32,16 @@ struct ViewStep {
 };
 /// All keys of a view at one revision. Never changes; copying it costs nothing.
 struct ViewSnapshot {
-  using Keys = std::map<std::string, KeyValue, std::less<>>;
+  using Keys = core::KeyMap;  ///< read like a std::map<std::string, KeyValue>
   Revision revision;
   std::shared_ptr<const Keys> keys;
+};
+
+/// Thrown by a view that cannot know the answer, where "no such key" would be wrong.
+class ViewError : public std::runtime_error {
+ public:
+  explicit ViewError(Error why) : std::runtime_error(why.message()), error(std::move(why)) {}
+  Error error;
 };
 
 /// How a view is kept.
@@ -42,8 +50,8 @@ struct CachedViewOptions {
   std::chrono::milliseconds confirm_every{0};
   /// Told of every step, in order, on the client's thread. The view stands still while this or another callback runs.
   std::function<void(const ViewStep&)> on_change{};
-  /// Called on the client's thread when the servers begin to refuse it, for a revoked permission or a replaced cluster. What it has
-  /// goes stale from then on; it keeps trying.
+  /// Called on the client's thread when the servers begin to refuse it, for a revoked permission or a replaced cluster. It keeps
+  /// trying. Without the permission, what it has goes stale.
   std::function<void(const Error&)> on_error{};
 };
 
@@ -57,14 +65,14 @@ struct CachedViewOptions {
 ///   shown whole and in order, none is left out. A view that was away for so long that the history is compacted lists the keys
 ///   again and tells what differs.
 /// - **Staleness** is known: everything that had completed age() ago is shown. It is judged by the local clock from the moment when
-/// a
-///   read that confirmed it was *sent*, so it holds across members that lag and links that are cut: then it grows.
+///   a read that confirmed it was *sent*, so it holds across members that lag and links that are cut: then it grows.
 /// - **sync()** waits until everything that completed before the call is shown: read your own and other programs' writes.
-/// - **Failure.** A lost connection is made again and the view goes on where it was. Nothing is lost, nothing is told twice.
-/// - **Cost.** One listing, in pages, then one watch. sync() and each confirmation are one read; of prefixes with more than 100,000
-/// keys
-///   it waits for the watch's progress instead, some seconds. A change costs the depth of a tree, and a copy of the map if a
-///   snapshot of the last revision is still in use.
+/// - **Failure.** The view serves its last state during an outage, and then goes on where it was. Nothing is lost or told twice.
+/// - **What it cannot know.** get(), snapshot() and size() throw a ViewError before the view is ready, and after its cluster was
+///   restored or replaced, unless the client has `follow_restore`. get() also throws for a key outside the prefix.
+/// - **Cost.** One listing, in pages, then one watch. sync() and each confirmation are one read; with more than 100,000 keys they
+///   wait some seconds for the watch's progress instead. A change copies about 100 pointers, and one more for each 64 keys if a
+///   snapshot of the last revision is in use.
 ///
 /// All functions may be called from any thread, the blocking ones not from callbacks of the client. After the destructor returned
 /// nothing is told, unless it is called from within on_change.

@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <type_traits>
 
 #include "conclave/recipes/hold.hpp"
 
@@ -109,17 +110,26 @@ class Election {
   Election& operator=(Election&&) noexcept;
   ~Election();
 
-  /// Waits until this program leads, and proclaims `value` from then on. Keep the result in a variable: a temporary Leadership
-  /// resigns at once.
-  [[nodiscard]] Result<Leadership> campaign(std::string value, Wait wait = {});
-  void campaign(std::string value, std::function<void(Result<Leadership>)> done, Wait wait = {});
-  /// The work of a leader: it puts `guard` into its writes, and returns soon after `stop` is requested.
-  using Work = std::function<void(std::stop_token stop, const Guard& guard)>;
+  /// Waits until this program leads, and proclaims `value` from then on.
+  Acquired<Leadership> campaign(std::string value, Wait wait = {});
+  void campaign(std::string value, std::function<void(Acquired<Leadership>)> done, Wait wait = {});
+  /// The work of a leader: it puts `guard` into its writes, and returns soon after `stop` is requested. It returns a Result<void>,
+  /// or nothing.
+  class Work : public std::function<Result<void>(std::stop_token stop, const Guard& guard)> {
+   public:
+    using function::function;
+    template <class Function>
+      requires std::is_void_v<std::invoke_result_t<Function&, std::stop_token, const Guard&>>
+    Work(Function work) {  // NOLINT(google-explicit-constructor): as std::function's
+      if (std::function<void(std::stop_token, const Guard&)> call = std::move(work))
+        function::operator=([call](std::stop_token stop, const Guard& guard) { return call(std::move(stop), guard), Result<void>(); });
+    }
+  };
   /// The leader loop: campaigns, runs `work` on the calling thread, stops it when the leadership is lost, and campaigns again once
-  /// it has returned. Outages do not end the loop. It resigns and succeeds when `work` returns by itself while this program leads.
-  /// Work that returns during an outage or in jeopardy counts as interrupted, and runs again in the next term.
-  /// An exception from `work` resigns too, and is thrown on. Errors: called_off after `options.stop`; refusals, such as
-  /// permission_denied and wrong_cluster.
+  /// it has returned. Neither an outage nor a full cluster ends the loop. When `work` returns by itself while this program leads,
+  /// it resigns and returns the result of `work`. Work that returns during an outage or in jeopardy counts as interrupted, and runs
+  /// again in the next term. An exception from `work` resigns too, and is thrown on. It succeeds after `options.stop`.
+  /// Other errors: refusals, such as permission_denied and wrong_cluster.
   Result<void> run(const Work& work, const RunOptions& options = {});
   /// Waits until the leader or its value differs from `known`, and returns it. Unlike observe(), it may skip leaders.
   Result<std::optional<Leader>> next_leader(std::optional<Leader> known, Wait wait = {});

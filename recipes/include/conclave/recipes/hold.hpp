@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "conclave/client/types.hpp"
+#include "conclave/recipes/acquired.hpp"
 #include "conclave/recipes/wait.hpp"
 
 namespace conclave {

@@ -33,9 +33,8 @@ class MultiLock {
   ~MultiLock();
 
   /// Waits until all are held. The holds are in the order of the names. With a timeout of zero it takes them only if all are free.
-  /// Keep the result in a variable: a temporary Hold is released at once, also in `if (both.lock())`.
-  [[nodiscard]] Result<std::vector<Hold>> lock(Wait wait = {});
-  void lock(std::function<void(Result<std::vector<Hold>>)> done, Wait wait = {});
+  Acquired<std::vector<Hold>> lock(Wait wait = {});
+  void lock(std::function<void(Acquired<std::vector<Hold>>)> done, Wait wait = {});
 
  private:
   struct State;

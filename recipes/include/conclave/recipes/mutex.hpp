@@ -57,14 +57,11 @@ class Mutex {
   ~Mutex();
 
   /// Waits until it is held.
-  /// Keep the result in a variable: a temporary Hold is released at once, also in `if (mutex.lock())`.
-  [[nodiscard]] Result<Hold> lock(Wait wait = {});
-  void lock(std::function<void(Result<Hold>)> done, Wait wait = {});
-  /// Beware: `if (auto lock = mutex.try_lock())` is true also when another has the lock, because the Result then has an
-  /// empty optional. Prefer `lock({.timeout = 0ms})`, which is false then.
-  /// The optional is empty if somebody holds the lock or waits for it.
-  [[nodiscard]] Result<std::optional<Hold>> try_lock(Wait wait = {std::chrono::seconds(5), {}});
-  void try_lock(std::function<void(Result<std::optional<Hold>>)> done, Wait wait = {std::chrono::seconds(5), {}});
+  Acquired<Hold> lock(Wait wait = {});
+  void lock(std::function<void(Acquired<Hold>)> done, Wait wait = {});
+  /// Fails with `busy` if somebody holds the lock or waits for it.
+  Acquired<Hold> try_lock(Wait wait = {std::chrono::seconds(5), {}});
+  void try_lock(std::function<void(Acquired<Hold>)> done, Wait wait = {std::chrono::seconds(5), {}});
   /// The holder, then those who wait, in their order.
   Result<std::vector<Holder>> holders(Wait wait = {std::chrono::seconds(5), {}});
   void holders(std::function<void(Result<std::vector<Holder>>)> done, Wait wait = {std::chrono::seconds(5), {}});

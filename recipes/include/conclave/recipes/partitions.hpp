@@ -87,8 +87,8 @@ class Partitions {
 
   /// Waits until this member gets one more part. The first call joins the group; keep calling it, because the member owns its share
   /// whether or not the program asks for it. Errors: those of wait.hpp; called_off also after leave(); refusals.
-  [[nodiscard]] Result<Part> next(Wait wait = {});
-  void next(std::function<void(Result<Part>)> done, Wait wait = {});
+  Acquired<Part> next(Wait wait = {});
+  void next(std::function<void(Acquired<Part>)> done, Wait wait = {});
   /// Leaves the group for good: requests the stop of all parts, and waits until they are destroyed or their release_timeout has
   /// passed. After an error it goes on in the background.
   Result<void> leave(Wait wait = {});

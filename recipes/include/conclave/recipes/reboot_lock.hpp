@@ -19,7 +19,7 @@ struct RebootLockOptions {
   std::string boot{};                     ///< empty: /proc/sys/kernel/random/boot_id
   std::string host{};                     ///< shown to others; empty: the host's name
   std::chrono::milliseconds ttl{10'000};  ///< of a place in the queue only
-  bool obey_policy = false;               ///< obey the group's windows, freeze and spacing too; see RebootLock
+  bool obey_policy = true;                ///< false is invalid_argument
 };
 
 /// A slot that a machine has. A plain value: that it goes gives nothing back.
@@ -39,7 +39,7 @@ struct RebootSlot {
 
 /// How a group stands.
 struct RebootStatus {
-  std::uint64_t slots = 0;
+  std::uint64_t slots = 0;  ///< 1 if the group's policy has a percentage
   bool paused = false;
   std::uint64_t over_committed = 0;  ///< slots in use beyond the budget, after it became smaller
   std::vector<RebootSlot> holders;
@@ -49,18 +49,16 @@ struct RebootStatus {
 /// Machines that reboot, at most so many of a group at a time. A slot outlives the process that took it and the machine's reboot:
 /// it is given back by the same machine after the reboot, or taken away by an operator.
 ///
-///     conclave::recipes::RebootLock lock(client, "web", {.obey_policy = true});
+///     conclave::recipes::RebootLock lock(client, "web");
 ///     auto slot = lock.acquire("kernel 6.1.90", std::chrono::system_clock::now() + 30min);
 ///     if (!slot) return slot.error();
 ///     // Reboot. Afterwards, at every start:
 ///     auto released = lock.release();
 ///
-/// - **The group's policy.** Set `obey_policy` in new programs. acquire() then follows the policy that `locksmithctl group` sets:
-///   it waits while the window is closed, while the group is paused or frozen, and for the spacing, and a timeout names the cause.
-///   The slot gets the group's deadline and automatic release, and appears in the group's history. A policy or a time zone that
-///   cannot be read is invalid_argument. **Without the option, only the number of slots and the pause count:** acquire() takes a
-///   slot outside the windows, in a frozen group and without spacing, and treats a percentage as one slot, as status() always does.
-///   Neither form drains the machine, checks its health, or asks whether the cluster can spare a member that runs on it.
+/// - **The group's policy.** acquire() follows the policy that `locksmithctl group` sets: it waits while the window is closed, while
+///   the group is paused or frozen, and for the spacing, and a timeout names the cause. The slot gets the group's deadline and
+///   automatic release, and appears in the group's history. A policy or a time zone that cannot be read is invalid_argument. The
+///   lock does not drain the machine, check its health, or ask whether the cluster can spare a member that runs on it.
 /// - **Safety.** Never are more slots given than the group has at that moment, nor two to one machine, whatever dies or is stopped.
 ///   Only windows depend on this machine's clock; a deadline only marks a holder as overdue.
 /// - **Fencing token.** RebootSlot::token(): the create revision of the slot's key; the guard's lease is zero.
@@ -69,13 +67,11 @@ struct RebootStatus {
 ///   it. If the process dies before, the machine keeps the slot and gets it at its next acquire(). The other functions may be
 ///   repeated; their errors say whether the outcome is unknown.
 /// - **Lost lease.** Only a waiter has a lease, and it behaves as with Mutex.
-/// - **Cancellation, dead waiters.** As with Mutex, but a dead waiter is skipped early only among waiters without `obey_policy`.
-/// - **Fairness.** Order of arrival; with `obey_policy`, the group's order, at priority zero.
-/// - **Cost.** acquire(): two reads and two writes; one of each if the machine has a slot already. Who waits behind others has one
-///   notice when it is the first; the first alone hears when a slot is given back or the budget changes, and looks: one read.
-///   release(), evict(), pause(), resume(), resize(): one read, one write. mine(), status(): one read. The very first use of a
-///   group costs one read and one write more, for its record. With `obey_policy`, acquire() makes three more reads, and the
-///   first waiter reads and watches the whole group.
+/// - **Cancellation.** As with Mutex. A dead waiter holds up those behind it until its `ttl` has passed.
+/// - **Fairness.** The group's order, at priority zero.
+/// - **Cost.** acquire(): five reads and two writes. The first waiter reads and watches the whole group; each of the others watches
+///   the one before it. release(): three reads, one write. pause(), resume(), resize(): one read, one write. mine(), status(): one
+///   read. The very first use of a group costs one write more, for its record.
 class RebootLock {
  public:
   /// `group`: machines that share a budget.

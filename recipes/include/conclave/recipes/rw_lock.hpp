@@ -36,22 +36,17 @@ class RwLock {
   ~RwLock();
 
   /// As the writer.
-  /// Keep the result in a variable: a temporary Hold is released at once, also in `if (rw.lock())`.
-  [[nodiscard]] Result<Hold> lock(Wait wait = {});
-  void lock(std::function<void(Result<Hold>)> done, Wait wait = {});
-  /// Beware: `if (auto lock = rw.try_lock())` is true also when another has the lock, because the Result then has an
-  /// empty optional. Prefer `lock({.timeout = 0ms})`, which is false then.
-  /// As the writer. The optional is empty if somebody holds the lock or waits for it.
-  [[nodiscard]] Result<std::optional<Hold>> try_lock(Wait wait = {std::chrono::seconds(5), {}});
-  void try_lock(std::function<void(Result<std::optional<Hold>>)> done, Wait wait = {std::chrono::seconds(5), {}});
-  /// As a reader. Keep the result, as with lock().
-  [[nodiscard]] Result<Hold> lock_shared(Wait wait = {});
-  void lock_shared(std::function<void(Result<Hold>)> done, Wait wait = {});
-  /// Beware: `if (auto lock = rw.try_lock_shared())` is true also when a writer has the lock, because the Result then has an
-  /// empty optional. Prefer `lock_shared({.timeout = 0ms})`, which is false then.
-  /// As a reader. The optional is empty if a writer holds the lock or waits for it.
-  [[nodiscard]] Result<std::optional<Hold>> try_lock_shared(Wait wait = {std::chrono::seconds(5), {}});
-  void try_lock_shared(std::function<void(Result<std::optional<Hold>>)> done, Wait wait = {std::chrono::seconds(5), {}});
+  Acquired<Hold> lock(Wait wait = {});
+  void lock(std::function<void(Acquired<Hold>)> done, Wait wait = {});
+  /// As the writer. Fails with `busy` if somebody holds the lock or waits for it.
+  Acquired<Hold> try_lock(Wait wait = {std::chrono::seconds(5), {}});
+  void try_lock(std::function<void(Acquired<Hold>)> done, Wait wait = {std::chrono::seconds(5), {}});
+  /// As a reader.
+  Acquired<Hold> lock_shared(Wait wait = {});
+  void lock_shared(std::function<void(Acquired<Hold>)> done, Wait wait = {});
+  /// As a reader. Fails with `busy` if a writer holds the lock or waits for it.
+  Acquired<Hold> try_lock_shared(Wait wait = {std::chrono::seconds(5), {}});
+  void try_lock_shared(std::function<void(Acquired<Hold>)> done, Wait wait = {std::chrono::seconds(5), {}});
   /// Everybody in the line, the oldest first; a writer's key has "//w/" in it, a reader's "//r/".
   Result<std::vector<Holder>> holders(Wait wait = {std::chrono::seconds(5), {}});
   void holders(std::function<void(Result<std::vector<Holder>>)> done, Wait wait = {std::chrono::seconds(5), {}});

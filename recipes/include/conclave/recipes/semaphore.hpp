@@ -54,14 +54,11 @@ class Semaphore {
   ~Semaphore();
 
   /// `weight` is from 1 to 100. One that is greater than the slots waits until they become more.
-  /// Keep the result in a variable: a temporary Hold is released at once, also in `if (semaphore.acquire())`.
-  [[nodiscard]] Result<Hold> acquire(std::uint64_t weight = 1, Wait wait = {});
-  void acquire(std::function<void(Result<Hold>)> done, std::uint64_t weight = 1, Wait wait = {});
-  /// Beware: `if (auto slot = semaphore.try_acquire())` is true also when there is no room, because the Result then has an
-  /// empty optional. Prefer `acquire(1, {.timeout = 0ms})`, which is false then.
-  /// The optional is empty if there is no room now.
-  [[nodiscard]] Result<std::optional<Hold>> try_acquire(std::uint64_t weight = 1, Wait wait = {std::chrono::seconds(5), {}});
-  void try_acquire(std::function<void(Result<std::optional<Hold>>)> done, std::uint64_t weight = 1,
+  Acquired<Hold> acquire(std::uint64_t weight = 1, Wait wait = {});
+  void acquire(std::function<void(Acquired<Hold>)> done, std::uint64_t weight = 1, Wait wait = {});
+  /// Fails with `busy` if there is no room now.
+  Acquired<Hold> try_acquire(std::uint64_t weight = 1, Wait wait = {std::chrono::seconds(5), {}});
+  void try_acquire(std::function<void(Acquired<Hold>)> done, std::uint64_t weight = 1,
                    Wait wait = {std::chrono::seconds(5), {}});
   /// Changes the number of slots; zero lets nobody in.
   Result<void> resize(std::uint64_t slots, Wait wait = {});

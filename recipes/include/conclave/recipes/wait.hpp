@@ -23,6 +23,8 @@ inline constexpr Errc timed_out = Errc::deadline_exceeded;
 /// The error of a wait that ended at its timeout while no server could be asked: perhaps nobody has it. What the servers refuse, for
 /// want of room (Errc::no_space) or of a permission, is an error at once.
 inline constexpr Errc unanswered = Errc::not_sent;
+/// The error of a try that would have to wait: somebody else has it, or no item is ready.
+inline constexpr Errc busy = Errc::held;
 /// The error of a wait that was called off.
 inline constexpr Errc called_off = Errc::cancelled;
 /// The error of a wait whose lease somebody revoked, or whose place in the queue somebody removed.

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "conclave/client/types.hpp"
+#include "conclave/recipes/acquired.hpp"
 #include "conclave/recipes/wait.hpp"
 
 namespace conclave {
@@ -24,8 +25,8 @@ struct WorkQueueOptions {
 
 /// What an item has beside its body.
 struct PushOptions {
-  /// The item's identity: pushing another while one with the same id is in the queue does nothing. Up to 128 bytes without slashes.
-  /// Empty: one is made up.
+  /// The item's identity: pushing another while one with the same id is in the queue, even taken or dead, does nothing. Up to 128
+  /// bytes without slashes. Empty: one is made up.
   std::string id{};
   unsigned priority = 0;           ///< 0 to 99; the greater comes first
   std::uint64_t attempts_max = 5;  ///< when it came back so often it is dead
@@ -43,6 +44,10 @@ struct Pushed {
   std::string id;
   bool is_new = true;  ///< false: an item with this id is in the queue already; nothing was done
 };
+
+/// A push as an operation of WorkItem::acknowledge() or of a transaction, so that it happens in the same write. In a transaction
+/// its result is a TxnResult, whose `succeeded` is false if the queue had the id. It cannot have a delay.
+[[nodiscard]] Result<Op> push_op(const std::string& queue, std::string body, PushOptions options = {});
 
 /// How long an item is held.
 struct TakeOptions {
@@ -94,15 +99,22 @@ class WorkItem {
   Result<void> wait_lost(Wait wait = {});
   void wait_lost(std::function<void(Result<void>)> done, Wait wait = {});
   /// It is held for `span` from now on. Costs nothing: while the process lives its lease is kept, and it is this process that gives
-  /// the item back in time.
+  /// the item back in time. In the worker loop this takes the place of `item_timeout`.
   void extend(std::chrono::milliseconds span);
 
-  /// The item is done. `with` happens at the same revision or not at all: what the work changed in the store is changed exactly
-  /// once. One write. Errors: fenced, definite: it is another's, and nothing happened. After an unknown outcome, call it again
-  /// with the same `with`. The repeat succeeds if either call took effect. It stays unknown while the cluster cannot be asked, and for
-  /// good if the history since the take has been compacted.
+  /// The item is done, and `with` happens in the same write: all of it, once, or nothing. It may have puts, deletions, pushes
+  /// (push_op()) and conditions, as in `Txn().when(...).then(...)`. Only a Txn that also writes `otherwise` is a choice instead.
+  ///
+  /// From then on the item leaves only with these writes: a later call with an empty `with`, a batch and the worker loop all use
+  /// them, and a call with other writes replaces them.
+  ///
+  /// Errors: condition_failed, after which the item is still held; fenced: it is another's, and nothing happened. After an unknown
+  /// outcome, call it again with the same `with`. The repeat succeeds if either call took effect. It stays unknown while the cluster
+  /// cannot be asked, and for good if the history since the take has been compacted.
   Result<void> acknowledge(std::vector<Op> with = {}, Wait wait = {std::chrono::seconds(5), {}});
   void acknowledge(std::function<void(Result<void>)> done, std::vector<Op> with = {}, Wait wait = {std::chrono::seconds(5), {}});
+  /// After acknowledge() has succeeded: what came of its pushes, in their order.
+  [[nodiscard]] std::vector<Pushed> pushes() const;
   /// The item comes back, after `delay` if that is not zero (by the servers' clock; less than 2 s becomes 2 s); it is dead if this
   /// was its last attempt. One write, with a delay two. `why` is kept with it. It is not held from the call on; after an error it
   /// comes back in the background.
@@ -128,8 +140,9 @@ class WorkItem {
 
 /// Releases items that were taken for a caller who no longer wants them. The awaitable forms and the C library call it.
 void give_back_unseen(WorkItem& item);
-void give_back_unseen(std::optional<WorkItem>& item);
 void give_back_unseen(std::vector<WorkItem>& items);
+/// The first step of WorkItem::acknowledge(), for a caller that may refuse the call itself. The C library calls it.
+void require_writes(WorkItem& item, std::vector<Op> writes);
 
 /// Which items WorkQueue::purge() deletes.
 enum class Purge : std::uint8_t {
@@ -198,8 +211,8 @@ struct WorkerOptions {
 /// - **Cancellation.** A take that is called off or times out leaves nothing behind: an item that it claimed meanwhile goes back
 ///   with its attempts as they were. Closing the client waits for that, and for releases. Only a client that cannot reach the
 ///   cluster until it ends, or until another consumer has the item, leaves the attempt counted, as a crash does.
-/// - **Waiting.** Consumers that find nothing queue up; the first of them alone is told of new items. Each of the others reads
-///   every 1 to 6 s and takes an item that has been ready for 200 ms, so a dead consumer delays no item for its TTL.
+/// - **Waiting.** Consumers that find nothing queue up; the first of them alone is told of new items. Each of the next 31 reads
+///   every 1 to 4 s and takes an item that has been ready for 200 ms, so a dead consumer delays no item for its TTL.
 /// - **Cost.** push(): one write, with a delay two. take(): one read and one write; one more of each if it has to wait; a few if
 ///   consumers grasp for the same item. acknowledge(): one write. reject(): one write, with a delay two. extend(): none. counts():
 ///   one read. One of the consumers watches what is held and puts back what lost its taker: one write for each. A first take
@@ -230,28 +243,26 @@ class WorkQueue {
   using Handler = std::function<Result<void>(std::stop_token stop, WorkItem& item)>;
   /// The worker loop: takes items and calls `handler` for each. It acknowledges an item if the handler succeeds. If the handler fails
   /// or throws, or the acknowledgement is refused, it rejects the item with the retry delay, and ClientOptions::on_news gets a
-  /// warning. Outages do not end the loop. It succeeds after `options.stop`, once the handlers have returned. Errors: refusals of a
-  /// take, such as permission_denied and wrong_cluster.
+  /// warning. Neither an outage nor a full cluster ends the loop. It succeeds after `options.stop`, once the handlers have returned.
+  /// Errors: refusals of a take, such as permission_denied and wrong_cluster.
   Result<void> run(const Handler& handler, const WorkerOptions& options = {});
 
-  /// Waits for an item. Keep the result in a variable: a temporary WorkItem is given back at once, which counts as an attempt.
-  [[nodiscard]] Result<WorkItem> take(TakeOptions options = {}, Wait wait = {});
-  void take(TakeOptions options, std::function<void(Result<WorkItem>)> done, Wait wait = {});
+  /// Waits for an item.
+  Acquired<WorkItem> take(TakeOptions options = {}, Wait wait = {});
+  void take(TakeOptions options, std::function<void(Acquired<WorkItem>)> done, Wait wait = {});
   /// Waits for an item, and takes with it those that are ready next: 1 to `count` in all, at most 10,000. Each 60 cost two reads
   /// and one write. The items are independent of each other. One whose last taker was lost comes alone, in case it was the cause.
-  [[nodiscard]] Result<std::vector<WorkItem>> take_batch(std::size_t count, TakeOptions options = {}, Wait wait = {});
-  void take_batch(std::size_t count, TakeOptions options, std::function<void(Result<std::vector<WorkItem>>)> done, Wait wait = {});
+  Acquired<std::vector<WorkItem>> take_batch(std::size_t count, TakeOptions options = {}, Wait wait = {});
+  void take_batch(std::size_t count, TakeOptions options, std::function<void(Acquired<std::vector<WorkItem>>)> done, Wait wait = {});
   /// Acknowledges the items, 42 with one write, and returns the ids of those that were not held any more and so will be handed out
   /// again. After an error pass the same items again, as with WorkItem::acknowledge().
   Result<std::vector<std::string>> acknowledge_batch(std::vector<WorkItem*> items, Wait wait = {std::chrono::seconds(30), {}});
   Result<std::vector<std::string>> acknowledge_batch(std::vector<WorkItem>& items, Wait wait = {std::chrono::seconds(30), {}});
   void acknowledge_batch(std::vector<WorkItem*> items, std::function<void(Result<std::vector<std::string>>)> done,
                          Wait wait = {std::chrono::seconds(30), {}});
-  /// Beware: `if (auto item = queue.try_take())` is true also when there is no item, because the Result then has an
-  /// empty optional. Prefer `take({}, {.timeout = 0ms})`, which is false then.
-  /// The optional is empty if no item is ready or due.
-  [[nodiscard]] Result<std::optional<WorkItem>> try_take(TakeOptions options = {}, Wait wait = {std::chrono::seconds(5), {}});
-  void try_take(TakeOptions options, std::function<void(Result<std::optional<WorkItem>>)> done,
+  /// Fails with `busy` if no item is ready or due.
+  Acquired<WorkItem> try_take(TakeOptions options = {}, Wait wait = {std::chrono::seconds(5), {}});
+  void try_take(TakeOptions options, std::function<void(Acquired<WorkItem>)> done,
                 Wait wait = {std::chrono::seconds(5), {}});
 
   /// Of a detached item, by its guard: as the functions of WorkItem. It also succeeds if the item was acknowledged with this guard

@@ -40,6 +40,7 @@ bool is_id_used_by_another(const GroupView& view, const Claim& claim, const std:
 }  // namespace
 
 Task<Result<bool>> Group::give_back(Group self, ReleaseRequest request, Call call) {
+  call.reserve = Reserve::half;  // for the entry in the history
   Result<bool> settled = co_await self.slots().settle(request.machine, call);
   if (!settled) co_return settled;
   // A daemon's own release depends on nothing but its slot and the policy.
@@ -77,7 +78,10 @@ Task<Result<bool>> Group::give_back(Group self, ReleaseRequest request, Call cal
   }
   Result<Reply> reply = co_await execute(self.store(), write_of(std::move(txn)), call);
   if (!reply) co_return fail(std::move(reply.error()));
-  trim_history(self);
+  if (self.hub_->served())  // its store ends with the call
+    (void)co_await trim_history(self);
+  else
+    start(trim_history(self), [](bool) {});
   co_return succeeded(*reply);
 }
 
@@ -133,21 +137,21 @@ Task<Result<std::vector<Entry>>> Group::read_history(Group self, std::uint64_t c
 }
 
 /// Deletes the oldest entries, many at once and so seldom.
-Detached Group::trim_history(Group self) {
+Task<bool> Group::trim_history(Group self) {
   Call call;
   call.deadline = self.store().now() + seconds(10);
   Result<Reply> counted = co_await execute(self.store(), newest(count_of(self.directory("history"))), call);
   const auto* count = counted ? std::get_if<RangeResult>(&counted->body) : nullptr;
-  if (count == nullptr || count->count < history_entries_max + history_entries_slack) co_return;
+  if (count == nullptr || count->count < history_entries_max + history_entries_slack) co_return false;
   RangeOp oldest;
   oldest.keys = Keys::prefix(self.directory("history"));
   oldest.limit = count->count - history_entries_max;
   oldest.keys_only = true;
   Result<Reply> reply = co_await execute(self.store(), newest(std::move(oldest)), call);
   const auto* range = reply ? std::get_if<RangeResult>(&reply->body) : nullptr;
-  if (range == nullptr || range->kvs.empty()) co_return;
+  if (range == nullptr || range->kvs.empty()) co_return false;
   DeleteOp all{Keys::range(self.directory("history"), range->kvs.back().key + std::string(1, '\0')), false};
-  (void)co_await execute(self.store(), Write{std::move(all), {}}, call);
+  co_return (co_await execute(self.store(), Write{std::move(all), {}}, call)).has_value();
 }
 
 Task<Result<bool>> Group::make_wish(Group self, std::string machine, Wish wish, Call call) {

@@ -151,7 +151,10 @@ Task<Result<std::optional<SlotOffer>>> Group::Admission::offer(PlacePtr place, C
   const Result<WindowState> window = window_state();
   if (!window) co_return fail(window.error());
   // The machine leaves the queue, where it would hold up those that need no window, such as an operator's `locksmithctl lock`.
-  if (window->opens_in.count() > 0) co_return refuse("the reboot window is closed");
+  if (window->opens_in.count() > 0) {
+    if (group_.hub()->served()) (void)co_await execute(store(), Write{erase(place->key()), {}}, call);  // it outlives its handle
+    co_return refuse("the reboot window is closed");
+  }
   const WallMillis now = store().wall_millis();
   const Verdict verdict = judge(view_, place->key(), now);
   if (!verdict.slot) {

@@ -10,6 +10,8 @@ namespace {
 constexpr std::uint32_t tries_max = 3;
 /// For a leader that still leads, over a link that still lives: it is slow, and what became of the command is still to come.
 constexpr Duration patience_with_leader = seconds(30);
+/// Commands that a leader takes while a disk or the memory is nearly full; enough for some thousand items of a queue.
+constexpr std::size_t reserve_bytes = std::size_t{4} << 20U;
 }  // namespace
 
 // Numbers start at a random place: entries of this member's earlier life (same incarnation) are replayed and must not match new
@@ -18,7 +20,8 @@ Proposals::Proposals(Context& context) : context_(context), next_number_(context
 
 void Proposals::submit(Command command, Done done) {
   if (shut_down_) return done(fail(Errc::shutting_down));
-  if (command.adds_data && context_.core.is_leader() && no_room()) return done(fail(Errc::no_space, *no_room()));
+  if (command.adds_data && context_.core.is_leader() && !admit_growth(command.bytes, command.uses_reserve))
+    return done(fail(Errc::no_space, *no_room()));
   if (command.connection && context_.core.is_leader() && is_quorum_exhausted())
     return done(fail(Errc::no_space, "the disks of the followers are too full even for a compaction; free or add disk space"));
   const std::uint64_t number = 2 * next_number_++ + (command.streamed ? 1 : 0);
@@ -31,6 +34,16 @@ void Proposals::submit(Command command, Done done) {
 std::optional<std::string> Proposals::no_room() const {
   const bool needs_full_disk = quorum_needs([this](MemberId voter) { return context_.peers[voter].disk_full; });
   return why_no_room(context_.health.current(), needs_full_disk, context_.peers.any(&PeerHealth::lacks_memory));
+}
+
+bool Proposals::admit_growth(const Bytes& command, bool uses_reserve) {
+  if (!no_room()) {
+    reserve_used_ = 0;
+    return true;
+  }
+  if (!uses_reserve || reserve_used_ + command.size() > reserve_bytes) return false;
+  reserve_used_ += command.size();
+  return true;
 }
 
 /// Whether a voter is unfit because of its full disk, and the other connected voters are no majority.
@@ -122,7 +135,8 @@ void Proposals::forward_queued() {
     ++context_.counters.forwarded;
     const Command& command = waiting.command;
     context_.ports.peers.send(*leader, Forward{item.value, context_.config.incarnation, command.identity.user, command.adds_data, command.bytes,
-                                               command.unhurried, command.identity.credential, command.client, command.is_renewal});
+                                               command.unhurried, command.identity.credential, command.client, command.is_renewal,
+                                               command.uses_reserve});
   }
 }
 
@@ -148,7 +162,7 @@ void Proposals::on_forward(MemberId from, const Forward& forward) {
     return refuse(Errc::not_leader);
   }
   if (shut_down_) return refuse(Errc::not_leader);
-  if (forward.adds_data && no_room()) return refuse(Errc::no_space);
+  if (forward.adds_data && !admit_growth(forward.command, forward.uses_reserve)) return refuse(Errc::no_space);
   if (!forward.is_renewal && is_quorum_exhausted()) return refuse(Errc::no_space);
   add_pending({from, forward.flow, forward.is_renewal},
               {from, forward.incarnation, forward.request, forward.identity, forward.credential, forward.command}, forward.unhurried);

@@ -39,6 +39,7 @@ class Proposals {
     std::uint64_t client = 0;                ///< as in Flow; zero: this member
     bool is_renewal = false;
     bool must_compact = false;  ///< as in WriteRequest
+    bool uses_reserve = false;
   };
 
   explicit Proposals(Context& context);
@@ -134,6 +135,8 @@ class Proposals {
   [[nodiscard]] Instant hold_until() const { return std::max(company_until_, pacing_.hold_until()); }
   [[nodiscard]] Duration company_wait() const;
   [[nodiscard]] std::optional<std::string> no_room() const;
+  /// Whether a command that adds data may go into the log. Without room, it is charged to the reserve.
+  [[nodiscard]] bool admit_growth(const Bytes& command, bool uses_reserve);
   [[nodiscard]] bool quorum_needs(const std::function<bool(MemberId)>& is_unfit) const;
   [[nodiscard]] bool is_in_good_hands(const Waiting& waiting) const;
   void finish(std::uint64_t number, const Outcome& outcome);
@@ -154,6 +157,7 @@ class Proposals {
   BatchPacing pacing_;
   Duration last_flush_{};
   std::optional<Term> raised_in_;
+  std::size_t reserve_used_ = 0;  ///< since there last was room
   bool shut_down_ = false;
 };
 

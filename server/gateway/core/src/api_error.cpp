@@ -64,6 +64,7 @@ ApiError code_and_text(Errc code, std::string_view context) {
     case Errc::connection_lost:
     case Errc::unknown_outcome: return {Code::unavailable, "etcdserver: request timed out"};
     case Errc::fenced: return ours(Code::failed_precondition, "fenced", context);
+    case Errc::condition_failed: return ours(Code::aborted, name_of(code), context);
     case Errc::session_expired: return ours(Code::not_found, "session expired", context);
     case Errc::stale_sequence:
     case Errc::sequence_window: return ours(Code::out_of_range, name_of(code), context);

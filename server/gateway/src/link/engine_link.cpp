@@ -55,7 +55,7 @@ Result<engine::ClientBody> request_with_prefix(const KeyNamespace& space, engine
   if (op == nullptr && command->guards.empty()) return body;  // the command has no keys
   const mvcc::CommandBody prefixed = op == nullptr ? command->body : space.add_prefix(*op, keep);
   const codec::WriteId id{command->envelope.session, command->envelope.sequence, command->envelope.first_outstanding};
-  const Bytes bytes = codec::encode_command(prefixed, space.add_prefix(command->guards, keep), id);
+  const Bytes bytes = codec::encode_command(prefixed, space.add_prefix(command->guards, keep), id, command->reserve);
   return codec::decode_request(protocol::FrameKind::write, bytes, limits);
 }
 

@@ -80,7 +80,7 @@ struct ToClient {
 Result<EngineLink::Make> engine_write(const Write& write, const codec::WriteId& id, const CallSettings& settings) {
   Arena arena;
   const ToEngine to{arena};
-  const Bytes bytes = codec::encode_command(std::visit(to, write.body), to.all<mvcc::Guard>(write.guards), id);
+  const Bytes bytes = codec::encode_command(std::visit(to, write.body), to.all<mvcc::Guard>(write.guards), id, write.reserve);
   if (bytes.size() > settings.command_bytes_max) return fail(Errc::too_large, "the request is too large for max-request-bytes");
   auto decoded = codec::decode_request(protocol::FrameKind::write, bytes, settings.limits);
   if (!decoded) return fail(decoded.error());

@@ -31,7 +31,7 @@ Served<api::RebootGroup> show_reboot_group(RecipeCall& call, const api::NameRequ
 Served<api::PushResponse> push(RecipeCall& call, const api::PushRequest& request);
 Served<api::TakeResponse> take(RecipeCall& call, const api::TakeRequest& request);
 Served<api::Empty> extend(RecipeCall& call, const api::ExtendRequest& request);
-Served<api::Empty> acknowledge(RecipeCall& call, const api::AcknowledgeRequest& request);
+Served<api::WriteResponse> acknowledge(RecipeCall& call, const api::AcknowledgeRequest& request);
 Served<api::Empty> reject(RecipeCall& call, const api::RejectRequest& request);
 Served<api::CountResponse> count(RecipeCall& call, const api::NameRequest& request);
 

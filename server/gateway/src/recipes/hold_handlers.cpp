@@ -1,3 +1,4 @@
+#include "conclave/locksmith_fleet/served_reboot.hpp"
 #include "conclave/recipes_core/election.hpp"
 #include "conclave/recipes_core/names.hpp"
 #include "conclave/recipes_core/rw_lock.hpp"
@@ -5,6 +6,8 @@
 #include "handlers.hpp"
 
 namespace conclave::gateway::served {
+
+namespace fleet = locksmith::fleet;
 
 namespace {
 
@@ -20,7 +23,7 @@ api::Participant participant_of(const core::Seat& seat, bool shared = false) {
   return made;
 }
 
-api::RebootSlot slot_of(const core::RebootHolding& holding) {
+api::RebootSlot slot_of(const fleet::RebootHolding& holding) {
   api::RebootSlot slot;
   slot.set_guard(guard_text(holding.guard));
   slot.set_token(signed_of(holding.token()));
@@ -47,8 +50,8 @@ core::Election election_of(const RecipeCall& call, const std::string& name) {
   return {call.hub(), {}, core::directory_of(core::kind::election, name), {}};
 }
 
-core::RebootLock reboot_lock_of(const RecipeCall& call, const std::string& name, const core::Machine& machine = {}) {
-  return {call.hub(), {}, core::key_of(core::kind::reboot, name), machine, 1};
+fleet::RebootLock reboot_lock_of(const RecipeCall& call, const std::string& name, const fleet::Machine& machine = {}) {
+  return {std::make_shared<core::Hub>(*call.store, core::ServedRequest()), call.attempt.keeper(), name, machine, 1};
 }
 
 }  // namespace
@@ -137,29 +140,29 @@ ServedStream observe(RecipeCall& call, const api::NameRequest& request) {
 }
 
 Served<api::RebootSlot> acquire_reboot_slot(RecipeCall& call, const api::AcquireRebootSlotRequest& request) {
-  const core::served::RebootRequest wanted{
+  const fleet::RebootRequest wanted{
       request.name(), {request.machine(), request.boot(), call.attempt.owner}, std::max(request.slots(), 1U), request.reason()};
-  if (auto valid = core::check_machine_id(request.machine()); !valid) co_return fail(valid.error());
-  if (auto valid = core::check_reboot_slots(wanted.slots); !valid) co_return fail(valid.error());
+  if (auto valid = fleet::check_machine_id(request.machine()); !valid) co_return fail(valid.error());
+  if (auto valid = fleet::check_reboot_slots(wanted.slots); !valid) co_return fail(valid.error());
   if (request.boot().empty()) co_return fail(Errc::invalid_argument, "boot is missing");
-  const Result<core::RebootHolding> holding = co_await core::served::acquire_reboot_slot(call.attempt, wanted);
+  const Result<fleet::RebootHolding> holding = co_await fleet::acquire_reboot_slot(call.attempt, wanted);
   co_return holding.transform(slot_of);
 }
 
 Served<api::Empty> release_reboot_slot(RecipeCall& call, const api::ReleaseRebootSlotRequest& request) {
-  if (auto valid = core::check_machine_id(request.machine()); !valid) co_return fail(valid.error());
+  if (auto valid = fleet::check_machine_id(request.machine()); !valid) co_return fail(valid.error());
   if (request.boot().empty() && !request.evict()) co_return fail(Errc::invalid_argument, "boot is missing");
-  const core::RebootLock lock = reboot_lock_of(call, request.name(), {request.machine(), request.boot(), {}});
+  const fleet::RebootLock lock = reboot_lock_of(call, request.name(), {request.machine(), request.boot(), {}});
   auto releasing = request.evict() ? lock.evict(request.machine(), call.attempt.call) : lock.release(call.attempt.call);
   const Result<bool> done = co_await std::move(releasing);
   co_return emptied(done);
 }
 
 Served<api::RebootGroup> show_reboot_group(RecipeCall& call, const api::NameRequest& request) {
-  const Result<core::RebootView> view = co_await reboot_lock_of(call, request.name()).view(call.attempt.call);
+  const Result<fleet::RebootView> view = co_await reboot_lock_of(call, request.name()).view(call.attempt.call);
   if (!view) co_return fail(view.error());
   api::RebootGroup group;
-  for (const core::RebootHolding& holding : view->holders) *group.add_holders() = slot_of(holding);
+  for (const fleet::RebootHolding& holding : view->holders) *group.add_holders() = slot_of(holding);
   for (const core::Seat& seat : view->waiters) *group.add_waiters() = participant_of(seat);
   group.set_slots(count32(view->budget.slots));
   group.set_paused(view->budget.paused);

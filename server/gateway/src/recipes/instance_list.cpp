@@ -23,7 +23,7 @@ void InstanceList::apply(const core::MirrorChange& change) {
   for (const core::KeyChange& step : change.keys) {
     encoded_.erase(step.key.substr(directory_.size()));
     if (!step.after) continue;
-    for (const core::Instance& instance : core::instances_in({{step.key, *step.after}}, directory_))
+    for (const core::Instance& instance : core::instances_in(core::KeyMap(std::vector{*step.after}), directory_))
       encoded_.emplace(instance.id, encode_instance(instance.record));
   }
 }

@@ -1,14 +1,19 @@
 #include "conclave/base/parse_number.hpp"
-#include "handlers.hpp"
+#include "conclave/recipes_core/queue_transaction.hpp"
 #include "timeline_header.hpp"
+#include "transaction.hpp"
 
 namespace conclave::gateway::served {
 namespace {
 
 Served<api::WriteResponse> write_once(RecipeCall& call, const api::WriteId& id, Write write) {
   if (auto valid = identify_write(call, id); !valid) co_return fail(valid.error());
+  const auto* const txn = std::get_if<Txn>(&write.body);
+  std::vector<core::PushInTxn> pushes = txn == nullptr ? std::vector<core::PushInTxn>() : core::pushes_in(*txn);
   const Result<Reply> reply = co_await core::execute(*call.store, std::move(write), call.attempt.call);
   if (!reply) co_return fail(reply.error());
+  if (core::txn_succeeded(*reply).value_or(false))
+    co_return (co_await core::applied_with(*call.store, std::move(pushes), *reply, call.attempt.call)).transform(response_of);
   const auto* const erased = std::get_if<DeleteResult>(&reply->body);
   api::WriteResponse response;
   response.set_changed(erased != nullptr ? erased->deleted != 0 : core::txn_succeeded(*reply).value_or(true));
@@ -16,8 +21,11 @@ Served<api::WriteResponse> write_once(RecipeCall& call, const api::WriteId& id, 
   co_return response;
 }
 
-Compare has_revision(const std::string& key, std::int64_t revision) {
-  return {Keys::one(key), Compare::Target::mod, Compare::Relation::equal, static_cast<std::uint64_t>(revision), {}};
+Served<api::WriteResponse> commit(RecipeCall& call, const api::WriteId& id, const api::Transaction& transaction) {
+  const std::string name = id.session() + "-" + std::to_string(id.sequence());
+  Result<std::vector<Op>> ops = co_await operations_of(call, transaction, name, Reserve::none);
+  if (!ops) co_return fail(ops.error());
+  co_return co_await write_once(call, id, {core::all_or_nothing(std::move(*ops)), {}});
 }
 
 Served<api::WriteResponse> refuse(std::string why) { co_return fail(Errc::invalid_argument, std::move(why)); }
@@ -68,19 +76,16 @@ Served<api::WriteResponse> erase(RecipeCall& call, const api::DeleteRequest& req
 
 Served<api::WriteResponse> compare_and_swap(RecipeCall& call, const api::CompareAndSwapRequest& request) {
   const api::Transaction& several = request.transaction();
-  Txn txn;
   if (!request.has_transaction()) {
+    Txn txn;
     txn.when(has_revision(request.key(), request.revision())).then(PutOp{request.key(), request.value()});
-  } else if (!request.key().empty() || !request.value().empty() || request.revision() != 0) {
-    return refuse("give either a transaction, or key, value and revision");
-  } else if (several.puts().empty() && several.deletes().empty()) {
-    return refuse("the transaction has neither a put nor a delete");
+    return write_once(call, request.write_id(), {std::move(txn), {}});
   }
-  for (const api::Transaction::Condition& condition : several.conditions())
-    txn.when(has_revision(condition.key(), condition.revision()));
-  for (const api::Transaction::Put& one : several.puts()) txn.then(PutOp{one.key(), one.value()});
-  for (const api::Transaction::Delete& one : several.deletes()) txn.then(DeleteOp{Keys::one(one.key()), false});
-  return write_once(call, request.write_id(), {std::move(txn), {}});
+  if (!request.key().empty() || !request.value().empty() || request.revision() != 0)
+    return refuse("give either a transaction, or key, value and revision");
+  if (several.puts().empty() && several.deletes().empty() && several.pushes().empty())
+    return refuse("the transaction has neither a put nor a delete nor a push");
+  return commit(call, request.write_id(), several);
 }
 
 }  // namespace conclave::gateway::served

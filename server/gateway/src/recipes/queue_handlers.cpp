@@ -1,5 +1,6 @@
+#include "conclave/base/name_hash.hpp"
 #include "conclave/recipes_core/names.hpp"
-#include "handlers.hpp"
+#include "transaction.hpp"
 
 namespace conclave::gateway::served {
 
@@ -15,14 +16,21 @@ Result<void> check_batch(int size, const char* field) {
   return fail(Errc::invalid_argument, std::string(field) + " must have 1 to " + std::to_string(batch_max) + " entries");
 }
 
-Served<api::Empty> settle(RecipeCall& call, const std::string& name, const google::protobuf::RepeatedPtrField<std::string>& texts,
-                          Settlement how) {
+using GuardTexts = google::protobuf::RepeatedPtrField<std::string>;
+
+Served<core::Applied> settle(RecipeCall& call, const std::string& name, const GuardTexts& texts, Settlement how) {
   const auto guards = check_batch(texts.size(), "guards").and_then([&] { return guards_of(texts); });
   if (!guards) co_return fail(guards.error());
-  if (!how.with.empty() && guards->size() > 1) co_return fail(Errc::invalid_argument, "puts go with exactly one guard");
-  const Result<bool> done = co_await core::served::settle(call.attempt, queue_keys(name), *guards, std::move(how));
+  Result<core::Applied> done = co_await core::served::settle(call.attempt, queue_keys(name), *guards, std::move(how));
   call.may_be_partly_applied = !call.store->warning().empty();  // the only warning of these calls
-  co_return emptied(done);
+  co_return done;
+}
+
+std::uint64_t digest_of(const api::AcknowledgeRequest& request) {
+  NameHash digest;
+  for (const api::AcknowledgeRequest::Put& put : request.puts()) digest.add(put.key()).add(put.value());
+  if (request.has_transaction()) digest.add(request.transaction().SerializeAsString());
+  return digest.value();
 }
 
 }  // namespace
@@ -30,20 +38,13 @@ Served<api::Empty> settle(RecipeCall& call, const std::string& name, const googl
 Served<api::PushResponse> push(RecipeCall& call, const api::PushRequest& request) {
   if (auto valid = check_batch(request.items_size(), "items"); !valid) co_return fail(valid.error());
   std::vector<core::PushRequest> items;
-  for (const api::PushRequest::Item& item : request.items()) {
-    items.push_back({.body = item.body(), .id = item.id(), .priority = item.priority(), .delay = milliseconds(item.delay_ms())});
-    if (item.max_attempts() != 0) items.back().attempts_max = item.max_attempts();
-  }
+  for (const api::PushRequest::Item& item : request.items()) items.push_back(push_request_of(item));
   const Result<std::vector<core::Pushed>> pushed =
       co_await core::served::push(call.attempt, queue_keys(request.name()), std::move(items));
   call.may_be_partly_applied = !call.store->warning().empty();  // the only warning of a push
   if (!pushed) co_return fail(pushed.error());
   api::PushResponse response;
-  for (const core::Pushed& one : *pushed) {
-    api::PushResponse::Item& item = *response.add_items();
-    item.set_id(one.id);
-    item.set_duplicate(!one.is_new);
-  }
+  add_pushed(*pushed, *response.mutable_items());
   co_return response;
 }
 
@@ -67,18 +68,28 @@ Served<api::TakeResponse> take(RecipeCall& call, const api::TakeRequest& request
 }
 
 Served<api::Empty> extend(RecipeCall& call, const api::ExtendRequest& request) {
-  return settle(call, request.name(), request.guards(), {Settlement::Kind::extend});
+  co_return emptied(co_await settle(call, request.name(), request.guards(), {Settlement::Kind::extend}));
 }
 
-Served<api::Empty> acknowledge(RecipeCall& call, const api::AcknowledgeRequest& request) {
-  Settlement how;
+Served<api::WriteResponse> acknowledge(RecipeCall& call, const api::AcknowledgeRequest& request) {
+  if ((!request.puts().empty() || request.has_transaction()) && request.guards_size() != 1)
+    co_return fail(Errc::invalid_argument, "puts and a transaction go with exactly one guard");
+  Settlement how{.digest = digest_of(request)};
+  if (request.has_transaction()) {
+    Result<std::vector<Op>> ops = co_await operations_of(call, request.transaction(), request.guards(0), Reserve::half);
+    if (!ops) co_return fail(ops.error());
+    how.with = std::move(*ops);
+  }
   for (const api::AcknowledgeRequest::Put& put : request.puts()) how.with.emplace_back(PutOp{put.key(), put.value()});
-  return settle(call, request.name(), request.guards(), std::move(how));
+  const Result<core::Applied> applied = co_await settle(call, request.name(), request.guards(), std::move(how));
+  if (!applied) co_return fail(applied.error());
+  co_return response_of(*applied);
 }
 
 Served<api::Empty> reject(RecipeCall& call, const api::RejectRequest& request) {
   const auto kind = request.untouched() ? Settlement::Kind::release : Settlement::Kind::reject;
-  return settle(call, request.name(), request.guards(), {kind, {}, milliseconds(request.delay_ms()), request.reason()});
+  Settlement how{kind, {}, milliseconds(request.delay_ms()), request.reason()};
+  co_return emptied(co_await settle(call, request.name(), request.guards(), std::move(how)));
 }
 
 Served<api::CountResponse> count(RecipeCall& call, const api::NameRequest& request) {

@@ -36,23 +36,23 @@ Result<void> read_common_fields(const Request& request, RecipeCall& call) {
   return {};
 }
 
-/// Calls that take a place use check_guards(). Those that give one back are not fenced: a caller whose context carries a lost guard
-/// must still be able to make them.
+/// Calls that give something back are not fenced: a caller whose context carries a lost guard must still be able to make them.
 template <class Request>
 Result<void> read_guard_header(const Identity& identity, RecipeCall& call) {
   constexpr bool is_single_write = requires(Request request) { request.write_id(); };
+  constexpr bool acquires = requires(Request request) { request.timeout_ms(); };
   if (!std::is_same_v<Request, api::PushRequest> && !std::is_same_v<Request, api::AcknowledgeRequest> &&
-      !std::is_same_v<Request, api::RegisterRequest> && !is_single_write)
+      !std::is_same_v<Request, api::RegisterRequest> && !is_single_write && !acquires)
     return {};
-  return identity.guards.transform([&](const std::vector<GuardFields>& guards) { call.store->guard_writes(guards); });
+  return identity.guards.transform([&](const std::vector<GuardFields>& guards) {
+    if (!acquires) return call.store->guard_writes(guards);
+    for (const GuardFields& guard : guards) call.attempt.guards.push_back({guard.lease, guard.key, guard.create_revision});
+  });
 }
 
-/// A program that takes a lock in a loop may still send the guard of its previous turn. That guard cannot be meant as a condition,
-/// because the lock is granted only after that hold has ended. With several holders, as in a semaphore, it can be meant so.
 bool is_earlier_hold(std::string_view kind, const google::protobuf::Message& request, const GuardFields& guard) {
   const std::string& name = static_cast<const api::AcquireRequest&>(request).name();
-  const bool has_one_holder = kind == core::kind::lock || kind == core::kind::election;
-  return has_one_holder && core::check_name(name) && guard.key.starts_with(core::directory_of(kind, name));
+  return core::check_name(name) && core::served::is_earlier_hold(kind, name, guard.key);
 }
 
 /// The place ends later under the caller's identity, so that the caller's rights and namespace apply.
@@ -129,11 +129,8 @@ class RecipeStream final : public StreamTask,
       feed_ = StateFeed::of(context_, identity_, handler, *request_);
       return feed_->add(*this);
     }
-    check_guards(context_, identity_, [weak = this->weak_from_this()](const Problem& problem) {
-      const auto self = weak.lock();
-      if (self == nullptr || self->out_ == nullptr) return;
-      problem ? self->out_->fail(*problem) : self->start();
-    });
+    if (!is_unguarded(identity_.guards)) return out_->fail(guard_refused());
+    start();
   }
   void complete() override { take(Request()); }
   void written(std::size_t) override {

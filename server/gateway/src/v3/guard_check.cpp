@@ -1,7 +1,9 @@
 #include "guard_check.hpp"
 
 namespace conclave::gateway {
+namespace {
 
+/// Calls `then` once, without a problem if a linearizable read finds that all of the identity's guards hold.
 void check_guards(const CallContext& context, const Identity& identity, std::function<void(const Problem&)> then) {
   if (is_unguarded(identity.guards)) return then({});
   if (!identity.guards) return then(api_error(identity.guards.error().code, identity.guards.error().context));
@@ -28,6 +30,21 @@ void check_guards(const CallContext& context, const Identity& identity, std::fun
     then(refused->code == Errc::fenced ? api_error(Errc::fenced, "a hold in conclave-guard was lost or released")
                                        : api_error(*refused));
   });
+}
+
+}  // namespace
+
+ApiError guard_refused() {
+  return api_error(Errc::invalid_argument, "this call cannot check a guard when it takes effect; send it without conclave-guard");
+}
+
+Method without_guards(Method method) {
+  method.serve = [serve = std::move(method.serve)](const CallContext& context,
+                                                   const std::shared_ptr<google::protobuf::Message>& request,
+                                                   const CallerPtr& caller) {
+    is_unguarded(caller->identity().guards) ? serve(context, request, caller) : caller->refuse(guard_refused());
+  };
+  return method;
 }
 
 Method with_guard_check(Method method, GuardExemption is_exempt) {

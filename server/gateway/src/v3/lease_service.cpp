@@ -52,13 +52,21 @@ void lease_grant(const CallContext& context, const RequestPtr<etcdserverpb::Leas
   constexpr std::uint64_t random_ids = std::uint64_t{1} << 52U;
   grant.id = request->id() != 0 ? lease_id(request->id()) : LeaseId(random_ids + context.prng.below(random_ids));
   grant.ttl = std::max<milliseconds>(seconds(std::max<std::int64_t>(request->ttl(), 0)), limits.lease_ttl_min);
-  carry_out(context, caller->identity(), grant, [caller](const Outcome& outcome) {
+  const auto respond = [caller](const Outcome& outcome) {
     if (!outcome.has_value()) return caller->refuse(outcome.error());
     const auto& granted = std::get<mvcc::LeaseGranted>(outcome->body);
     auto response = answer_of<etcdserverpb::LeaseGrantResponse>(outcome->head);
     response.set_id(static_cast<std::int64_t>(granted.id.value()));
     response.set_ttl(whole_seconds(granted.ttl));
     caller->respond(response);
+  };
+  carry_out(context, caller->identity(), grant, [&context, caller, grant, respond](const Outcome& outcome) {
+    if (outcome.has_value() || outcome.error().cause != Errc::no_space) return respond(outcome);
+    // A consumer of a served queue needs a lease to work off a full cluster.
+    const auto respond_again = [respond, full = outcome.error()](const Outcome& again) {
+      respond(again.has_value() || again.error().cause != Errc::unsupported ? again : std::unexpected(full));
+    };
+    carry_out(context, caller->identity(), grant, respond_again, EngineLink::Rows::copied, Reserve::half);
   });
 }
 

@@ -43,16 +43,16 @@ void add_stores(std::vector<Method>& to) {
 
 void add_members(std::vector<Method>& to) {
   to.push_back(method("/etcdserverpb.Cluster/MemberList", {"/cluster/member/list"}, member_list));
-  to.push_back(with_guard_check(method("/etcdserverpb.Cluster/MemberAdd", {"/cluster/member/add"}, member_add)));
-  to.push_back(with_guard_check(method("/etcdserverpb.Cluster/MemberRemove", {"/cluster/member/remove"}, member_remove)));
-  to.push_back(with_guard_check(method("/etcdserverpb.Cluster/MemberUpdate", {"/cluster/member/update"}, member_update)));
-  to.push_back(with_guard_check(method("/etcdserverpb.Cluster/MemberPromote", {"/cluster/member/promote"}, member_promote)));
+  to.push_back(without_guards(method("/etcdserverpb.Cluster/MemberAdd", {"/cluster/member/add"}, member_add)));
+  to.push_back(without_guards(method("/etcdserverpb.Cluster/MemberRemove", {"/cluster/member/remove"}, member_remove)));
+  to.push_back(without_guards(method("/etcdserverpb.Cluster/MemberUpdate", {"/cluster/member/update"}, member_update)));
+  to.push_back(without_guards(method("/etcdserverpb.Cluster/MemberPromote", {"/cluster/member/promote"}, member_promote)));
   to.push_back(method("/etcdserverpb.Maintenance/Status", {"/maintenance/status"}, status));
   to.push_back(method("/etcdserverpb.Maintenance/Alarm", {"/maintenance/alarm"}, alarm));
   to.push_back(method("/etcdserverpb.Maintenance/Defragment", {"/maintenance/defragment"}, defragment));
   to.push_back(method("/etcdserverpb.Maintenance/Hash", {"/maintenance/hash"}, hash));
   to.push_back(method("/etcdserverpb.Maintenance/HashKV", {"/maintenance/hashkv"}, hash_kv));
-  to.push_back(with_guard_check(method("/etcdserverpb.Maintenance/MoveLeader", {"/maintenance/transfer-leadership"}, move_leader)));
+  to.push_back(without_guards(method("/etcdserverpb.Maintenance/MoveLeader", {"/maintenance/transfer-leadership"}, move_leader)));
   to.push_back(method("/etcdserverpb.Maintenance/Downgrade", {"/maintenance/downgrade"}, downgrade));
 }
 
@@ -67,22 +67,22 @@ void add_queues(std::vector<Method>& to) {
 
 void add_auth(std::vector<Method>& to) {
   to.push_back(method("/etcdserverpb.Auth/AuthStatus", {"/auth/status"}, auth_status));
-  to.push_back(with_guard_check(method("/etcdserverpb.Auth/AuthEnable", {"/auth/enable"}, auth_enable)));
-  to.push_back(with_guard_check(method("/etcdserverpb.Auth/AuthDisable", {"/auth/disable"}, auth_disable)));
+  to.push_back(without_guards(method("/etcdserverpb.Auth/AuthEnable", {"/auth/enable"}, auth_enable)));
+  to.push_back(without_guards(method("/etcdserverpb.Auth/AuthDisable", {"/auth/disable"}, auth_disable)));
   to.push_back(method("/etcdserverpb.Auth/Authenticate", {"/auth/authenticate"}, authenticate));
-  to.push_back(with_guard_check(method("/etcdserverpb.Auth/UserAdd", {"/auth/user/add"}, user_add)));
+  to.push_back(without_guards(method("/etcdserverpb.Auth/UserAdd", {"/auth/user/add"}, user_add)));
   to.push_back(method("/etcdserverpb.Auth/UserGet", {"/auth/user/get"}, user_get));
   to.push_back(method("/etcdserverpb.Auth/UserList", {"/auth/user/list"}, user_list));
-  to.push_back(with_guard_check(method("/etcdserverpb.Auth/UserDelete", {"/auth/user/delete"}, user_delete)));
-  to.push_back(with_guard_check(method("/etcdserverpb.Auth/UserChangePassword", {"/auth/user/changepw"}, user_change_password)));
-  to.push_back(with_guard_check(method("/etcdserverpb.Auth/UserGrantRole", {"/auth/user/grant"}, user_grant_role)));
-  to.push_back(with_guard_check(method("/etcdserverpb.Auth/UserRevokeRole", {"/auth/user/revoke"}, user_revoke_role)));
-  to.push_back(with_guard_check(method("/etcdserverpb.Auth/RoleAdd", {"/auth/role/add"}, role_add)));
+  to.push_back(without_guards(method("/etcdserverpb.Auth/UserDelete", {"/auth/user/delete"}, user_delete)));
+  to.push_back(without_guards(method("/etcdserverpb.Auth/UserChangePassword", {"/auth/user/changepw"}, user_change_password)));
+  to.push_back(without_guards(method("/etcdserverpb.Auth/UserGrantRole", {"/auth/user/grant"}, user_grant_role)));
+  to.push_back(without_guards(method("/etcdserverpb.Auth/UserRevokeRole", {"/auth/user/revoke"}, user_revoke_role)));
+  to.push_back(without_guards(method("/etcdserverpb.Auth/RoleAdd", {"/auth/role/add"}, role_add)));
   to.push_back(method("/etcdserverpb.Auth/RoleGet", {"/auth/role/get"}, role_get));
   to.push_back(method("/etcdserverpb.Auth/RoleList", {"/auth/role/list"}, role_list));
-  to.push_back(with_guard_check(method("/etcdserverpb.Auth/RoleDelete", {"/auth/role/delete"}, role_delete)));
-  to.push_back(with_guard_check(method("/etcdserverpb.Auth/RoleGrantPermission", {"/auth/role/grant"}, role_grant_permission)));
-  to.push_back(with_guard_check(method("/etcdserverpb.Auth/RoleRevokePermission", {"/auth/role/revoke"}, role_revoke_permission)));
+  to.push_back(without_guards(method("/etcdserverpb.Auth/RoleDelete", {"/auth/role/delete"}, role_delete)));
+  to.push_back(without_guards(method("/etcdserverpb.Auth/RoleGrantPermission", {"/auth/role/grant"}, role_grant_permission)));
+  to.push_back(without_guards(method("/etcdserverpb.Auth/RoleRevokePermission", {"/auth/role/revoke"}, role_revoke_permission)));
 }
 
 template <class Request>

@@ -61,7 +61,7 @@ void hand_over_lock(const Run& run) {
     recipes::Mutex mutex(client, run.name);
     connected.arrive_and_wait();
     for (const auto end = Timer::now() + run.length; Timer::now() < end;) {
-      recipes::Hold hold = must(mutex.lock());
+      recipes::Hold hold = must<recipes::Hold>(mutex.lock());
       if (is_held.exchange(true)) die("two clients hold the lock at once");
       if (released.load() != Timer::time_point()) print_since(released);
       std::this_thread::sleep_for(run.pause);
@@ -78,7 +78,7 @@ void hand_over_lock(const Run& run) {
 void hold_first_lock(const Run& run) {
   Client client = open_client(run);
   recipes::Mutex mutex(client, run.name);
-  recipes::Hold hold = must(mutex.lock());
+  recipes::Hold hold = must<recipes::Hold>(mutex.lock());
   std::puts("held");
   std::fflush(stdout);
   while (std::getchar() != EOF) {
@@ -98,7 +98,7 @@ void hand_over_items(const Run& run) {
       pushed = Timer::now();
       must(in.push(body));
     });
-    recipes::WorkItem item = must(out.take());
+    recipes::WorkItem item = must<recipes::WorkItem>(out.take());
     print_since(pushed);
     if (item.body() != body) die("took item " + item.body() + " instead of " + body);
     must(item.acknowledge());

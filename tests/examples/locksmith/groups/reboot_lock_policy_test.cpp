@@ -20,7 +20,7 @@ std::string window_after(std::chrono::hours delay) {
 
 struct ManagedGroup {
   recipes::RebootLock lock(const std::string& id, const std::string& boot = "1") {
-    return {client, "web", {.machine = id, .boot = boot, .obey_policy = true}};
+    return {client, "web", {.machine = id, .boot = boot}};
   }
   Result<recipes::RebootSlot> acquire(const std::string& id) { return lock(id).acquire("kernel", {}, {.timeout = 60s}); }
   void check_refused(const std::string& id, const std::string& cause, Errc code = recipes::timed_out) {
@@ -42,12 +42,11 @@ struct ManagedGroup {
 
 }  // namespace
 
-TEST_CASE_METHOD(ManagedGroup, "obey_policy: the window counts in the group's zone, and a lock without the option ignores it") {
+TEST_CASE_METHOD(ManagedGroup, "RebootLock: the window counts in the group's zone, and no option turns it off") {
   set("windows", window_after(8h));
   check_refused("a", "the reboot window is closed");
-  recipes::RebootLock plain(client, "web", {.machine = "plain", .boot = "1"});
-  REQUIRE(plain.acquire("kernel", {}, {.timeout = 60s}));
-  REQUIRE(plain.evict("plain"));
+  recipes::RebootLock disobedient(client, "web", {.machine = "b", .boot = "1", .obey_policy = false});
+  CHECK(disobedient.acquire("kernel", {}, {.timeout = 60s}).error().code == Errc::invalid_argument);
   set("zone", "Asia/Tokyo");
   const auto slot = acquire("a");
   REQUIRE(slot);
@@ -60,7 +59,7 @@ TEST_CASE_METHOD(ManagedGroup, "obey_policy: the window counts in the group's zo
   CHECK(again->has_rebooted);
 }
 
-TEST_CASE_METHOD(ManagedGroup, "obey_policy: a waiter leaves the queue while the window is closed") {
+TEST_CASE_METHOD(ManagedGroup, "RebootLock: a waiter leaves the queue while the window is closed") {
   REQUIRE(acquire("a"));
   auto waiter = std::async(std::launch::async, [&] { return acquire("b"); });
   REQUIRE(await_waiters(1));
@@ -72,7 +71,7 @@ TEST_CASE_METHOD(ManagedGroup, "obey_policy: a waiter leaves the queue while the
   CHECK(waiter.get());
 }
 
-TEST_CASE_METHOD(ManagedGroup, "obey_policy: a pause, a freeze and the spacing hold a machine back") {
+TEST_CASE_METHOD(ManagedGroup, "RebootLock: a pause, a freeze and the spacing hold a machine back") {
   set("spacing", "1h");
   REQUIRE(group.pause("anna", "release day"));
   check_refused("a", "paused by anna");
@@ -93,7 +92,7 @@ TEST_CASE_METHOD(ManagedGroup, "obey_policy: a pause, a freeze and the spacing h
   check_refused("b", "spacing");
 }
 
-TEST_CASE_METHOD(ManagedGroup, "obey_policy: a policy or a zone that cannot be read gives no slot") {
+TEST_CASE_METHOD(ManagedGroup, "RebootLock: a policy or a zone that cannot be read gives no slot") {
   Policy policy = with_field({}, "windows", window_after(-1h)).value();
   for (const char* const zone : {"Mars/Olympus", "Europe"}) {
     policy.zone = zone;
@@ -104,7 +103,7 @@ TEST_CASE_METHOD(ManagedGroup, "obey_policy: a policy or a zone that cannot be r
   check_refused("a", "holidays", Errc::invalid_argument);
 }
 
-TEST_CASE_METHOD(ManagedGroup, "obey_policy: only a new group gets the slots of the options") {
+TEST_CASE_METHOD(ManagedGroup, "RebootLock: only a new group gets the slots of the options") {
   recipes::RebootLock first(client, "web", {.slots = 2, .machine = "a", .boot = "1", .obey_policy = true});
   REQUIRE(first.acquire("kernel", {}, {.timeout = 60s}));
   REQUIRE(acquire("b"));

@@ -81,6 +81,7 @@ typedef enum conclave_code CONCLAVE_ENUM {
   CONCLAVE_NO_SPACE = 19,           ///< the quota or the disk is full
   CONCLAVE_OUTCOME_FORGOTTEN = 20,  ///< it was carried out, once; its answer was not kept: read again
   CONCLAVE_DUPLICATE_KEY = 21,      ///< one transaction changes a key twice
+  CONCLAVE_CONDITION_FAILED = 22,   ///< a condition of an acknowledgement did not hold; the item is still held
   // The cluster.
   CONCLAVE_NOT_LEADER = 30,        ///< this member may not decide it
   CONCLAVE_NO_LEADER = 31,         ///< no leader is known at the moment

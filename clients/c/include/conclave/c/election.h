@@ -95,8 +95,8 @@ CONCLAVE_API void conclave_leadership_free(conclave_leadership* leadership);
 /// be polled with conclave_stop_is_raised, given to waits, and bound with conclave_stop_bind.
 typedef void (*conclave_leader_work)(void* user, conclave_stop* stop, const conclave_guard* guard);
 /// The leader loop: campaigns with `value`, runs `work` on the calling thread, stops it when the leadership is lost, and campaigns
-/// again once it has returned. Outages do not end the loop. It resigns and succeeds when `work` returns by itself while this program
-/// leads. Errors: CONCLAVE_CANCELLED after `stop`, which may be NULL; refusals. It must return before the election is freed.
+/// again once it has returned. Neither an outage nor a full cluster ends the loop. It resigns and succeeds when `work` returns by
+/// itself while this program leads, and after `stop`, which may be NULL. Errors: refusals. It must return before the election is freed.
 CONCLAVE_API conclave_code conclave_election_run(conclave_election* election, conclave_bytes value, conclave_leader_work work,
                                                  void* user, conclave_stop* stop, conclave_error* error);
 

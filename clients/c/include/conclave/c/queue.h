@@ -58,6 +58,10 @@ CONCLAVE_API conclave_code conclave_queue_push(conclave_queue* queue, conclave_b
 CONCLAVE_API conclave_code conclave_queue_push_async(conclave_queue* queue, conclave_bytes body,
                                                      const conclave_push_options* options, int64_t timeout_ms,
                                                      conclave_pushed_callback done, void* user);
+/// Adds a push to a transaction, for conclave_txn_commit or conclave_item_acknowledge. It cannot have a delay. In the reply of a
+/// commit its result is a transaction, which has not succeeded if the queue had the id.
+CONCLAVE_API conclave_code conclave_txn_push(conclave_txn* txn, conclave_branch branch, const char* queue, conclave_bytes body,
+                                             const conclave_push_options* options);
 /// Waits for an item. It is held for `hold_for_ms` unless it is extended; 0: as long as this process lives.
 CONCLAVE_API conclave_code conclave_queue_take(conclave_queue* queue, int64_t hold_for_ms, int64_t timeout_ms, conclave_stop* stop,
                                                conclave_item** item, conclave_error* error);
@@ -86,8 +90,8 @@ typedef struct conclave_worker_options {
 /// conclave_item_acknowledge. If it returns another code than CONCLAVE_OK, the message in `error` is kept with the item.
 typedef conclave_code (*conclave_item_handler)(void* user, conclave_stop* stop, conclave_item* item, conclave_error* error);
 /// The worker loop: takes items and calls `handler` for each. It acknowledges an item if the handler succeeds. If the handler fails
-/// or the acknowledgement is refused, it rejects the item with the retry delay, and on_news gets a warning. Outages do not end the
-/// loop. It succeeds after `stop`, which may be NULL, once the handlers have returned. Errors: refusals of a take. It must return
+/// or the acknowledgement is refused, it rejects the item with the retry delay, and on_news gets a warning. Neither an outage nor a
+/// full cluster ends the loop. It succeeds after `stop`, which may be NULL, once the handlers have returned. Errors: refusals of a take. It must return
 /// before the queue is freed.
 CONCLAVE_API conclave_code conclave_queue_run(conclave_queue* queue, conclave_item_handler handler, void* user,
                                               const conclave_worker_options* options, conclave_stop* stop, conclave_error* error);
@@ -112,17 +116,21 @@ CONCLAVE_API bool conclave_item_is_held(const conclave_item* item);
 CONCLAVE_API const conclave_guard* conclave_item_guard(const conclave_item* item);
 /// Told once when the item is lost or its time is over (also if it is already).
 CONCLAVE_API conclave_code conclave_item_on_lost(conclave_item* item, conclave_hold_callback on_lost, void* user);
-/// It is held for `span_ms` from now on. Asks nobody.
+/// It is held for `span_ms` from now on, which in the worker loop takes the place of `item_timeout_ms`. Asks nobody.
 CONCLAVE_API void conclave_item_extend(conclave_item* item, int64_t span_ms);
-/// The item is done. The operations of `with` (its THEN branch; it must have no conditions; may be NULL) happen at the same
-/// revision or not at all: what the work changed in the store is changed exactly once. CONCLAVE_FENCED: it is another's, and
-/// nothing happened. After an unknown outcome, call it again with the same `with`. The repeat succeeds if either call took effect.
+/// The item is done, and `with` (may be NULL) happens in the same write: all of it, once, or nothing. If one of its conditions does
+/// not hold and it has no ELSE branch that writes, the result is CONCLAVE_CONDITION_FAILED, and the item is still held.
+/// From then on the item leaves only with these writes: a later call with NULL, a batch and the worker loop all use them, and a
+/// call with other writes replaces them. CONCLAVE_FENCED: it is another's, and nothing happened.
+/// After an unknown outcome, call it again with the same `with`. The repeat succeeds if either call took effect.
 /// It stays unknown while the cluster cannot be asked, and for good if the history since the take has been compacted.
 CONCLAVE_API conclave_code conclave_item_acknowledge(conclave_item* item, const conclave_txn* with, int64_t timeout_ms,
                                                      conclave_error* error);
 /// The same with a callback.
 CONCLAVE_API conclave_code conclave_item_acknowledge_async(conclave_item* item, const conclave_txn* with, int64_t timeout_ms,
                                                            conclave_done_callback done, void* user);
+/// After an acknowledgement has succeeded: whether its push number `position`, from 0, added an item. False: the queue had the id.
+CONCLAVE_API bool conclave_item_push_was_new(const conclave_item* item, size_t position);
 /// The item comes back, after `delay_ms` if that is not 0 (2,000 at least); it is dead if this was its last attempt. `why` is kept
 /// with it.
 CONCLAVE_API conclave_code conclave_item_reject(conclave_item* item, const char* why, int64_t delay_ms, int64_t timeout_ms,

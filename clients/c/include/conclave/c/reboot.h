@@ -12,10 +12,9 @@ extern "C" {
 /// The slots of a group of machines. A slot outlives the process that took it and the machine's reboot: it is given back by the
 /// same machine after the reboot, or taken away by an operator. A deadline only marks a holder as overdue.
 ///
-/// Set `obey_policy` in new programs: the machine then follows the policy that `locksmithctl group` sets, and waits while the window
-/// is closed or the group is frozen. Without the option, only the number of slots and the pause count: the machine takes a slot
-/// outside the windows, in a frozen group and without spacing, and treats a percentage as one slot. Neither form drains the machine,
-/// checks its health, or asks whether the cluster can spare a member that runs on it.
+/// The machine follows the policy that `locksmithctl group` sets: it waits while the window is closed, while the group is paused
+/// or frozen, and for the spacing. The lock does not drain the machine, check its health, or ask
+/// whether the cluster can spare a member that runs on it.
 typedef struct conclave_reboot_lock conclave_reboot_lock;
 
 /// Which machine this is.
@@ -26,7 +25,7 @@ typedef struct conclave_reboot_options {
   const char* boot;     ///< NULL: /proc/sys/kernel/random/boot_id
   const char* host;     ///< shown to others; NULL: the host's name
   int64_t ttl_ms;       ///< of a place in the queue only; 0: 10,000
-  bool obey_policy;     ///< obey the group's windows, freeze and spacing too; see conclave_reboot_lock
+  bool obey_policy;     ///< ignored: the group's policy always applies
 } conclave_reboot_options;
 /// Defaults for conclave_reboot_options.
 #define CONCLAVE_REBOOT_OPTIONS CONCLAVE_OPTIONS_OF(conclave_reboot_options)

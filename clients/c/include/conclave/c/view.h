@@ -64,18 +64,20 @@ CONCLAVE_API conclave_code conclave_view_sync(conclave_view* view, int64_t timeo
 CONCLAVE_API conclave_code conclave_view_sync_async(conclave_view* view, int64_t timeout_ms, conclave_stop* stop,
                                                     conclave_revision_callback done, void* user);
 /// Reads one key in the view; asks nobody. The reply's kind is CONCLAVE_REPLY_RANGE; it has no key if there is none.
+/// Errors: CONCLAVE_INVALID_ARGUMENT before the view is ready, and for a key outside its prefix; CONCLAVE_WRONG_CLUSTER after its
+/// cluster was restored or replaced, unless the client follows restores.
 CONCLAVE_API conclave_code conclave_view_get(const conclave_view* view, conclave_bytes key, conclave_reply** reply,
                                              conclave_error* error);
 /// What it shows; 0 before the first listing.
 CONCLAVE_API conclave_revision conclave_view_revision(const conclave_view* view);
-/// How many keys it has.
+/// How many keys it has; 0 also where conclave_view_snapshot_of would fail.
 CONCLAVE_API size_t conclave_view_size(const conclave_view* view);
 /// How old it is at most; -1 before the first listing.
 CONCLAVE_API int64_t conclave_view_age_ms(const conclave_view* view);
 
 /// All keys of a view at one revision. It never changes.
 typedef struct conclave_view_snapshot conclave_view_snapshot;
-/// Takes what the view shows now; asks nobody. Costs a table of all keys.
+/// Takes what the view shows now; asks nobody. Costs a table of all keys. Errors: as of conclave_view_get.
 CONCLAVE_API conclave_code conclave_view_snapshot_of(const conclave_view* view, conclave_view_snapshot** snapshot,
                                                      conclave_error* error);
 /// Its revision.

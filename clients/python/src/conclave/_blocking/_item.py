@@ -11,8 +11,8 @@ from .._connection import logger
 from .._convert import Duration, c_text, from_bytes, from_text, guard_of, request_timeout
 from .._handles import Handle
 from .._recipe_convert import delay_millis, time_of
-from .._recipe_types import ItemLostError
-from .._transactions import Delete, Put, Txn, c_txn
+from .._recipe_types import ItemLostError, Pushed
+from .._transactions import Compare, Delete, Push, Put, Txn, c_txn
 from .._types import Guard
 from ..errors import Error, FencedError, LostError, error_for
 from ._held import RenewedHeld, SingleHeld
@@ -56,7 +56,7 @@ class Item(RenewedHeld, SingleHeld):
     _is_in_doubt = False  # an acknowledgement had an unknown outcome
     _unconfirmed: Any = None  # the C function whose outcome was unknown
     _is_left_behind = False
-    _operations: tuple[Put | Delete, ...] = ()
+    _operations: tuple[Compare | Put | Delete | Push, ...] = ()  # the last that an acknowledgement was given
 
     def __init__(self, runtime: Runtime, handle: Handle, queue: str, retry_delay: int) -> None:
         with runtime.borrow(handle):
@@ -92,16 +92,25 @@ class Item(RenewedHeld, SingleHeld):
         self.check()
         N.conclave_item_extend(self._handle, milliseconds)
 
-    def acknowledge(self, *operations: Put | Delete, timeout: Duration | None = None) -> None:
-        """Removes the item from the queue. `operations` take effect in the same write, and so exactly once.
+    def acknowledge(self, *operations: Compare | Put | Delete | Push, timeout: Duration | None = None) -> list[Pushed]:
+        """Removes the item from the queue, and applies `operations` in the same write: all of them, once, or nothing.
 
-        Raises ItemLostError if it is no longer held. After another conclave error it is still held: call again. The end of its block
-        would do so too, with the same operations.
+        From then on the item leaves only with these operations. A call without any uses them, as the end of its block does, and a
+        call with others replaces them. Returns the result of each Push.
+
+        Raises ItemLostError if it is no longer held. After another conclave error it is still held: call again. That includes
+        ConditionFailedError, if a Compare does not hold.
         """
         try:
-            self._operations = several(operations, "operations", (Put, Delete))
-            txn = c_txn(Txn(then=self._operations)) if operations else None
-            self._settle(N.conclave_item_acknowledge_async, txn, request_timeout(timeout))
+            self._operations = operations or self._operations
+            given: tuple[Compare | Put | Delete | Push, ...] = several(self._operations, "operations", (Compare, Put, Delete, Push))
+            ids = [str(each.id) for each in given if isinstance(each, Push)]
+            conditions = [each for each in given if isinstance(each, Compare)]
+            txn = c_txn(Txn(conditions, [each for each in given if not isinstance(each, Compare)])) if given else None
+            pushed: list[Pushed] = self._settle(
+                N.conclave_item_acknowledge_async, txn, request_timeout(timeout),
+                decode=lambda _: [Pushed(id, N.conclave_item_push_was_new(self._handle, at)) for at, id in enumerate(ids)])
+            return pushed
         except Error as error:
             self._is_in_doubt |= not error.definite and not isinstance(error, LostError)
             raise
@@ -124,6 +133,8 @@ class Item(RenewedHeld, SingleHeld):
 
         Any program can pass the guard to `Queue.acknowledge`, `reject` or `release`, or renew its lease.
         """
+        if self._operations:
+            raise ValueError(f"{self._what} cannot be detached, because it would be acknowledged without its operations")
         guard: Guard = self._settle(N.conclave_item_detach_async, millis(ttl, "ttl"), request_timeout(timeout),
                                           decode=lambda completion: guard_of(N.conclave_guard.from_address(completion.object)))
         return guard
@@ -194,7 +205,7 @@ class Item(RenewedHeld, SingleHeld):
 
     def _after_block(self, error: BaseException | None) -> None:
         if error is None:
-            self.acknowledge(*self._operations)
+            self.acknowledge()
             return
         try:
             if self._counts_as_attempt(error):

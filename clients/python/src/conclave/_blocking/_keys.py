@@ -13,7 +13,7 @@ from .._checks import flag, several, wrong_type
 from .._connection import completion_error, interrupted_by_close
 from .._convert import Data, Duration, GuardLike, KeysLike, LeaseLike, c_bytes, c_keys, new_options, request_timeout, set_consistency, set_guards, to_bytes
 from .._transactions import Conditions, Delete, Get, Operations, Put, Sort, Txn, c_txn, only_reads, put_arguments, range_options, txn_result
-from .._types import KEEP, DeleteResult, Keep, KeyValue, PutResult, RangeResult, TxnResult
+from .._types import KEEP, UNGUARDED, DeleteResult, Keep, KeyValue, PutResult, RangeResult, TxnResult, Unguarded
 from ..errors import ClosedError, check
 from ._base import ClientBase
 from ._runtime import resolve
@@ -27,14 +27,14 @@ _revision: Callable[[N.conclave_completion], int] = operator.attrgetter("revisio
 
 class KeyCalls(ClientBase):
     def put(self, key: Data, value: Data | Keep, *, lease: LeaseLike | None = None, previous: bool = False, sequence: bool = False,
-                  keep_lease: bool = False, guard: GuardLike | None = None, timeout: Duration | None = None) -> PutResult:
+                  keep_lease: bool = False, guard: GuardLike | Unguarded = UNGUARDED, timeout: Duration | None = None) -> PutResult:
         """Stores a value, exactly once.
 
         The key is deleted when `lease` ends. `previous` returns the key as it was before, and `sequence` completes the key with a
         suffix that grows. With `guard`, the server refuses the write with FencedError once that is no longer held.
         """
         runtime, name = self._runtime, to_bytes(key, "key")
-        if lease is None and guard is None and previous is sequence is keep_lease is False and value is not KEEP:
+        if lease is None and guard is UNGUARDED and previous is sequence is keep_lease is False and value is not KEEP:
             # The most frequent call needs neither options nor a reply to decode.
             data = value if type(value) is bytes else to_bytes(value, "value")
             arguments = (runtime.client, N.conclave_bytes(name, len(name)), N.conclave_bytes(data, len(data)), None, request_timeout(timeout))
@@ -45,7 +45,7 @@ class KeyCalls(ClientBase):
                                      lambda reply: _replies.put_result(reply, name))
 
     def get(self, key: Data, *, revision: int | None = None, serializable: bool = False, at_least: int | None = None,
-                  max_age: Duration | None = None, guard: GuardLike | None = None, timeout: Duration | None = None) -> KeyValue | None:
+                  max_age: Duration | None = None, guard: GuardLike | Unguarded = UNGUARDED, timeout: Duration | None = None) -> KeyValue | None:
         """Reads one key, now or at an old `revision`. Returns None if it does not exist.
 
         Reads are linearizable. A cheaper one accepts any state of the member (`serializable`), one that has reached the revision
@@ -62,7 +62,7 @@ class KeyCalls(ClientBase):
                     keys_only: bool = False, sort: Sort = "key", descending: bool = False, min_mod_revision: int | None = None,
                     max_mod_revision: int | None = None, min_create_revision: int | None = None, max_create_revision: int | None = None,
                     serializable: bool = False, at_least: int | None = None, max_age: Duration | None = None,
-                    guard: GuardLike | None = None, timeout: Duration | None = None) -> RangeResult:
+                    guard: GuardLike | Unguarded = UNGUARDED, timeout: Duration | None = None) -> RangeResult:
         """Reads one page of keys. The server has a limit of its own, so check `more`, or use `scan` to get all of them."""
         options = range_options(Get(
             keys, revision=revision, limit=limit, limit_bytes=limit_bytes, keys_only=keys_only, sort=sort, descending=descending,
@@ -72,18 +72,18 @@ class KeyCalls(ClientBase):
         return self._range(keys, options, guard, timeout)
 
     def count(self, keys: KeysLike, *, revision: int | None = None, serializable: bool = False, at_least: int | None = None,
-                    max_age: Duration | None = None, guard: GuardLike | None = None, timeout: Duration | None = None) -> int:
+                    max_age: Duration | None = None, guard: GuardLike | Unguarded = UNGUARDED, timeout: Duration | None = None) -> int:
         """Counts keys without reading them."""
         options = range_options(Get(keys, revision=revision, count_only=True))
         set_consistency(options, serializable, at_least, max_age)
         return (self._range(keys, options, guard, timeout)).count
 
-    def _range(self, keys: KeysLike, options: N.conclave_range_options, guard: GuardLike | None, timeout: Duration | None) -> RangeResult:
+    def _range(self, keys: KeysLike, options: N.conclave_range_options, guard: GuardLike | Unguarded, timeout: Duration | None) -> RangeResult:
         set_guards(options, guard)
         return self._runtime.request(N.conclave_range_async, (self._runtime.client, c_keys(keys), options, request_timeout(timeout)),
                                            _replies.range_result)
 
-    def scan(self, keys: KeysLike, *, revision: int | None = None, keys_only: bool = False, guard: GuardLike | None = None,
+    def scan(self, keys: KeysLike, *, revision: int | None = None, keys_only: bool = False, guard: GuardLike | Unguarded = UNGUARDED,
                    timeout: Duration | None = None) -> Iterator[KeyValue]:
         """Iterates over any number of keys in order, all at one revision, with one page in memory.
 
@@ -99,7 +99,7 @@ class KeyCalls(ClientBase):
                 for kv in kvs:
                     yield kv
 
-    def delete(self, keys: KeysLike, *, previous: bool = False, guard: GuardLike | None = None,
+    def delete(self, keys: KeysLike, *, previous: bool = False, guard: GuardLike | Unguarded = UNGUARDED,
                      timeout: Duration | None = None) -> DeleteResult:
         """Deletes keys, all at one revision. Deleting nothing is not an error."""
         options = new_options(N.conclave_delete_options, want_previous=flag(previous, "previous"))
@@ -108,7 +108,7 @@ class KeyCalls(ClientBase):
                                            _replies.delete_result)
 
     def txn(self, when: Conditions = (), then: Operations = (), otherwise: Operations = (), *, serializable: bool = False,
-                  at_least: int | None = None, max_age: Duration | None = None, guard: GuardLike | None = None,
+                  at_least: int | None = None, max_age: Duration | None = None, guard: GuardLike | Unguarded = UNGUARDED,
                   timeout: Duration | None = None) -> TxnResult:
         """Runs `then` if all conditions of `when` hold, else `otherwise`; atomically and exactly once.
 
@@ -126,14 +126,14 @@ class KeyCalls(ClientBase):
                                                functools.partial(txn_result, txn=txn))
 
     @overload
-    def update(self, keys: Data, compute: Callable[[KeyValue | None], Changes], *, guard: GuardLike | None = None,
+    def update(self, keys: Data, compute: Callable[[KeyValue | None], Changes], *, guard: GuardLike | Unguarded = UNGUARDED,
                      timeout: Duration | None = None) -> int: ...
 
     @overload
-    def update(self, keys: Sequence[Data], compute: Callable[..., Changes], *, guard: GuardLike | None = None,
+    def update(self, keys: Sequence[Data], compute: Callable[..., Changes], *, guard: GuardLike | Unguarded = UNGUARDED,
                      timeout: Duration | None = None) -> int: ...
 
-    def update(self, keys: Data | Sequence[Data], compute: Callable[..., Changes], *, guard: GuardLike | None = None,
+    def update(self, keys: Data | Sequence[Data], compute: Callable[..., Changes], *, guard: GuardLike | Unguarded = UNGUARDED,
                      timeout: Duration | None = None) -> int:
         """Reads keys, calls `compute`, and writes if none of them has changed; after a conflict it starts again.
 

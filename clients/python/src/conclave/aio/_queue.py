@@ -2,6 +2,7 @@
 import builtins
 import contextlib
 import ctypes
+import itertools
 import weakref
 from collections.abc import AsyncIterator, Iterable
 from typing import Any
@@ -14,15 +15,16 @@ from .._convert import Data, Duration, GuardLike, c_bytes, c_guard, c_text, requ
 from .._handles import Handle
 from .._recipe_convert import Completion
 from .._recipe_types import ItemLostError, ItemState, NewItem, Pushed, QueueCounts, QueuedItem
-from ..errors import DeadlineExceededError, Error, HeldError, error_for
+from ..errors import DeadlineExceededError, Error, HeldError, NoSpaceError, error_for
 from ._base import RecipeBase
 from ._item import Item
-from ._runtime import Runtime
+from ._runtime import Runtime, sleep
 
 _STATE_NUMBERS = {state.value: number for number, state in convert.ITEM_STATES.items()}
 _BATCH_MAX = 10_000
 _BATCH_SECONDS = 30
 _REMINDER_SECONDS = 10.0
+_PAUSE_WHILE_FULL_SECONDS = 1.0
 
 
 class Queue(RecipeBase):
@@ -91,6 +93,10 @@ class Queue(RecipeBase):
         """
         batch = [item for item in dict.fromkeys(several(items, "items", (Item,))) if not item._ended]
         milliseconds = request_timeout(timeout)
+        for item in batch:
+            if item._operations and item.is_held:
+                await item.acknowledge(timeout=timeout)
+        batch = [item for item in batch if not item._ended]
         held = [item for item in batch if item.is_held]
         lost = len(batch) - len(held)
         try:
@@ -184,7 +190,7 @@ class Queue(RecipeBase):
 
 
 class Items:
-    """The iterator of `Queue.items`. It survives a cancellation, and raises ClosedError when the client is closed."""
+    """The iterator of `Queue.items`. It survives a cancellation and a full cluster, and raises ClosedError when the client is closed."""
 
     def __init__(self, queue: Queue, idle_timeout: Duration | None, hold_for: Duration | None) -> None:
         self._queue = queue
@@ -197,10 +203,16 @@ class Items:
         return self
 
     async def __anext__(self) -> Item:
-        try:
-            item = await self._take()
-        except DeadlineExceededError:
-            raise StopAsyncIteration from None
+        for tries in itertools.count():
+            try:
+                item = await self._take()
+                break
+            except DeadlineExceededError:
+                raise StopAsyncIteration from None
+            except NoSpaceError as error:
+                if tries == 0:
+                    logger.warning("cannot take an item until there is room: %s", error)
+            await sleep(_PAUSE_WHILE_FULL_SECONDS)
         self._previous = weakref.ref(item)
         return item
 

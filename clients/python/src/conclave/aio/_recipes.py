@@ -64,17 +64,18 @@ class Recipes(ClientBase):
         return Queue(self._runtime, self._recipe(N.conclave_queue_new, N.conclave_queue_free, name, lock_options(ttl, owner)), name, delay)
 
     def reboot_lock(self, group: str, *, slots: int = 1, machine: str | None = None, boot: str | None = None, host: str | None = None,
-                    ttl: Duration | None = None, obey_policy: bool = False) -> RebootLock:
+                    ttl: Duration | None = None, obey_policy: bool = True) -> RebootLock:
         """This machine's part in a reboot group. `slots` applies only to a new group, and `ttl` only to the wait for a slot.
 
         `machine`, `boot` and `host` default to /etc/machine-id, the kernel's boot id and the host name.
 
-        Set `obey_policy` in new programs: the machine then follows the policy that `locksmithctl group` sets. Without it, only the
-        number of slots and the pause count, so the machine takes a slot outside the windows, in a frozen group and without spacing.
+        The machine follows the policy that `locksmithctl group` sets: its windows, freeze and spacing. `obey_policy` must be true.
         """
+        if not obey_policy:
+            raise ValueError("a reboot lock always obeys its group's policy; remove obey_policy, or use a group without one")
         options = new_options(N.conclave_reboot_options, slots=integer(slots, "slots", 1, 2**64 - 1), ttl_ms=option_millis(ttl, "ttl"),
                               machine=None if machine is None else required_text(machine, "machine"),
-                              boot=None if boot is None else required_text(boot, "boot"), host=c_text(host, "host"), obey_policy=obey_policy)
+                              boot=None if boot is None else required_text(boot, "boot"), host=c_text(host, "host"))
         return RebootLock(self._runtime, self._recipe(N.conclave_reboot_lock_new, N.conclave_reboot_lock_free, group, options))
 
     def register(self, service: str, address: str = "", port: int = 0, *, id: str | None = None, weight: int = 1, version: str = "",

@@ -27,6 +27,7 @@ enum class Errc : std::uint16_t {
   no_space = 19,            ///< the quota or the disk is full and the request adds data
   outcome_forgotten = 20,   ///< a repeat of an applied request whose large outcome was not kept; read again
   duplicate_key = 21,       ///< one transaction changes a key twice
+  condition_failed = 22,    ///< a condition of an acknowledgement or a commit did not hold
   // The cluster.
   not_leader = 30,          ///< this member may not decide it; another may
   no_leader = 31,           ///< no leader is known at the moment
@@ -52,6 +53,7 @@ enum class Errc : std::uint16_t {
   already_exists = 65,
   internal = 66,            ///< a bug; please report
   deadline_exceeded = 67,   ///< a wait ended at its deadline: nothing is held, and nothing was left behind
+  held = 1002,              ///< a try found the lock busy, or no item ready
 };
 
 /// Every error a program sees answers one question: did it happen?
@@ -83,6 +85,7 @@ enum class Certainty {
     case Errc::no_space:
     case Errc::outcome_forgotten:
     case Errc::duplicate_key:
+    case Errc::condition_failed:
     case Errc::not_leader:
     case Errc::no_leader:
     case Errc::dropped:
@@ -100,6 +103,7 @@ enum class Certainty {
     case Errc::io_error:
     case Errc::already_exists:
     case Errc::deadline_exceeded:
+    case Errc::held:
       return Certainty::definite;
   }
   return Certainty::unknown;

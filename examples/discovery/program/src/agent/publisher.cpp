@@ -64,7 +64,7 @@ void Publisher::publish(Publication publication) {
 }
 
 std::optional<Publisher::Holder> Publisher::holder() const {
-  const auto stored = view_ ? view_->get(key_of(options_.name)) : std::nullopt;
+  const auto stored = view_ && view_->age() ? view_->get(key_of(options_.name)) : std::nullopt;
   auto record = stored ? recipes::core::service_from_json(stored->value) : std::nullopt;
   if (!stored || !record) return std::nullopt;
   return Holder{std::move(*record), is_restarting(stored->value)};

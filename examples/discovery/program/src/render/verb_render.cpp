@@ -66,7 +66,7 @@ Result<void> check_domain(const RenderFlags& flags, const templates::Settings& s
 }
 
 /// A line for each key that services_in() skipped.
-std::vector<std::string> unreadable_records(const std::map<std::string, KeyValue, std::less<>>& keys, const Services& services) {
+std::vector<std::string> unreadable_records(const recipes::ViewSnapshot::Keys& keys, const Services& services) {
   std::vector<std::string> notes;
   std::size_t readable = 0;
   for (const auto& [name, instances] : services) readable += instances.size();

@@ -38,6 +38,10 @@ class View : public std::enable_shared_from_this<View> {
   /// Any thread: everything that had happened by then is in the mirror; nothing before the first listing.
   [[nodiscard]] std::optional<Instant> confirmed_at() const;
 
+  /// Any thread: fails before the first listing, and after the cluster was replaced.
+  [[nodiscard]] Result<void> check_known() const;
+  [[nodiscard]] const std::string& prefix() const { return prefix_; }
+
   /// Waits for the first listing.
   static Task<Result<bool>> listed(std::shared_ptr<View> self, Call call);
   /// Waits until everything that completed before this call is in the mirror, and gives its revision then.
@@ -64,6 +68,7 @@ class View : public std::enable_shared_from_this<View> {
   std::shared_ptr<void> kept_;
   std::optional<Error> refused_;  ///< why the latest listing or watch was refused
   std::atomic<bool> listed_{false};
+  std::atomic<bool> replaced_{false};
   std::atomic<std::int64_t> confirmed_at_{0};
 };
 using ViewPtr = std::shared_ptr<View>;

@@ -26,7 +26,13 @@ struct Call {
   Instant deadline = Instant::max();
   std::shared_ptr<Signal> stop = std::make_shared<Signal>();
   bool no_wait = false;  ///< its timeout was zero: it may ask the servers once (with_time_to_ask), and waits for nobody
+  Reserve reserve = Reserve::none;  ///< for its writes that find no room
 };
+
+[[nodiscard]] inline Call with_reserve(Call call, Reserve reserve) {
+  call.reserve = reserve;
+  return call;
+}
 
 /// The call, with time for a few requests if it has `no_wait`.
 [[nodiscard]] Call with_time_to_ask(const Store& store, Call call);

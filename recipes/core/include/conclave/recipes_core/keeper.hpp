@@ -98,6 +98,7 @@ class Keeper : public std::enable_shared_from_this<Keeper> {
   KeptLeasePtr current_;
   std::vector<std::weak_ptr<KeptLease>> retired_;
   bool granting_ = false;
+  Reserve reserve_ = Reserve::none;  ///< the most that one of its users may use
   std::string trouble_;  ///< why the last grant came to nothing, while another is tried
   bool lingering_ = false;
   std::vector<std::weak_ptr<Promise<Granted>>> waiting_;

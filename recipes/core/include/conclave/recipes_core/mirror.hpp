@@ -2,7 +2,6 @@
 
 #include <atomic>
 #include <functional>
-#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -10,11 +9,9 @@
 #include <string_view>
 #include <vector>
 
-#include "conclave/client/types.hpp"
+#include "conclave/recipes_core/key_map.hpp"
 
 namespace conclave::recipes::core {
-
-using KeyMap = std::map<std::string, KeyValue, std::less<>>;
 
 /// What one step of a mirror did to one key. Neither empty is impossible.
 struct KeyChange {
@@ -35,7 +32,7 @@ struct MirrorState {
 
 /// The keys of a prefix as they were at one revision. One thread writes, any may read.
 ///
-/// A change costs the depth of a tree; a state that is still in use at the next change costs one copy of the map.
+/// A state that is still in use at the next change costs one copy of the KeyMap, which shares its contents.
 class Mirror {
  public:
   /// The whole listing at `revision`; tells how it differs from what was there.

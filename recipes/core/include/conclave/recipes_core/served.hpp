@@ -5,7 +5,6 @@
 #include <string>
 #include <vector>
 
-#include "conclave/recipes_core/reboot_lock.hpp"
 #include "conclave/recipes_core/served_request.hpp"
 #include "conclave/recipes_core/work_queue.hpp"
 
@@ -22,6 +21,7 @@ struct Attempt {
   LeaseId lease{};
   std::string request_id{};
   std::string owner{};
+  std::vector<Guard> guards{};  ///< the caller gets a hold only at a revision at which these hold
   /// Called when an attempt with a timeout stops without an outcome, so that its place may be left; see AbandonedWaits.
   std::function<void(const Attempt&, const Wait&)> on_abandoned{};
 
@@ -35,8 +35,10 @@ struct Attempt {
 [[nodiscard]] Result<void> check_request_id(std::string_view id);
 /// Whether a wait that failed so is over, so that its place must go. After other errors the caller may repeat the request.
 [[nodiscard]] inline bool ends_wait(Errc code) {
-  return code == deadline_passed || code == unanswered || code == lease_lost || code == request_ended;
+  return code == deadline_passed || code == unanswered || code == lease_lost || code == request_ended || code == Errc::fenced;
 }
+/// The error of a request whose wait has ended with `why`.
+[[nodiscard]] Unexpected not_acquired(const Error& why);
 /// Whether the same request with the same login would fail so again.
 [[nodiscard]] bool is_final(Errc code);
 
@@ -49,6 +51,9 @@ struct HoldRequest {
   std::uint64_t weight = 1;  ///< likewise
   std::string value{};       ///< of a candidate
 };
+/// A program that takes a lock in a loop may still send the guard of its previous turn. That guard cannot be meant as a condition,
+/// because the lock is granted only after that hold has ended. With several holders, as in a semaphore, it can be meant so.
+[[nodiscard]] bool is_earlier_hold(std::string_view kind, const std::string& name, const std::string& guard_key);
 Task<Result<Guard>> acquire(Attempt attempt, HoldRequest request);
 /// Errors: fenced if it was lost before.
 Task<Result<bool>> release(Attempt attempt, std::string directory, Guard guard);
@@ -63,14 +68,6 @@ struct Wait {
 };
 /// Ends the request of `place` if `condition` is true, unless the place holds. False: something has changed, so read again.
 Task<Result<bool>> end_wait(Attempt attempt, Wait wait, KeyValue place, Compare condition);
-
-struct RebootRequest {
-  std::string group;
-  Machine machine;
-  std::uint64_t slots = 1;
-  std::string reason{};
-};
-Task<Result<RebootHolding>> acquire_reboot_slot(Attempt attempt, RebootRequest request);
 
 struct Item {
   ItemRecord record;
@@ -87,8 +84,10 @@ struct Settlement {
   std::vector<Op> with{};  ///< in the write that acknowledges
   milliseconds delay{0};   ///< of a rejection
   std::string reason{};
+  std::uint64_t digest = 0;  ///< of the request for `with`: tells a repeat from an acknowledgement with other writes
 };
-/// Errors: fenced, which names the items that were not held any more. The others are settled then.
-Task<Result<bool>> settle(Attempt attempt, QueueKeys keys, std::vector<Guard> claims, Settlement how);
+/// The result is that of the last claim. Errors: condition_failed; fenced, which names the items that were not held any more. The
+/// others are settled then.
+Task<Result<Applied>> settle(Attempt attempt, QueueKeys keys, std::vector<Guard> claims, Settlement how);
 
 }  // namespace conclave::recipes::core::served

@@ -25,7 +25,7 @@ class Receipts {
 
   enum class Need : std::uint8_t {
     required,
-    optional,  ///< the write goes without it if there is no room: it frees something
+    optional,  ///< the write frees something, so it goes without it, which leaves the reserve to others
   };
   /// Sends `write`, a transaction, with `receipt` added to its success branch.
   Task<Result<Reply>> write(Store& store, Write write, PutOp receipt, Need need, Call call);
@@ -45,7 +45,8 @@ struct ServedRequest {
   std::string name;   ///< the last part of all keys that the request makes; the same in every attempt
   std::string place;  ///< the key in which it waits; its tombstone is the request's receipt
   std::shared_ptr<Receipts> receipts;
-  milliseconds hold_for{0};  ///< not zero: claims of items get a lease of their own with this TTL
+  milliseconds hold_for{0};     ///< not zero: claims of items get a lease of their own with this TTL
+  std::vector<Guard> guards{};  ///< for the write that claims items or takes a reboot slot
 };
 
 }  // namespace conclave::recipes::core

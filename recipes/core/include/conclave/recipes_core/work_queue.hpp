@@ -10,6 +10,16 @@
 
 namespace conclave::recipes::core {
 
+struct Pushed {
+  std::string id;
+  bool is_new = true;  ///< false: an item with this id is in the queue already
+};
+/// What came of an acknowledgement or a commit.
+struct Applied {
+  Revision revision;
+  std::vector<Pushed> pushed;
+};
+
 /// An item that was handed out: what it is, and the claim on it. When this goes the claim is given up and the item comes back. On
 /// the store's thread, except where it says otherwise.
 class TakenItem : public std::enable_shared_from_this<TakenItem> {
@@ -42,6 +52,10 @@ class TakenItem : public std::enable_shared_from_this<TakenItem> {
   /// Which call of the program has ended without a certain outcome.
   enum class Doubt : std::uint8_t { none, acknowledged, given_back };
   Doubt doubt = Doubt::none;
+  /// What the program has last given to an acknowledgement. The item is never acknowledged without it.
+  std::vector<Op> writes;
+  /// What came of the pushes among them, once it is acknowledged.
+  std::vector<Pushed> pushed;
   /// A program gets it: from here on the attempt counts. It is held for `span`; Duration::max(): without a limit.
   void hand_out(Duration span);
   /// The attempt does not count if the claim is removed from here on.
@@ -70,10 +84,7 @@ struct PushRequest {
   milliseconds delay{0};
   std::optional<PutOp> receipt{};  ///< written with the item, which is not pushed if this key exists
 };
-struct Pushed {
-  std::string id;
-  bool is_new = true;  ///< false: an item with this id is in the queue already
-};
+[[nodiscard]] Result<void> check_push(const PushRequest& request);
 
 struct QueueCounts {
   std::uint64_t ready = 0;
@@ -123,8 +134,10 @@ class WorkQueue {
   /// No more is swept on behalf of this object.
   void stop() const { consumer_->sweeper->stop(); }
 
-  /// Done with it; `with` happens at the same revision, or neither does. Errors: fenced if it is not held any more. After an
-  /// unknown outcome, a repeat succeeds if the first took effect, and fails with fenced only if that is proven not to have.
+  /// Done with it; `with`, or else its earlier `writes`, happen at the same revision, or nothing does.
+  /// Errors: fenced if it is not held any more;
+  /// condition_failed. After an unknown outcome, a repeat succeeds if the first took effect, and fails with fenced only if that is
+  /// proven not to have.
   static Task<Result<bool>> acknowledge(TakenItemPtr item, std::vector<Op> with, Call call);
   /// The ids of those that were not held any more. After an error the same items may be passed again.
   static Task<Result<std::vector<std::string>>> acknowledge_batch(std::vector<TakenItemPtr> items, Call call);
@@ -193,14 +206,16 @@ Task<Result<bool>> acknowledge_claim(HubPtr hub, QueueKeys keys, Guard claim, Ca
 /// `why` nothing: the item is released, and the attempt does not count.
 Task<Result<bool>> reject_claim(HubPtr hub, QueueKeys keys, Guard claim, milliseconds delay, std::optional<std::string> why,
                                 Call call);
-/// For a claim whose guard fails: succeeds if the item was acknowledged with that guard, and fails with `fenced` if it was not.
+/// For a claim whose guard fails: gives the revision at which the item was acknowledged with that guard, or fails with `fenced`.
 /// If the history cannot tell, the outcome is unknown.
-Task<Result<bool>> find_acknowledgement(Store& store, QueueKeys keys, Guard claim, Error fenced, Call call);
+Task<Result<Revision>> find_acknowledgement(Store& store, QueueKeys keys, Guard claim, Error fenced, Call call);
 /// The same for a rejection or a release.
-Task<Result<bool>> find_rejection(Store& store, QueueKeys keys, Guard claim, Error fenced, Call call);
+Task<Result<Revision>> find_rejection(Store& store, QueueKeys keys, Guard claim, Error fenced, Call call);
 /// Empty if the key is no claim of this queue.
 [[nodiscard]] std::string item_of_claim(const QueueKeys& keys, const std::string& key);
-/// The writes of the two above, without the guard.
+/// The error of an acknowledgement whose conditions did not hold.
+[[nodiscard]] inline Error condition_failed() { return {Errc::condition_failed, "nothing was written, and the item is still held"}; }
+/// The writes of an acknowledgement and of a rejection, without the guard.
 [[nodiscard]] Txn acknowledgement_of(const QueueKeys& keys, const std::string& id, const std::string& claim_key, std::vector<Op> with);
 Task<Result<Txn>> rejection_of_claim(Store& store, QueueKeys keys, Guard claim, milliseconds delay, std::optional<std::string> why, Call call);
 /// What a rejection does: the item comes back after `delay`, or is dead. Grants the lease of the delay.

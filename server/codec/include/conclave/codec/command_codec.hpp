@@ -16,7 +16,8 @@ struct WriteId {
 
 /// A command that a client may give, as the bytes of a WriteRequest: what a client would send, for
 /// requests that reach a member in another form. Commands that only leaders make are not among them.
-[[nodiscard]] Bytes encode_command(const mvcc::CommandBody& body, std::span<const mvcc::Guard> guards = {}, const WriteId& id = {});
+[[nodiscard]] Bytes encode_command(const mvcc::CommandBody& body, std::span<const mvcc::Guard> guards = {}, const WriteId& id = {},
+                                   Reserve reserve = Reserve::none);
 
 /// The command in the bytes of a WriteRequest, for callers that change it before it enters the log. `request` and `arena` outlive the
 /// command. Rejects what decode_request() rejects.

@@ -50,6 +50,7 @@ struct WriteRequest {
   bool streamed = false;           ///< the response may take up to mvcc::Limits::streamed_bytes_max
   bool accepts_ages = false;       ///< a renewal that is slow to commit may be answered with LeaseAges
   bool must_compact = false;       ///< a compaction fails as `compacted` unless it raises the compacted revision, as in etcd
+  bool uses_reserve = false;       ///< see Reserve
 };
 
 enum class Consistency : std::uint8_t {
@@ -312,6 +313,7 @@ struct Forward {
   std::uint64_t credential = 0;  ///< of the identity (mvcc::Caller)
   std::uint64_t flow = 0;        ///< the origin's number for the client
   bool is_renewal = false;
+  bool uses_reserve = false;
 };
 /// It was not proposed, or is definitely lost. The origin decides whether to try another leader.
 struct ForwardRefused {

@@ -7,6 +7,7 @@
 #include "conclave/base/bytes.hpp"
 #include "conclave/base/error.hpp"
 #include "conclave/base/ids.hpp"
+#include "conclave/base/reserve.hpp"
 #include "conclave/base/strong_id.hpp"
 #include "conclave/base/time.hpp"
 #include "conclave/mvcc/access.hpp"
@@ -192,6 +193,7 @@ struct Command {
   Envelope envelope;
   std::span<const Guard> guards;
   CommandBody body;
+  Reserve reserve = Reserve::none;
 };
 
 /// One committed log entry.
@@ -200,7 +202,7 @@ struct Batch {
   ClusterTime stamp;
   std::span<const Command> commands;
   /// What current data may take: a command that adds data beyond it is refused. The leader's setting, so that all members decide
-  /// alike; zero while it has no room for more of anything.
+  /// alike; zero while it has room only for the commands that it has charged to its reserve.
   std::uint64_t quota_bytes = UINT64_MAX;
   /// Not zero: where the cluster's timeline begins. An open RevisionGap ends there.
   Revision first_revision{};

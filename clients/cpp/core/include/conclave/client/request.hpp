@@ -6,6 +6,7 @@
 #include <variant>
 #include <vector>
 
+#include "conclave/base/reserve.hpp"
 #include "conclave/client/types.hpp"
 
 /// What a program can ask, as one variant: every call of the client becomes one of these.
@@ -34,6 +35,7 @@ struct Write {
   };
   std::variant<PutOp, DeleteOp, Txn, LeaseGrant, LeaseRevoke, LeaseRenew, Compact> body;
   std::vector<Guard> guards{};
+  Reserve reserve = Reserve::none;  ///< work queues set it; before machine version 8 it makes the write `unsupported`
 };
 
 /// Something that changes nothing, with how recent it is to be.

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "conclave/client/types.hpp"
+#include "conclave/recipes_core/key_map.hpp"
 #include "conclave/recipes_core/service_record.hpp"
 
 /// The keys of registered services; docs/internals/recipes.md describes their layout.
@@ -35,7 +35,7 @@ struct InstanceName {
 using Instances = std::map<std::string, recipes::core::ServiceRecord>;  ///< by id
 using Services = std::map<std::string, Instances>;                      ///< by name
 /// Skips keys whose values are not service records.
-[[nodiscard]] Services services_in(const std::map<std::string, KeyValue, std::less<>>& keys);
+[[nodiscard]] Services services_in(const recipes::core::KeyMap& keys);
 
 /// The instances that have one of `tags`, in any case as in DNS, and only the services that have such an instance. No tags, or
 /// the tag "*", select all.

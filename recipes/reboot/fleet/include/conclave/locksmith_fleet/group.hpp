@@ -144,7 +144,7 @@ class Group {
   static Task<Result<bool>> give_back(Group self, ReleaseRequest request, Call call);
   static Task<Result<Policy>> change_policy(Group self, Edit edit, Entry entry, bool over_broken, Call call);
   static Task<Result<std::vector<Entry>>> read_history(Group self, std::uint64_t count, Call call);
-  static Detached trim_history(Group self);
+  static Task<bool> trim_history(Group self);
   static Task<Result<bool>> make_wish(Group self, std::string machine, Wish wish, Call call);
   static Task<Result<bool>> remove_wish(Group self, std::string machine, Revision made, Call call);
   /// Removes the machine from the group, without conditions.

@@ -5,10 +5,14 @@
 #include <utility>
 #include <vector>
 
+#include "conclave/locksmith_fleet/group.hpp"
 #include "conclave/recipes_core/queue.hpp"
-#include "conclave/recipes_core/reboot_slots.hpp"
 
-namespace conclave::recipes::core {
+namespace conclave::locksmith::fleet {
+
+using recipes::core::RebootRecord;
+using recipes::core::Seat;
+using recipes::core::SlotsRecord;
 
 struct Machine {
   std::string id;
@@ -35,25 +39,26 @@ struct RebootView {
   Revision revision;
 };
 
-/// RebootSlots with a policy of only the number of slots, the pause and the order of arrival. It ignores a group's windows, freeze
-/// and spacing. conclave/recipes/reboot_lock.hpp tells what it promises. A value: its calls outlive it.
+/// One machine's part in a Group, for programs other than locksmith's daemon. conclave/recipes/reboot_lock.hpp tells what it
+/// promises. A value: its calls outlive it.
 class RebootLock {
  public:
-  /// `budget`: the key of the group's record; `slots`: what it gets when nobody made it yet.
-  RebootLock(HubPtr hub, KeeperOptions keeper, std::string budget, Machine machine, std::uint64_t slots)
-      : slots_(std::move(hub), std::move(keeper), std::move(budget)), machine_(std::move(machine)), initial_slots_(slots) {}
+  /// `slots`: what the group gets when nobody made it yet.
+  RebootLock(HubPtr hub, KeeperOptions keeper, std::string group, Machine machine, std::uint64_t slots)
+      : group_(std::move(hub), std::move(keeper), std::move(group)), slots_(group_.slots()), machine_(std::move(machine)),
+        initial_slots_(slots) {}
 
   [[nodiscard]] Task<Result<RebootHolding>> acquire(std::string reason, std::int64_t deadline_millis, Call call) const {
-    return outlast_outages<RebootHolding>(
+    return recipes::core::outlast_outages<RebootHolding>(
         slots_.store(), std::move(call),
         [self = *this, reason, deadline_millis](const Call& attempt) { return take(self, reason, deadline_millis, attempt); });
   }
   [[nodiscard]] Task<Result<std::optional<RebootHolding>>> mine(Call call) const {
     return find(*this, machine_.id, std::move(call));
   }
-  [[nodiscard]] Task<Result<bool>> release(Call call) const { return give_back(*this, machine_.id, true, std::move(call)); }
+  [[nodiscard]] Task<Result<bool>> release(Call call) const { return give_back(machine_.id, Deed::released, std::move(call)); }
   [[nodiscard]] Task<Result<bool>> evict(std::string machine, Call call) const {
-    return give_back(*this, std::move(machine), false, std::move(call));
+    return give_back(std::move(machine), Deed::evicted, std::move(call));
   }
   struct Change {
     std::optional<std::uint64_t> slots;
@@ -63,18 +68,18 @@ class RebootLock {
   [[nodiscard]] Task<Result<RebootView>> view(Call call) const { return look(*this, Waiters::listed, std::move(call)); }
 
  private:
-  class CountPolicy;
   /// A whole fleet may wait in the queue, so only view() lists it.
   enum class Waiters : std::uint8_t { omitted, listed };
   static Task<Result<RebootHolding>> take(RebootLock self, std::string reason, std::int64_t deadline_millis, Call call);
   static Task<Result<std::optional<RebootHolding>>> find(RebootLock self, std::string machine, Call call);
-  static Task<Result<bool>> give_back(RebootLock self, std::string machine, bool only_after_reboot, Call call);
+  [[nodiscard]] Task<Result<bool>> give_back(std::string machine, Deed deed, Call call) const;
   static Task<Result<bool>> change_budget(RebootLock self, Change change, Call call);
   static Task<Result<RebootView>> look(RebootLock self, Waiters waiters, Call call);
 
-  RebootSlots slots_;
+  Group group_;
+  recipes::core::RebootSlots slots_;
   Machine machine_;
   std::uint64_t initial_slots_;
 };
 
-}  // namespace conclave::recipes::core
+}  // namespace conclave::locksmith::fleet
