@@ -55,7 +55,7 @@ TEST_CASE("a view shows what completed before it was synchronised, and nothing b
   REQUIRE(view.ready({.timeout = 10s}));
   CHECK(view.size() == 1);
   CHECK(view.get("a/1")->value == "one");
-  CHECK_FALSE(view.get("b/1"));
+  CHECK_THROWS_AS(view.get("b/1"), recipes::ViewError);
   for (int i = 0; i < 50; ++i) {
     const auto put = client.put("a/2", std::to_string(i));
     REQUIRE(put);

@@ -25,6 +25,7 @@ struct LongLeases : Bench {
   template <class T>
   T within(Duration span, const Later<T>& later) {
     pass(span);
+    CAPTURE(span);
     REQUIRE(later->has_value());
     return end(later);
   }
@@ -181,7 +182,9 @@ TEST_CASE_METHOD(LongLeases, "a dead waiter for a reboot slot goes with its leas
   run(reboots_of("m1", one).evict("m1", Call{}));
   within(milliseconds(100), second);
   run(reboots_of("m2", one).evict("m2", Call{}));
-  within(other->keeper.ttl, last);
+  const LeaseId dead = run(reboots_of("m1", one).view(Call{})).waiters.at(0).lease;
+  run(execute(one->store, Write{Write::LeaseRevoke{dead}}, Call{}));  // the bench goes on renewing it
+  within(soon, last);
 }
 
 TEST_CASE_METHOD(LongLeases, "a waiter that was paused at its turn is skipped and queues up again", "[dead_waiters]") {

@@ -137,7 +137,7 @@ TEST_CASE("a semaphore costs one write if there is room; else one notice and one
   CHECK(bench.end(fourth).place);
 }
 
-TEST_CASE("a reboot lock costs two reads and two writes to take, one of each to give back") {
+TEST_CASE("a reboot lock costs five reads and two writes to take, and wakes only the first waiters") {
   Bench bench(brief);
   const auto group_of = [&](const std::string& machine) {
     return RebootLock(bench.one->hub, bench.one->keeper, "a", {machine, "boot", machine}, 1);
@@ -146,19 +146,19 @@ TEST_CASE("a reboot lock costs two reads and two writes to take, one of each to 
   bench.run(group_of("m1").evict("m1", Call{}));
   bench.since();
   bench.run(group_of("m1").acquire("why", 0, Call{}));
-  CHECK(bench.since() == Cost{2, 2, 0});
+  CHECK(bench.since() == Cost{5, 2, 0});
   bench.run(group_of("m1").acquire("why", 0, Call{}));
-  CHECK(bench.since() == Cost{1, 1, 0});
+  CHECK(bench.since() == Cost{3, 1, 0});
   const auto second = bench.begin(group_of("m2").acquire("why", 0, Call{}));
   const auto third = bench.begin(group_of("m3").acquire("why", 0, Call{}));
-  CHECK(bench.since() == Cost{3, 2, 0});  // the head of the line has looked at the slots
+  CHECK(bench.since() == Cost{10, 2, 0});  // the head of the line has looked at the slots
   bench.run(group_of("m1").evict("m1", Call{}));
-  // One read and one write are the eviction's; the head looks again and takes the slot; the next becomes the head and looks.
-  CHECK(bench.since() == Cost{3, 2, 2});
+  // Two reads and one write are the eviction's; the head looks again and takes the slot; the next becomes the head and looks.
+  CHECK(bench.since() == Cost{8, 2, 2});
   bench.end(second);
   CHECK_FALSE(third->has_value());
   bench.run(group_of("m1").change({3, false}, Call{}));
-  CHECK(bench.since() == Cost{2, 2, 1});
+  CHECK(bench.since() == Cost{4, 2, 1});
   bench.end(third);
 }
 

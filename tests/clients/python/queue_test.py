@@ -61,7 +61,9 @@ class Queues:
             async with await queue.take() as item:
                 with self.assertRaises(TypeError):
                     await item.acknowledge("not an operation")
-        self.assertEqual(await self.attempts(queue), [1])
+        counts = await queue.counts()
+        self.assertEqual(counts.ready + counts.delayed, 1)
+        self.assertEqual([item.attempts for state in ("ready", "delayed") async for item in queue.list(state)], [1])
 
     async def test_an_empty_try_is_no_guard(self, client):
         with self.assertRaisesRegex(TypeError, "guard is None"):
@@ -228,6 +230,7 @@ class Queues:
             ]:
                 with self.subTest(text), self.assertRaisesRegex(kind, text):
                     await call()
+            await item.acknowledge(Put("k", "in place of the bad operation"))
         await self.assert_empty(queue)
 
 

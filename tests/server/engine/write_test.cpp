@@ -271,6 +271,7 @@ TEST_CASE("a leader whose disk is low takes writes into its reserve, until that 
     bench.settle();
     return bench.refusal(0, request) != Errc::no_space;
   };
+  REQUIRE(passes());  // the bench's commands have no reserve in the state machine, so later ones must not grow the data
   for (int shortage = 0; shortage < 2; ++shortage) {
     bench[0].engine->deliver(DiskSpace{true, false});
     bench.settle();

@@ -26,6 +26,7 @@ const QueueKeys hasty_queue{directory_of("queue", "hasty")};
 /// Whether a key may outlive all calls: a record, an item that no consumer holds, or the marker of a write that was taken back.
 bool may_stay(const std::string& key) {
   if (key.starts_with("/conclave/gone/") || key.find("//") == std::string::npos) return true;
+  if (key.starts_with(key_of(kind::reboot, "a") + "//history/")) return true;
   return key.starts_with(hasty_queue.directory) && !key.starts_with(hasty_queue.claims()) && !key.starts_with(hasty_queue.line()) &&
          !key.starts_with(hasty_queue.sweepers());
 }

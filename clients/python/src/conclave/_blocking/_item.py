@@ -14,7 +14,7 @@ from .._recipe_convert import delay_millis, time_of
 from .._recipe_types import ItemLostError, Pushed
 from .._transactions import Compare, Delete, Push, Put, Txn, c_txn
 from .._types import Guard
-from ..errors import Error, FencedError, LostError, error_for
+from ..errors import DefiniteError, Error, FencedError, LostError, error_for
 from ._held import RenewedHeld, SingleHeld
 from ._runtime import Runtime
 
@@ -205,7 +205,11 @@ class Item(RenewedHeld, SingleHeld):
 
     def _after_block(self, error: BaseException | None) -> None:
         if error is None:
-            self.acknowledge()
+            try:
+                self.acknowledge()
+            except (DefiniteError, TypeError, ValueError) as refusal:
+                self._after_block(refusal)  # as an attempt, or operations that always fail would be tried for ever
+                raise
             return
         try:
             if self._counts_as_attempt(error):

@@ -12,7 +12,7 @@ from .._recipe_convert import delay_millis, time_of
 from .._recipe_types import ItemLostError, Pushed
 from .._transactions import Compare, Delete, Push, Put, Txn, c_txn
 from .._types import Guard
-from ..errors import Error, FencedError, LostError, error_for
+from ..errors import DefiniteError, Error, FencedError, LostError, error_for
 from ._block_runtime import must_be_awaited  # aio only
 from ._held import RenewedHeld, SingleHeld
 from ._runtime import Runtime
@@ -213,7 +213,11 @@ class Item(RenewedHeld, SingleHeld):
             await self._after_block(mistake)  # aio only
             raise mistake  # aio only
         if error is None:
-            await self.acknowledge()
+            try:
+                await self.acknowledge()
+            except (DefiniteError, TypeError, ValueError) as refusal:
+                await self._after_block(refusal)  # as an attempt, or operations that always fail would be tried for ever
+                raise
             return
         try:
             if self._counts_as_attempt(error):
