@@ -3,6 +3,7 @@ package conclave
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 )
 
@@ -34,7 +35,13 @@ func (v *View) WaitFor(ctx context.Context, revision int64) error {
 	if reached, err := v.reach(ctx, revision, nil); reached || err != nil {
 		return err
 	}
-	return v.Sync(ctx)
+	if err := v.Sync(ctx); err != nil {
+		return err
+	}
+	if reached, err := v.reach(ctx, revision, nil); reached || err != nil {
+		return err
+	}
+	return fmt.Errorf("%w: no write of this cluster has returned the revision %d", ErrInvalid, revision)
 }
 
 // Age says that the view shows every write that was complete so long ago. It grows until the next Sync succeeds.

@@ -119,12 +119,22 @@ class Hold extends Store {
   }
 
   /**
-   * Ends the hold of an item. If that fails, the item goes back to its queue, since nobody works on it any more.
-   * No other holder follows an acknowledgement, so there the hold lasts until the response, and stays if the puts are refused.
+   * Counts as a write, so that the worker loop sees the outcome of an acknowledgement whose `await` was forgotten.
    * @protected
    * @param {"acknowledge" | "reject"} verb @param {Message} body @returns {Promise<Message>}
    */
-  async settle(verb, body) {
+  settle(verb, body) {
+    const settling = this.#settle(verb, body).finally(() => this.#writes.delete(settling));
+    this.#writes.add(settling);
+    return settling;
+  }
+
+  /**
+   * Ends the hold of an item. If that fails, the item goes back to its queue, since nobody works on it any more.
+   * No other holder follows an acknowledgement, so there the hold lasts until the response, and stays if the puts are refused.
+   * @param {"acknowledge" | "reject"} verb @param {Message} body @returns {Promise<Message>}
+   */
+  async #settle(verb, body) {
     const [request, guards] = [this.#request, [this.guard]];
     if (this.#inDoubt?.verb === verb) return this.#repeat(this.#inDoubt, body);
     if (this.#endedByOwner) throw this.#scope.reason ?? this.#released();
@@ -252,6 +262,7 @@ class Item extends Hold {
   /** @type {api.Item["acknowledge"]} */
   async acknowledge(given = []) {
     try {
+      check(arguments.length <= 1, "acknowledge takes one argument: an array of puts, or { conditions, puts, deletes, pushes }");
       const body = encodeWrites(given);
       if (body) this.#writes = () => body;
     } catch (error) {

@@ -105,6 +105,14 @@ class View {
   /** @type {api.View["sync"]} */
   async sync(options = {}) {
     using scope = new Scope(this.#scope, fields(options, "signal").signal).keepProcessRunning();
+    await this.#sync(scope);
+  }
+
+  /**
+   * Returns the cluster's revision that the view has reached.
+   * @param {Scope} scope
+   */
+  async #sync(scope) {
     let goal;
     for (;;) {
       const found = await this.#check(scope);
@@ -112,7 +120,7 @@ class View {
       const isReached = found.isCurrent || (await this.#reach(goal.revision, scope));
       if (!isReached || goal.timeline !== this.#timeline) continue;
       if (goal.age() < this.#age()) this.#age = goal.age;
-      return;
+      return goal.revision;
     }
   }
 
@@ -120,7 +128,8 @@ class View {
   async waitFor(revision, options = {}) {
     check(typeof revision === "bigint", "the revision must be a bigint that a write has returned");
     using scope = new Scope(this.#scope, fields(options, "signal").signal).keepProcessRunning();
-    if (!(await this.#reach(revision, scope))) await this.sync(options);
+    if (await this.#reach(revision, scope)) return;
+    check((await this.#sync(scope)) >= revision, `no write of this cluster has returned the revision ${revision}`);
   }
 
   close() {

@@ -23,6 +23,22 @@ for (const [name, writes] of Object.entries({
   });
 }
 
+test("the worker rejects an item whose refused acknowledgement was not awaited, or had a second argument", async () => {
+  await using client = await open();
+  for (const given of [[{ conditions: [{ key: "absent", revision: 5n }] }], [[], { pushes: [] }]]) {
+    await client.push("unawaited", [{ body: "" }]);
+    const stop = new AbortController();
+    const handle = (item) => {
+      item.acknowledge(...given).catch(() => {});
+      stop.abort();
+    };
+    await client.work("unawaited", handle, { signal: stop.signal, retryDelayMs: 0 });
+    const again = await client.tryTake("unawaited");
+    assert.equal(again.attempt, 2);
+    await again.acknowledge();
+  }
+});
+
 test("a retry brings new writes, and pushes tell their duplicates", async () => {
   await using client = await open();
   const known = { id: "known", body: "" };
@@ -48,6 +64,7 @@ test("a view waits for writes, and knows its prefix", async () => {
     await (i % 2 ? view.sync() : view.waitFor(revision));
     assert.deepEqual(view.get("view/a"), { value: Buffer.from(String(i)), revision });
   }
+  await assert.rejects(view.waitFor(1n << 40n), { code: "invalid" });
   const began = performance.now();
   await view.waitFor(await client.put("elsewhere", "", { ttlMs: 3_600_000 }));
   assert.ok(view.ageMs <= performance.now() - began + 5);

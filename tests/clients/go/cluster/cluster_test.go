@@ -92,6 +92,7 @@ func TestAViewWaitsForWritesAndKnowsItsPrefix(t *testing.T) {
 			t.Fatal(i, entry)
 		}
 	}
+	expect(t, view.WaitFor(ctx, 1<<40), conclave.ErrInvalid)
 	began := time.Now()
 	expect(t, view.WaitFor(ctx, must(client.PutFor(ctx, "elsewhere", nil, time.Hour))), nil)
 	if age := view.Age(); age > time.Since(began)+time.Millisecond {
