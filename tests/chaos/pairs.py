@@ -5,6 +5,8 @@ from collections.abc import Iterable
 from script import CHOICES, IMPLIED, VERBS, Site
 
 EVERYWHERE = {"wait", "heal", "doctor", "image"}  # these only accompany other steps
+SCRIPTED_ONLY = {"bank"}  # its books allow no lost write, and drawn disasters lose some by design
+DRAWN = [verb for verb in VERBS if verb not in SCRIPTED_ONLY]
 Pair = tuple[str, str]
 
 
@@ -17,13 +19,13 @@ def possible_pairs() -> set[Pair]:
     sites = {Site.of(**chosen | IMPLIED[chosen["start"]]) for chosen in choices}
     pairs: set[Pair] = set()
     for site in sites:
-        pairs |= pairs_of(site, filter(site.allows, VERBS))
+        pairs |= pairs_of(site, filter(site.allows, DRAWN))
     return pairs
 
 
 def table(covered: set[Pair]) -> str:
     possible = possible_pairs()
-    features = [*(f"{name}={value}" for name, values in CHOICES.items() for value in values), *(verb for verb in VERBS if verb not in EVERYWHERE)]
+    features = [*(f"{name}={value}" for name, values in CHOICES.items() for value in values), *(verb for verb in DRAWN if verb not in EVERYWHERE)]
     lines = [f"Covered {len(covered)} of {len(possible)} pairs of features (#: covered, .: not yet). A feature's column begins below its name."]
     for row, feature in enumerate(features):
         pairs = [(min(feature, other), max(feature, other)) for other in features[:row]]

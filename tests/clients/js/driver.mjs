@@ -47,7 +47,7 @@ const operations = {
   ended: ({ hold }) => sleep(5).then(() => ({ ended: holds.get(hold).signal.aborted })),
   release: ({ hold }) => (holds.get(hold).release ? holds.get(hold).release() : holds.get(hold).close()),
   proclaim: ({ hold, value }, options) => holds.get(hold).proclaim(value, options),
-  acknowledge: ({ hold, key, value }) => holds.get(hold).acknowledge(key ? [{ key, value }] : []),
+  acknowledge: async ({ hold, key, value }) => void (await holds.get(hold).acknowledge(key ? [{ key, value }] : [])),
   reject: ({ hold }) => holds.get(hold).reject(),
   push: async (command, options) => void (await storeOf(command).push(command.name, [{ body: command.body }], options)),
   async get(command, options) {

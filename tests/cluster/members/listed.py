@@ -345,7 +345,7 @@ class ListedTest(TestCase):
         wait_for("n3 names both revisions", lambda: any("revision 2;" in line and "revision 32;" in line for line in n3.log().splitlines()))
         n2.launch()
         wait_for("n1 and n2 serve", lambda: self.at(n1, "put", "k", "newest", timeout="3s").returncode == 0)
-        self.assertIn("no leader", self.at(n3, "get", "k", timeout="3s").stderr)
+        self.assertRegex(self.at(n3, "get", "k", timeout="3s").stderr, "no leader|split-cluster")  # the latter once it has heard of the timeline
         self.lose(n3)
         self.fleet.ctl("member", "replace", "n3")
         self.serve(n3)

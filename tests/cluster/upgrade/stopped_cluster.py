@@ -14,6 +14,7 @@ from record_cluster import BACKUP, BACKUP_FLAGS, KEY, run, scheduler, stored_has
 from state import LoginCluster, await_backup, await_equal_hashes, change, check_backup_continues, compare, put, read_history, read_state
 
 MACHINE_VERSION = 8
+MACHINE_VERSION_MIN = 7  # a newer one waits until every member has said that it knows it
 
 
 class Cases:
@@ -27,16 +28,16 @@ class Cases:
         for member, ports in zip(cluster.members, self.recorded["ports"], strict=True):
             member.client, member.peer, member.http = ports
 
-    def start(self, *members):
+    def start(self, *members, version=MACHINE_VERSION):
         """The machine version and the timeline come without a step by the operator."""
         cluster = self.cluster
         cluster.start(*members)
 
         def upgraded():
             found = {(row.get("cluster_id"), row.get("machine_version"), row.get("timeline_id")) for row in cluster.statuses()}
-            return len(found) == 1 and (one := found.pop())[1] == MACHINE_VERSION and one[2] and one
+            return len(found) == 1 and (one := found.pop())[1] == version and one[2] and one
 
-        cluster_id, _, self.timeline = wait_for(f"machine version {MACHINE_VERSION} and a timeline", upgraded, details=cluster.statuses)
+        cluster_id, _, self.timeline = wait_for(f"machine version {version} and a timeline", upgraded, details=cluster.statuses)
         self.assertEqual(cluster_id, self.recorded["cluster_id"])
         self.assertIn(self.recorded["timeline_id"], (0, self.timeline))
         cluster.log_in()
@@ -76,7 +77,7 @@ class Cases:
         self.restore(BACKUP, newest, "--key-file", KEY)
 
     def test_two_start_without_the_third_which_follows_later(self):
-        self.start(0, 1)
+        self.start(0, 1, version=MACHINE_VERSION_MIN)
         self.expect(range(2))
         put(self.cluster, "without", "n3")
         written = self.read(0)
