@@ -72,10 +72,10 @@ class NativeDriver:
                 found = await self.client.get(key)
                 return {"value": found.text, "revision": str(found.mod_revision)} if found else {"value": None, "revision": "0"}
             case "put":
-                return {"revision": str((await self.client.put(key, value, guard=hold)).revision)}
+                return {"revision": str((await self.client.put(key, value, guard=hold or conclave.UNGUARDED)).revision)}
             case "swap":
                 unchanged = conclave.Compare.mod_revision(key, "==", int(request["revision"]))
-                return {"swapped": (await self.client.txn([unchanged], [conclave.Put(key, value)], guard=hold)).succeeded}
+                return {"swapped": (await self.client.txn([unchanged], [conclave.Put(key, value)], guard=hold or conclave.UNGUARDED)).succeeded}
             case "follow":
                 async for event in await self.client.watch(conclave.prefix(key), start_revision=int(request.get("revision", 1))):
                     update = [event.key.decode(), event.revision, event.value.partition(b" ")[0].decode()]

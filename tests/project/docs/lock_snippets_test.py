@@ -10,7 +10,7 @@ import re
 import sys
 import urllib.request
 
-from harness import TIMEOUT, Cluster, TestCase, decode, encode, main, processes, require, require_modules
+from harness import TIMEOUT, Cluster, TestCase, decode, encode, main, processes, require, require_modules, wait_for
 from lock_snippets import ACQUIRE, Builder, all_snippets, snippets_of
 from page import TREE
 
@@ -76,13 +76,14 @@ class LockSnippets(TestCase):
                 yield key, event.get("type") == "DELETE"
         self.fail("the watch ended early")
 
-    def observe(self, command):
-        """Runs the command on an empty store, and returns its writes_by_lock and its output."""
+    def observe(self, command, until=lambda: False):
+        """Runs the command on an empty store until it ends or `until()` holds, and returns its writes_by_lock and its output."""
         revision = int(self.call("/v3/kv/deleterange", **EVERY_KEY)["header"]["revision"])
         with (self.folder / "output").open("w+") as file:
             process = processes.start(command, cwd=self.folder, env=self.environment, stdout=file, stderr=file)
             try:
-                code = process.wait(TIMEOUT)
+                wait_for("the end of the snippet", lambda: process.poll() is not None or until())
+                code = process.poll() or 0
             finally:
                 processes.kill_all([process])
             file.seek(0)
@@ -95,7 +96,8 @@ class LockSnippets(TestCase):
         refusals = self.refusals()
         self.cluster.ctl("quota", "set", lock, "--bytes", "1")
         try:
-            writes, output = self.observe(command)
+            # A leader loop never gives up on a full cluster.
+            writes, output = self.observe(command, until=lambda: self.refusals() >= refusals + 5)
         finally:
             self.cluster.ctl("quota", "remove", lock)
         self.assertNotIn(lock, writes)

@@ -33,9 +33,16 @@ TEST_CASE("a forked child has no stale answer, and runs no stop callback of its 
   const std::stop_token token = hold.stop_token();
   bool was_called = false;
   const std::stop_callback on_stop(token, [&] { was_called = true; });
+  const auto view_answers = [&] {
+    try {
+      return view.get("v/key").has_value();
+    } catch (const ViewError&) {
+      return false;
+    }
+  };
   const auto stale_answers = [&] {
     int bits = 0;
-    for (const bool is_stale : {view.get("v/key").has_value(), view.age().has_value(), discovery.pick().has_value(), hold.is_held(),
+    for (const bool is_stale : {view_answers(), view.age().has_value(), discovery.pick().has_value(), hold.is_held(),
                                 registration.state() == RegistrationState::registered, !token.stop_requested(), was_called})
       bits = 2 * bits + (is_stale ? 1 : 0);
     return bits;

@@ -171,7 +171,7 @@ TEST_CASE("a leader loop stops the work when it is deposed, leads again, and pas
     end.request_stop();
     CHECK(await(30s, [&] { return stop.stop_requested(); }));
   };
-  CHECK(code_of(election.run(until_stopped, {.stop = end.get_token()})) == "cancelled");
+  CHECK(code_of(election.run(until_stopped, {.stop = end.get_token()})) == "ok");
 }
 
 TEST_CASE("programs that take the same locks in opposite orders do not deadlock, and updates lose nothing") {

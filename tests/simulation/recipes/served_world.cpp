@@ -71,7 +71,9 @@ class ServedProgram final : public MortalProgram {
     const bool tries = prng_.chance(1, 5);
     const auto send = [=](const std::shared_ptr<Signal>& stop) mutable {
       attempt.call = {life->store.now() + timeout, stop, tries};
-      if (std::is_same_v<T, bool> || std::is_same_v<T, std::vector<Pushed>>) attempt.call = attempt.without_deadline();
+      // Only the calls that wait have a timeout.
+      if (std::is_same_v<T, bool> || std::is_same_v<T, std::vector<Pushed>> || std::is_same_v<T, Applied>)
+        attempt.call = attempt.without_deadline();
       return request(attempt);
     };
     while (is_current(life)) {
