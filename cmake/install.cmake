@@ -12,6 +12,7 @@ set(api_headers
   common/base/include/conclave/base/backup_status.hpp
   common/base/include/conclave/base/error.hpp
   common/base/include/conclave/base/ids.hpp
+  common/base/include/conclave/base/reserve.hpp
   common/base/include/conclave/base/result.hpp
   common/base/include/conclave/base/strong_id.hpp
   clients/cpp/core/include/conclave/client/access.hpp
@@ -30,7 +31,7 @@ set(api_headers
 file(GLOB recipe_headers CONFIGURE_DEPENDS RELATIVE "${conclave_SOURCE_DIR}" "${conclave_SOURCE_DIR}/recipes/include/conclave/recipes/*.hpp")
 list(APPEND api_headers ${recipe_headers})
 # The port into the client and the building blocks over it, for programs with a recipe of their own, such as those in examples/.
-set(blocks cached_view call election hub item_record keeper listeners mirror names place queue reboot_slots record run_together served_request service_record task waiting wakener)
+set(blocks cached_view call election hub item_record keeper key_map listeners mirror names place queue reboot_slots record run_together served_request service_record task waiting wakener)
 list(TRANSFORM blocks REPLACE "(.+)" "recipes/core/include/conclave/recipes_core/\\1.hpp")
 list(APPEND api_headers ${blocks}
   common/base/include/conclave/base/time.hpp

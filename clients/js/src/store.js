@@ -79,7 +79,8 @@ class Store {
       call = once("/v3/kv/txn", { compare: conditions.map(compareOf), success }, (puts[0] ?? deletes[0]).key);
     }
     const response = await this.#send("/recipes/v1/key/swap", { transaction }, call, options);
-    if (!(response.changed ?? response.succeeded)) throw new ConclaveError("conflict", "a condition of the transaction did not hold");
+    if (!(response.changed ?? response.succeeded))
+      throw new ConclaveError("conflict", "a condition of the transaction did not hold");
     return appliedOf(response);
   }
 
@@ -121,7 +122,10 @@ function encodeTransaction(transaction) {
   check(ttlMs === undefined || (typeof ttlMs === "number" && ttlMs > 0), "ttlMs must be a number of milliseconds above 0");
   const puts = lists.puts?.map(encodePut) ?? [];
   const deletes = [...new Set(lists.deletes?.map((key) => encode(key, "a key to delete")))].map((key) => ({ key }));
-  check(new Set([...puts, ...deletes].map(({ key }) => key)).size === puts.length + deletes.length, "the transaction changes a key twice");
+  check(
+    new Set([...puts, ...deletes].map(({ key }) => key)).size === puts.length + deletes.length,
+    "the transaction changes a key twice",
+  );
   const prefixes = lists.deletePrefixes?.map((prefix) => ({ key: encode(prefix, "a prefix to delete"), prefix: true })) ?? [];
   return {
     conditions: lists.conditions?.map(encodeCondition) ?? [],

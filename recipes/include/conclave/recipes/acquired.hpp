@@ -22,14 +22,17 @@ class [[nodiscard]] Acquired {
   operator Result<T>() && { return std::move(result_); }      // NOLINT(google-explicit-constructor)
 
   explicit operator bool() const& { return result_.has_value(); }
+  /// Whether it was acquired.
   [[nodiscard]] bool has_value() const& { return result_.has_value(); }
   T& operator*() & { return result_.value(); }
   const T& operator*() const& { return result_.value(); }
   T* operator->() & { return &result_.value(); }
   const T* operator->() const& { return &result_.value(); }
+  /// What was acquired. Throws if there is an error instead.
   [[nodiscard]] T& value() & { return result_.value(); }
   [[nodiscard]] const T& value() const& { return result_.value(); }
   [[nodiscard]] T value() && { return std::move(result_).value(); }
+  /// Why it was not acquired.
   [[nodiscard]] const Error& error() const& { return result_.error(); }
   [[nodiscard]] Error error() && { return std::move(result_).error(); }
 
