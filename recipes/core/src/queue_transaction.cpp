@@ -17,6 +17,8 @@ const std::string* item_key_of(const Op& op) {
   return key.starts_with(key_of("queue", "")) && key.contains("//item/") ? &key : nullptr;
 }
 
+std::string id_in(const std::string& item_key) { return item_key.substr(item_key.rfind('/') + 1); }
+
 bool has_writes(const std::vector<Op>& ops) {
   return std::ranges::any_of(ops, [](const Op& op) {
     const auto* const txn = std::get_if<Txn>(&op.body);
@@ -70,25 +72,35 @@ Txn all_or_nothing(std::vector<Op> ops) {
   return whole;
 }
 
-std::vector<PushInTxn> pushes_in(const Txn& txn) {
+Result<std::vector<PushInTxn>> pushes_in(const Txn& txn) {
   std::vector<PushInTxn> pushes;
-  for (std::size_t position = 0; position < txn.success.size(); ++position)
-    if (const std::string* const key = item_key_of(txn.success[position])) pushes.push_back({position, *key});
+  std::set<std::string_view> keys;
+  for (std::size_t position = 0; position < txn.success.size(); ++position) {
+    const std::string* const key = item_key_of(txn.success[position]);
+    if (key == nullptr) continue;
+    if (!keys.insert(*key).second) return fail(Errc::invalid_argument, "two pushes have the id '" + id_in(*key) + "'");
+    pushes.push_back({position, *key});
+  }
+  for (const Op& op : txn.success) {
+    const auto* const erase = std::get_if<DeleteOp>(&op.body);
+    if (erase != nullptr && keys.contains(erase->keys.begin))
+      return fail(Errc::invalid_argument,
+                  "a push has the id '" + id_in(erase->keys.begin) + "' of the acknowledged item; use another");
+  }
   return pushes;
 }
 
 Task<Result<Applied>> applied_with(Store& store, std::vector<PushInTxn> pushes, Reply reply, Call call) {
   Applied applied{reply.header.revision, {}};
   auto* const txn = std::get_if<TxnResult>(&reply.body);
-  std::set<std::string_view> seen;
   for (const PushInTxn& push : pushes) {
     Result<bool> is_new = false;
     if (txn != nullptr)
       is_new = result_at<TxnResult>(txn->results, push.position).transform([](const TxnResult& one) { return one.succeeded; });
-    else if (seen.insert(push.item_key).second)
+    else
       is_new = co_await was_created_at(store, push.item_key, applied.revision, call);
     if (!is_new) co_return fail(is_new.error());
-    applied.pushed.push_back({push.item_key.substr(push.item_key.rfind('/') + 1), *is_new});
+    applied.pushed.push_back({id_in(push.item_key), *is_new});
   }
   co_return applied;
 }

@@ -147,7 +147,8 @@ Task<Result<Applied>> settle_one(Attempt attempt, QueueKeys keys, Guard claim, S
   if (how.kind == Kind::extend) co_return (co_await extend(attempt, claim)).transform([](bool) { return Applied(); });
   const PutOp receipt{gone_key(claim.key), receipt_text(how)};
   Result<Txn> txn = acknowledgement_of(keys, item_of_claim(keys, claim.key), claim.key, how.with);
-  std::vector<PushInTxn> pushes = pushes_in(*txn);
+  Result<std::vector<PushInTxn>> pushes = pushes_in(*txn);
+  if (!pushes) co_return fail(pushes.error());
   if (how.kind != Kind::acknowledge) {
     const auto why = how.kind == Kind::reject ? std::optional(how.reason) : std::nullopt;
     txn = co_await rejection_of_claim(*attempt.store, keys, claim, how.delay, why, attempt.call);
@@ -165,7 +166,7 @@ Task<Result<Applied>> settle_one(Attempt attempt, QueueKeys keys, Guard claim, S
   }
   if (!reply) co_return fail(reply.error());
   if (!txn_succeeded(*reply).value_or(false)) co_return fail(condition_failed());
-  co_return co_await applied_with(*attempt.store, std::move(pushes), std::move(*reply), attempt.call);
+  co_return co_await applied_with(*attempt.store, std::move(*pushes), std::move(*reply), attempt.call);
 }
 
 Task<Result<std::vector<Item>>> take_or_end(Attempt attempt, HubPtr hub, QueueKeys keys, std::size_t count) {

@@ -20,8 +20,9 @@ Task<Result<Reply>> write_as_holder(TakenItemPtr item, Txn txn, Call call) {
 Task<Result<Applied>> write_acknowledgement(TakenItemPtr item, bool is_repeat, Call call) {
   Store& store = item->claim()->hub().store();
   Txn txn = acknowledgement_of(item->keys(), item->record().item, item->claim()->key(), item->writes);
-  std::vector<PushInTxn> pushes = pushes_in(txn);
-  Result<Reply> reply = co_await write_as_holder(item, std::move(txn), with_reserve(call, Reserve::half));
+  Result<std::vector<PushInTxn>> pushes = pushes_in(txn);
+  Result<Reply> reply = fail(pushes.error_or(Error()));
+  if (pushes) reply = co_await write_as_holder(item, std::move(txn), with_reserve(call, Reserve::half));
   if (reply && !txn_succeeded(*reply).value_or(false)) reply = fail(condition_failed());
   if (is_repeat && !reply && reply.error().code == Errc::fenced) {
     const Result<Revision> found = co_await find_acknowledgement(store, item->keys(), item->claim()->guard(), reply.error(), call);
@@ -30,7 +31,7 @@ Task<Result<Applied>> write_acknowledgement(TakenItemPtr item, bool is_repeat, C
     reply = fail(Errc::unknown_outcome, "the earlier acknowledgement may have taken effect; this one failed: " + reply.error().message());
   }
   if (!reply) co_return fail(std::move(reply.error()));
-  co_return co_await applied_with(store, std::move(pushes), std::move(*reply), std::move(call));
+  co_return co_await applied_with(store, std::move(*pushes), std::move(*reply), std::move(call));
 }
 
 /// For an item that is not held. After a failed rejection or release it comes back in the background, but nobody can tell a repeat

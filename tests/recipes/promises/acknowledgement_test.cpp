@@ -87,6 +87,8 @@ TEST_CASE_METHOD(Payments, "an acknowledgement and a commit push items, and tell
   for (const bool is_new : {true, false})
     CHECK(std::get<TxnResult>(must(client.txn(Txn().then(known))).results.at(0).body).succeeded == is_new);
   WorkItem item = must(queue.take());
+  CHECK(code_of(item.acknowledge({known, known})) == "invalid argument");
+  CHECK(code_of(item.acknowledge({must(push_op("payments", "again", {.id = item.id()}))})) == "invalid argument");
   must(item.acknowledge({must(push_op("next", "dropped", {.id = "known"})), must(push_op("next", "urgent", {.priority = 9}))}));
   REQUIRE(item.pushes().size() == 2);
   CHECK(item.pushes()[0].id == "known");

@@ -9,11 +9,13 @@ namespace {
 Served<api::WriteResponse> write_once(RecipeCall& call, const api::WriteId& id, Write write) {
   if (auto valid = identify_write(call, id); !valid) co_return fail(valid.error());
   const auto* const txn = std::get_if<Txn>(&write.body);
-  std::vector<core::PushInTxn> pushes = txn == nullptr ? std::vector<core::PushInTxn>() : core::pushes_in(*txn);
+  Result<std::vector<core::PushInTxn>> pushes;
+  if (txn != nullptr) pushes = core::pushes_in(*txn);
+  if (!pushes) co_return fail(pushes.error());
   const Result<Reply> reply = co_await core::execute(*call.store, std::move(write), call.attempt.call);
   if (!reply) co_return fail(reply.error());
   if (core::txn_succeeded(*reply).value_or(false))
-    co_return (co_await core::applied_with(*call.store, std::move(pushes), *reply, call.attempt.call)).transform(response_of);
+    co_return (co_await core::applied_with(*call.store, std::move(*pushes), *reply, call.attempt.call)).transform(response_of);
   const auto* const erased = std::get_if<DeleteResult>(&reply->body);
   api::WriteResponse response;
   response.set_changed(erased != nullptr ? erased->deleted != 0 : core::txn_succeeded(*reply).value_or(true));

@@ -21,7 +21,8 @@ struct PushInTxn {
   std::size_t position = 0;
   std::string item_key;
 };
-[[nodiscard]] std::vector<PushInTxn> pushes_in(const Txn& txn);
+/// Refuses a push that could only fail or be dropped: one whose item another operation pushes too, or acknowledges.
+[[nodiscard]] Result<std::vector<PushInTxn>> pushes_in(const Txn& txn);
 
 /// What came of the pushes of a transaction that has succeeded. If `reply` has no results, they are read from the history at its
 /// revision, and a failure to do so is an unknown outcome.
