@@ -107,7 +107,13 @@ Result<void> Hold::wait_lost(Wait wait) {
   return blocking<void>(*state_->loop, [&](auto done) { wait_lost(std::move(done), wait); });
 }
 
-void Hold::release(std::function<void(Result<void>)> done, Wait wait) {
+void Hold::release(std::function<void(Result<void>)> done, Wait wait) { give_back(std::move(done), std::move(wait), {}); }
+
+void Hold::release_guarded(std::function<void(Result<void>)> done, Wait wait) {
+  give_back(std::move(done), std::move(wait), state_ ? std::vector{guard()} : std::vector<Guard>());
+}
+
+void Hold::give_back(std::function<void(Result<void>)> done, Wait wait, std::vector<Guard> guards) {
   if (!state_) return done(Result<void>{});
   const auto loop = state_->loop;
   const auto place = state_->place;
@@ -115,9 +121,9 @@ void Hold::release(std::function<void(Result<void>)> done, Wait wait) {
   state_->gate.close();
   run_to_end(
       loop, wait,
-      [place, told = state_->told](core::Call call) {
+      [place, told = state_->told, guards = std::move(guards)](core::Call call) {
         told->clear();
-        return core::Place::leave(place, std::move(call));
+        return core::Place::leave(place, std::move(call), guards);
       },
       std::move(done));
 }

@@ -57,6 +57,12 @@ conclave_code conclave_hold_release(conclave_hold* hold, int64_t timeout_ms, con
 conclave_code conclave_hold_release_async(conclave_hold* hold, int64_t timeout_ms, conclave_done_callback done, void* user) {
   return conclave::c::carry_out_async(hold, timeout_ms, nullptr, conclave::c::release_of(hold), done, user);
 }
+conclave_code conclave_hold_release_guarded_async(conclave_hold* hold, int64_t timeout_ms, conclave_done_callback done, void* user) {
+  const auto begin = [hold](const conclave::recipes::Wait& wait, std::function<void(conclave::Result<void>)> ended) {
+    hold->thing.release_guarded(std::move(ended), wait);
+  };
+  return conclave::c::carry_out_async(hold, timeout_ms, nullptr, begin, done, user);
+}
 void conclave_hold_free(conclave_hold* hold) { delete hold; }
 
 size_t conclave_line_size(const conclave_line* line) { return line == nullptr ? 0 : line->rows.size(); }

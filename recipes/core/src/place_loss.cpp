@@ -88,16 +88,19 @@ Task<Result<bool>> Place::await_loss(PlacePtr place, Call call) {
   co_return lost;
 }
 
-Task<Result<bool>> Place::leave(PlacePtr place, Call call) {
+Task<Result<bool>> Place::leave(PlacePtr place, Call call, std::vector<Guard> guards) {
   if (place->left_) co_return true;
   place->mark_left();
   Hub& hub = place->hub();
   if (!place->lease_->is_alive()) {
     hub.remove(place->removal());
+    if (!guards.empty()) co_return fail(Errc::fenced, "its lease was lost");
     co_return true;
   }
   const Subscription delay = place->undo_ ? hub.delay_close() : Subscription();
-  Result<Reply> reply = co_await execute(hub.store(), write_of(place->removal()), with_reserve(call, Reserve::all));
+  Request request = write_of(place->removal());
+  std::get<Write>(request).guards = std::move(guards);
+  Result<Reply> reply = co_await execute(hub.store(), std::move(request), with_reserve(call, Reserve::all));
   if (reply) co_return true;
   hub.remove(place->removal());
   co_return fail(std::move(reply.error()));

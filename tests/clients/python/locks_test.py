@@ -315,10 +315,10 @@ class Cancellation(Asyncio):
             async with lock:
                 await asyncio.sleep(0)
 
-        for number in range(1, 5):  # the wait, the block, the confirmation, the release
+        for number in range(1, 5):  # the wait, the block, the release, and one too many
             task = asyncio.ensure_future(CancelAt(hold(), number))
             await asyncio.wait([task])
-            self.assertTrue(task.cancelled())
+            self.assertEqual(task.cancelled(), number < 4)
             await hold()
             await self.no_locks(client)
 

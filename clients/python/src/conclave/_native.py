@@ -814,6 +814,14 @@ conclave_hold_release_async: Any = function(
     c_void_p,
     c_void_p,
 )
+conclave_hold_release_guarded_async: Any = function(
+    "conclave_hold_release_guarded_async",
+    c_uint,
+    c_void_p,
+    c_int64,
+    c_void_p,
+    c_void_p,
+)
 conclave_hold_free: Any = function("conclave_hold_free", None, c_void_p)
 conclave_line_holders: Any = function("conclave_line_holders", c_size_t, c_void_p)
 conclave_line_at: Any = function("conclave_line_at", POINTER(conclave_holder), c_void_p, c_size_t)
@@ -1998,6 +2006,7 @@ CALLBACK: dict[str, int] = {
     "conclave_access_change_async": conclave_complete_reply,
     "conclave_access_list_async": conclave_complete_reply,
     "conclave_hold_release_async": conclave_complete_done,
+    "conclave_hold_release_guarded_async": conclave_complete_done,
     "conclave_barrier_close_async": conclave_complete_done,
     "conclave_barrier_open_async": conclave_complete_done,
     "conclave_barrier_wait_async": conclave_complete_done,

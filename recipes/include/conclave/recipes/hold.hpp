@@ -69,11 +69,14 @@ class Hold {
   /// given back in the background.
   Result<void> release(Wait wait = {std::chrono::seconds(5), {}});
   void release(std::function<void(Result<void>)> done, Wait wait = {std::chrono::seconds(5), {}});
+  /// The same write under its own guard, so it fails with `fenced` if the hold had been lost.
+  void release_guarded(std::function<void(Result<void>)> done, Wait wait = {std::chrono::seconds(5), {}});
 
  private:
   friend struct HoldAccess;
   struct State;
   explicit Hold(std::unique_ptr<State> state);
+  void give_back(std::function<void(Result<void>)> done, Wait wait, std::vector<Guard> guards);
   std::unique_ptr<State> state_;
 };
 

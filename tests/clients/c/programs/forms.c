@@ -89,6 +89,10 @@ static void locks(conclave_client* client) {
   CHECK(to.handle == NULL);
   TELLS(CONCLAVE_OK, conclave_hold_release_async(hold, 20000, on_done, &to));
   conclave_hold_free(hold);
+  TELLS(CONCLAVE_OK, conclave_mutex_try_lock_async(mutex, 20000, on_hold, &to));
+  conclave_hold* const second = to.handle;
+  TELLS(CONCLAVE_OK, conclave_hold_release_guarded_async(second, 20000, on_done, &to));
+  conclave_hold_free(second);
   CHECK(conclave_mutex_line_async(mutex, 20000, NULL, &to) == CONCLAVE_INVALID_ARGUMENT);
   CHECK(conclave_mutex_line_async(NULL, 20000, on_line, &to) == CONCLAVE_INVALID_ARGUMENT);
   conclave_mutex_free(mutex);

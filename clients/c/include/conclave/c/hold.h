@@ -78,6 +78,8 @@ CONCLAVE_API conclave_code conclave_hold_release(conclave_hold* hold, int64_t ti
 /// The same with a callback.
 CONCLAVE_API conclave_code conclave_hold_release_async(conclave_hold* hold, int64_t timeout_ms, conclave_done_callback done,
                                                        void* user);
+/// The same write under its own guard, so it fails with CONCLAVE_FENCED if the hold had been lost.
+CONCLAVE_API conclave_code conclave_hold_release_guarded_async(conclave_hold* hold, int64_t timeout_ms, conclave_done_callback done, void* user);
 /// Gives it back, without waiting, and ends the handle.
 CONCLAVE_API void conclave_hold_free(conclave_hold* hold);
 

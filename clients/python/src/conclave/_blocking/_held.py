@@ -89,11 +89,8 @@ class Held:
         if self._runtime.forked:
             self._runtime.check()
         try:
-            if not self._ended:
-                kept = self._end()
-                self._give_back_or_log(milliseconds, quietly=not kept)
-                if not kept:
-                    raise self._loss()
+            if not self._ended and not self._finish(milliseconds, confirm=True, quietly=False):
+                raise self._loss()
         finally:
             self._drop()
 
@@ -172,10 +169,15 @@ class Held:
         raise self._loss()
 
     def _after_block(self, error: BaseException | None) -> None:
-        kept = self._end(confirm=error is None or isinstance(error, Exception))
-        self._give_back_or_log(N.CONCLAVE_DEFAULT_TIMEOUT, quietly=True)
+        kept = self._finish(N.CONCLAVE_DEFAULT_TIMEOUT, confirm=error is None or isinstance(error, Exception), quietly=True)
         if not kept and error is None:
             raise self._loss()
+
+    def _finish(self, timeout: int, confirm: bool, quietly: bool) -> bool:
+        """Gives it back, and returns whether it was held until now."""
+        kept = self._end(confirm)
+        self._give_back_or_log(timeout, quietly or not kept)
+        return kept
 
     def _end(self, confirm: bool = True) -> bool:
         """Stops reporting a loss, and returns whether it was held until now."""
@@ -213,8 +215,11 @@ class Held:
         except Error as error:
             if not quietly:
                 raise
-            if not self._lost.is_set():
-                logger.warning("%s is being given back in the background: %s", self._what, error)
+            self._log_failed_release(error)
+
+    def _log_failed_release(self, error: Error) -> None:
+        if not self._lost.is_set():
+            logger.warning("%s is being given back in the background: %s", self._what, error)
 
     def _give_back(self, timeout: int) -> None:
         """Waits for what `_drop` would do in the background."""

@@ -1,6 +1,7 @@
 # Generated from aio/_locks.py by tools/generate.py. Do not edit.
 # flake8: noqa: E127, E128
 """Mutexes, read-write locks, semaphores, and several mutexes at once."""
+import time
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 
@@ -10,7 +11,7 @@ from .._convert import Duration, request_timeout, unsigned
 from .._handles import Handle
 from .._recipe_convert import Completion
 from .._recipe_types import Line, LockLostError
-from ..errors import HeldError
+from ..errors import Error, FencedError, HeldError
 from ._acquirable import Acquirable, _Use
 from ._base import RecipeBase
 from ._held import SingleHeld, WarnedHeld
@@ -31,6 +32,24 @@ class _Holds(WarnedHeld):
 
 class Hold(_Holds, SingleHeld):
     """A lock, or slots of a semaphore, that this program holds. Its loss raises LockLostError from its block."""
+
+    def _finish(self, timeout: int, confirm: bool, quietly: bool) -> bool:
+        """A guarded release saves the read that confirms the hold."""
+        if not confirm or not self.is_held:
+            return super()._finish(timeout, confirm, quietly)
+        certain_until = time.monotonic() + self._certain_for()
+        self._ended = True
+        try:
+            self._runtime.call(N.conclave_hold_release_guarded_async, (self._handles[0], timeout), None)
+        except FencedError:
+            if time.monotonic() < certain_until:  # later, the lease may have expired while the release was on its way
+                self._lost.set()
+                return False
+        except Error as error:
+            if not quietly:
+                raise
+            self._log_failed_release(error)
+        return True
 
 
 class MultiHold(_Holds):

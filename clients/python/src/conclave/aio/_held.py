@@ -87,11 +87,8 @@ class Held:
         if self._runtime.forked:
             self._runtime.check()
         try:
-            if not self._ended:
-                kept = await self._end()
-                await self._give_back_or_log(milliseconds, quietly=not kept)
-                if not kept:
-                    raise self._loss()
+            if not self._ended and not await self._finish(milliseconds, confirm=True, quietly=False):
+                raise self._loss()
         finally:
             self._drop()
 
@@ -170,10 +167,15 @@ class Held:
         raise self._loss()
 
     async def _after_block(self, error: BaseException | None) -> None:
-        kept = await self._end(confirm=error is None or isinstance(error, Exception))
-        await self._give_back_or_log(N.CONCLAVE_DEFAULT_TIMEOUT, quietly=True)
+        kept = await self._finish(N.CONCLAVE_DEFAULT_TIMEOUT, confirm=error is None or isinstance(error, Exception), quietly=True)
         if not kept and error is None:
             raise self._loss()
+
+    async def _finish(self, timeout: int, confirm: bool, quietly: bool) -> bool:
+        """Gives it back, and returns whether it was held until now."""
+        kept = await self._end(confirm)
+        await self._give_back_or_log(timeout, quietly or not kept)
+        return kept
 
     async def _end(self, confirm: bool = True) -> bool:
         """Stops reporting a loss, and returns whether it was held until now."""
@@ -211,8 +213,11 @@ class Held:
         except Error as error:
             if not quietly:
                 raise
-            if not self._lost.is_set():
-                logger.warning("%s is being given back in the background: %s", self._what, error)
+            self._log_failed_release(error)
+
+    def _log_failed_release(self, error: Error) -> None:
+        if not self._lost.is_set():
+            logger.warning("%s is being given back in the background: %s", self._what, error)
 
     async def _give_back(self, timeout: int) -> None:
         """Waits for what `_drop` would do in the background."""

@@ -52,7 +52,8 @@ class Place : public std::enable_shared_from_this<Place> {
   static Task<Result<bool>> await_loss(std::shared_ptr<Place> place, Call call);
   /// One write, in the background if its lease was lost. If its outcome does not become known in time the place is
   /// removed in the background; it is not kept from the call on. (Static, so that the coroutine owns what it works on.)
-  static Task<Result<bool>> leave(std::shared_ptr<Place> place, Call call);
+  /// If the write's `guards` are refused, that is such an error too.
+  static Task<Result<bool>> leave(std::shared_ptr<Place> place, Call call, std::vector<Guard> guards = {});
 
  private:
   static Detached follow_key(std::weak_ptr<Place> weak, HubPtr hub, Duration delay, Call call);
