@@ -36,6 +36,7 @@ void connect(const std::string&, std::uint16_t);
 void apply_events(const std::vector<conclave::Event>&);
 void index_until_stopped(const conclave::recipes::Part&);
 void serve_until_stopped();
+void write_report(const conclave::Guard&);
 """
 
 DROPPED = {
