@@ -59,7 +59,8 @@ Result<Clearance> clearance_of(Session& session, const Claim& claim, std::option
   if (!options) return fail(options.error());
   MachineChecks checks = daemon::check_logind(false, logind_timeout, {});
   // The daemon may be running with the strategy `off`, or be cut off from the cluster. The services' minimums hold all the same.
-  checks.service = service_objection(session, claim);
+  if (std::string objection = service_objection(session, claim); !objection.empty())
+    checks.service = Obstacle{Cause::service, std::move(objection)};
   return check_clearance(session.client(), *options,
                          {session.group_name(), claim.machine, on_this_machine(options->endpoints),
                           std::move(checks), std::move(slot)});

@@ -41,6 +41,7 @@ std::string service_objection(const Session& session, const Claim& claim) {
                                                {"LOCKSMITH_MACHINE", claim.machine},
                                                {"LOCKSMITH_HOST", options.host.empty() ? claim.host : options.host},
                                                {"LOCKSMITH_BOOT", claim.boot},
+                                               {"LOCKSMITH_OVERRIDE", "1"},
                                                {"LOCKSMITH_REASON", claim.reason}},
                                               {});
   return gates.ok ? "" : gates.detail;

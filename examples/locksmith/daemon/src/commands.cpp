@@ -4,6 +4,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cstdio>
 
@@ -19,11 +20,16 @@ Ran outcome_of(const Result<program::Finished>& ran) {
   return {WIFEXITED(ran->status) ? WEXITSTATUS(ran->status) : 128 + WTERMSIG(ran->status), program::describe_exit(ran->status)};
 }
 
-/// A pipe for the output of a command, of which it keeps only the end.
+/// A pipe or a file for the output of a command, of which it keeps only the end.
 class OutputTail {
  public:
   explicit OutputTail(bool quiet) : quiet_(quiet) {
     if (pipe2(ends_.data(), O_CLOEXEC) == 0) fcntl(ends_[0], F_SETFL, O_NONBLOCK);
+  }
+  explicit OutputTail(const std::filesystem::path& log) : quiet_(false) {
+    ends_[1] = open(log.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
+    ends_[0] = open(log.c_str(), O_RDONLY | O_CLOEXEC);
+    lseek(ends_[0], 0, SEEK_END);
   }
   OutputTail(const OutputTail&) = delete;
   OutputTail& operator=(const OutputTail&) = delete;
@@ -45,6 +51,13 @@ class OutputTail {
     if (tail_.size() > tail_bytes_max) tail_.erase(0, tail_.size() - tail_bytes_max);
   }
 
+  /// Reads what is left when the command has ended. Of a file, that may be much more than a pipe holds.
+  void read_end() {
+    if (const off_t at = lseek(ends_[0], 0, SEEK_CUR); at >= 0)
+      lseek(ends_[0], std::max(at, lseek(ends_[0], 0, SEEK_END) - static_cast<off_t>(pipe_bytes)), SEEK_SET);
+    read_some();
+  }
+
   [[nodiscard]] std::string last_line() const {
     const std::string text = tail_.substr(0, tail_.find_last_not_of(" \t\r\n") + 1);
     return terminal::clean(text.substr(text.rfind('\n') + 1));
@@ -58,17 +71,8 @@ class OutputTail {
   std::string tail_;
 };
 
-}  // namespace
-
-Ran run_command(const std::string& command, const std::map<std::string, std::string>& variables, milliseconds timeout,
-                const std::stop_token& stop) {
-  return outcome_of(program::run({.command = {"/bin/sh", "-c", command}, .variables = variables, .die_with_parent = true},
-                                 {.timeout = timeout, .cancelled = [&stop] { return stop.stop_requested(); }}));
-}
-
-Ran run_explained(std::vector<std::string> command, const std::map<std::string, std::string>& variables, milliseconds timeout,
-                  const std::stop_token& stop, bool quiet, const std::function<void(const std::string&)>& on_line) {
-  OutputTail output(quiet);
+Ran run_into(OutputTail& output, std::vector<std::string> command, const std::map<std::string, std::string>& variables, milliseconds timeout,
+                  const std::stop_token& stop, const std::function<void(const std::string&)>& on_line) {
   const auto poll = [&] {
     output.read_some();
     if (on_line) on_line(output.last_line());
@@ -80,10 +84,30 @@ Ran run_explained(std::vector<std::string> command, const std::map<std::string, 
                                      .errors = output.write_end(),
                                      .die_with_parent = true},
                                     {.timeout = timeout, .cancelled = poll}));
-  output.read_some();
+  output.read_end();
   ran.last_line = output.last_line();
   if (!ran.ok() && !ran.last_line.empty()) ran.detail += ": " + ran.last_line;
   return ran;
+}
+
+}  // namespace
+
+Ran run_command(const std::string& command, const std::map<std::string, std::string>& variables, milliseconds timeout,
+                const std::stop_token& stop) {
+  return outcome_of(program::run({.command = {"/bin/sh", "-c", command}, .variables = variables, .die_with_parent = true},
+                                 {.timeout = timeout, .cancelled = [&stop] { return stop.stop_requested(); }}));
+}
+
+Ran run_explained(std::vector<std::string> command, const std::map<std::string, std::string>& variables, milliseconds timeout,
+                  const std::stop_token& stop, bool quiet, const std::function<void(const std::string&)>& on_line) {
+  OutputTail output(quiet);
+  return run_into(output, std::move(command), variables, timeout, stop, on_line);
+}
+
+Ran run_logged(std::vector<std::string> command, const std::map<std::string, std::string>& variables, milliseconds timeout,
+               const std::stop_token& stop, const std::filesystem::path& log, const std::function<void(const std::string&)>& on_line) {
+  OutputTail output(log);
+  return run_into(output, std::move(command), variables, timeout, stop, on_line);
 }
 
 }  // namespace conclave::locksmith::daemon

@@ -10,6 +10,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "actions.hpp"
 #include "conclave/command_line/zones.hpp"
 #include "conclave/locksmith_core/duration_text.hpp"
 #include "conclave/command_line/text.hpp"
@@ -59,12 +60,15 @@ void SystemHost::start(std::function<std::function<void()>(std::stop_token)> wor
   });
 }
 
-std::map<std::string, std::string> SystemHost::variables() const {
+std::map<std::string, std::string> SystemHost::variables(const fleet::Purpose& purpose) const {
   return {{"LOCKSMITH_GROUP", options_.group},
           {"LOCKSMITH_MACHINE", options_.agent.machine.machine},
           {"LOCKSMITH_HOST", options_.agent.machine.host},
           {"LOCKSMITH_BOOT", options_.agent.machine.boot},
-          {"LOCKSMITH_STEP_VERSION", "2"},
+          {"LOCKSMITH_STEP_VERSION", "3"},
+          {"LOCKSMITH_ACTION", purpose.action},
+          {"LOCKSMITH_SERVICE", purpose.service},
+          {"LOCKSMITH_OVERRIDE", purpose.overrides_hold ? "1" : ""},
           {"LOCKSMITH_REASON", reason_}};
 }
 
@@ -78,8 +82,10 @@ void SystemHost::check_shutdown(bool or_scheduled, std::function<void(bool goes_
   });
 }
 
-void SystemHost::check_machine(std::function<void(MachineChecks)> done) {
-  start(std::move(done), [this, known = variables()](const std::stop_token& stop) { return tasks_.check_machine(known, stop); });
+void SystemHost::check_machine(fleet::Purpose purpose, bool is_draining, std::function<void(MachineChecks)> done) {
+  start(std::move(done), [this, purpose, is_draining, known = variables(purpose)](const std::stop_token& stop) {
+    return tasks_.check_machine(purpose, is_draining, known, stop);
+  });
 }
 
 void SystemHost::check_members(std::vector<std::string> claimed, std::function<void(MemberChecks)> done) {
@@ -88,21 +94,35 @@ void SystemHost::check_members(std::vector<std::string> claimed, std::function<v
 
 void SystemHost::run_hooks(fleet::HookCall call, std::function<void(fleet::Done)> done) {
   const bool before = call.before;
-  auto known = variables();
+  auto known = variables(call.purpose);
   if (call.on_probation) known["LOCKSMITH_PROBATION"] = "1";
   if (call.will_retry) known["LOCKSMITH_RETRY"] = "1";
   const std::string cancelled = std::exchange(has_warned_users_, false) && !before ? wall_message("will not reboot now") : "";
   drain_stop_ = std::stop_source();
-  start(std::move(done), [this, before, cancelled, drain_stop = drain_stop_, known](const std::stop_token& stop) {
+  start(std::move(done), [this, before, cancelled, purpose = call.purpose, drain_stop = drain_stop_, known](const std::stop_token& stop) {
     if (!cancelled.empty()) (void)tell_users(cancelled, logind_patience, stop);
-    if (!before) return tasks_.undrain(known, stop);
+    if (!before) return tasks_.undrain(purpose, known, stop);
     const std::stop_callback on_exit(stop, [&drain_stop] { std::stop_source(drain_stop).request_stop(); });
-    return tasks_.drain(known, drain_stop.get_token());
+    return tasks_.drain(purpose, known, drain_stop.get_token());
   });
 }
 
-void SystemHost::check_services(fleet::ServiceCheck what, std::function<void(fleet::Done)> done) {
-  start(std::move(done), [this, what, known = variables()](const std::stop_token& stop) { return tasks_.services(what, known, stop); });
+void SystemHost::check_services(fleet::ServiceCheck what, fleet::Purpose purpose, std::function<void(fleet::Done)> done) {
+  start(std::move(done), [this, what, purpose, known = variables(purpose)](const std::stop_token& stop) {
+    return tasks_.services(what, purpose, known, stop);
+  });
+}
+
+void SystemHost::check_action(Action action, std::function<void(fleet::Done)> done) {
+  start(std::move(done), [this, action, known = variables({action.name, action.service})](const std::stop_token& stop) {
+    return daemon::check_action(options_, action, known, stop);
+  });
+}
+
+void SystemHost::run_action(Action action, std::function<void(fleet::Done)> done) {
+  start(std::move(done), [this, action, known = variables({action.name, action.service})](const std::stop_token& stop) {
+    return tasks_.act(action, known, stop);
+  });
 }
 
 void SystemHost::check_health(fleet::HealthScope scope, std::function<void(Checks)> done) {
@@ -162,7 +182,8 @@ void SystemHost::show(const fleet::Shown& shown) {
                       {"machine", options_.agent.machine.machine},
                       {"boot", options_.agent.machine.boot},
                       {"detail", shown.detail},
-                      {"needs_reboot", shown.need.needed},
+                      {"needs_reboot", shown.need.needed && !shown.need.action},
+                      {"action", shown.need.action ? title_of(*shown.need.action) : ""},
                       {"reason", shown.need.reason},
                       {"healthy", shown.healthy},
                       {"failing", shown.failing},

@@ -30,12 +30,14 @@ class SystemHost final : public fleet::Host {
   Result<void> save_safeguards(const Safeguards& safeguards) override { return state_.save_safeguards(safeguards); }
   void check_need(std::function<void(Need)> done) override;
   void check_shutdown(bool or_scheduled, std::function<void(bool goes_down)> done) override;
-  void check_machine(std::function<void(MachineChecks)> done) override;
+  void check_machine(fleet::Purpose purpose, bool is_draining, std::function<void(MachineChecks)> done) override;
   void check_members(std::vector<std::string> claimed, std::function<void(MemberChecks)> done) override;
   void run_hooks(fleet::HookCall call, std::function<void(fleet::Done)> done) override;
   void stop_drain() override { drain_stop_.request_stop(); }
   [[nodiscard]] std::string drain_progress() const override { return tasks_.drain_progress(); }
-  void check_services(fleet::ServiceCheck what, std::function<void(fleet::Done)> done) override;
+  void check_services(fleet::ServiceCheck what, fleet::Purpose purpose, std::function<void(fleet::Done)> done) override;
+  void check_action(Action action, std::function<void(fleet::Done)> done) override;
+  void run_action(Action action, std::function<void(fleet::Done)> done) override;
   void warn_users(std::function<void(bool)> done) override;
   void reboot(std::function<void(fleet::NoReboot)> failed) override;
   void check_health(fleet::HealthScope scope, std::function<void(Checks)> done) override;
@@ -60,7 +62,7 @@ class SystemHost final : public fleet::Host {
       return [done, result = work(stop)] { done(result); };
     });
   }
-  [[nodiscard]] std::map<std::string, std::string> variables() const;
+  [[nodiscard]] std::map<std::string, std::string> variables(const fleet::Purpose& purpose = {}) const;
   [[nodiscard]] std::string wall_message(const std::string& text) const;
 
   const Options& options_;

@@ -1,6 +1,7 @@
 #include "logind.hpp"
 
 #include <systemd/sd-bus.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -9,8 +10,11 @@
 #include <cstring>
 #include <memory>
 #include <string_view>
+#include <utility>
 
 #include "commands.hpp"
+#include "conclave/base/parse_number.hpp"
+#include "conclave/posix/read_file.hpp"
 #include "conclave/locksmith_core/duration_text.hpp"
 
 namespace conclave::locksmith::daemon {
@@ -115,6 +119,19 @@ Reply call_manager(sd_bus& bus, const char* method, const Patience& patience) {
   return call(bus, *message, patience);
 }
 
+/// A hook's own lock, such as the one that apt takes, ends with the hook, and must not interrupt it.
+bool is_own_descendant(std::uint32_t process) {
+  constexpr int generations_max = 64;
+  for (int generation = 0; generation < generations_max && process > 1; ++generation) {
+    const std::string status = posix::read_file("/proc/" + std::to_string(process) + "/status", 4096).bytes;
+    constexpr std::string_view label = "\nPPid:\t";
+    const std::size_t at = status.find(label);
+    process = at == std::string::npos ? 0 : static_cast<std::uint32_t>(leading_number(status.substr(at + label.size())));
+    if (std::cmp_equal(process, getpid())) return true;
+  }
+  return false;
+}
+
 /// Who blocks shutdowns, or empty.
 std::string blocker_in(sd_bus_message& inhibitors) {
   if (sd_bus_message_enter_container(&inhibitors, 'a', "(ssssuu)") < 0) return {};
@@ -126,7 +143,7 @@ std::string blocker_in(sd_bus_message& inhibitors) {
   std::uint32_t process = 0;
   while (sd_bus_message_read(&inhibitors, "(ssssuu)", &what, &who, &why, &mode, &user, &process) > 0) {
     const std::string list = ":" + std::string(what) + ":";
-    if (list.find(":shutdown:") != std::string::npos && std::string_view(mode).starts_with("block"))
+    if (list.find(":shutdown:") != std::string::npos && std::string_view(mode).starts_with("block") && !is_own_descendant(process))
       return "'" + std::string(who) + "' (process " + std::to_string(process) + ") blocks shutdowns: " + why;
   }
   return {};

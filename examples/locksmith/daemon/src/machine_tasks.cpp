@@ -5,9 +5,11 @@
 #include <algorithm>
 #include <cerrno>
 #include <chrono>
+#include <condition_variable>
 #include <system_error>
 #include <utility>
 
+#include "actions.hpp"
 #include "commands.hpp"
 #include "conclave/locksmith/member_checks.hpp"
 #include "conclave/program/connection.hpp"
@@ -21,12 +23,16 @@ namespace {
 constexpr milliseconds optional_cluster_timeout{1'000};
 /// From here on, the shell's exit codes mean that the command was not found, could not be run, or was killed.
 constexpr int first_shell_failure = 126;
+constexpr Duration gate_repeat_pause = seconds(2);
+/// After a step or hook that took longer, the gates are asked before the next one begins.
+constexpr Duration gates_fresh_for = seconds(1);
 
-/// Runs one after the other until one fails.
+/// Runs one after the other until one fails, or `before_each` finds an obstacle.
 fleet::Done run_all(const std::vector<std::string>& commands, const std::map<std::string, std::string>& variables,
-                    milliseconds timeout, const std::stop_token& stop) {
+                    milliseconds timeout, const std::stop_token& stop, const std::function<std::optional<Obstacle>()>& before_each = {}) {
   const auto until = std::chrono::steady_clock::now() + timeout;
   for (const std::string& command : commands) {
+    if (auto obstacle = before_each ? before_each() : std::nullopt) return {false, obstacle->detail, false, obstacle};
     if (stop.stop_requested()) return {false, "'" + command + "' was cancelled"};
     const auto left = std::chrono::ceil<milliseconds>(until - std::chrono::steady_clock::now());
     const Ran ran = run_command(command, variables, left, stop);
@@ -63,6 +69,7 @@ Need MachineTasks::need(WallMillis now, const std::stop_token& stop) {
     need.needed = true;
     need.reason = options_.sentinel_file + " exists";
     need.renewed = notes_.update(note_renewal).sentinel_renewed_in == boot;
+    need.changed_at = **sentinel <= now ? **sentinel : 0;  // a time in the future would be newer than every trial
     now = std::clamp<WallMillis>(**sentinel, 1, now);
   } else if (!options_.need_command.empty()) {
     const Ran ran = run_command(options_.need_command, {}, options_.health_timeout, stop);
@@ -75,14 +82,30 @@ Need MachineTasks::need(WallMillis now, const std::stop_token& stop) {
   if (!need.needed && !need.problem.empty()) return need;
   need.problem.clear();
   const auto note_start = [&](Notes& notes) {
-    if (!need.needed || notes.needed_since == 0) notes.needed_since = need.needed ? now : 0;
+    // A need from before a reboot is not the present one, and must not get its place in the queue or pass for tried.
+    const bool is_new = std::exchange(notes.needed_in, need.needed ? options_.agent.machine.boot : "") != options_.agent.machine.boot;
+    if (!need.needed || is_new) notes.needed_since = need.needed ? now : 0;
   };
   need.since = notes_.update(note_start).needed_since;
   return need;
 }
 
-MachineChecks MachineTasks::check_machine(const Variables& variables, const std::stop_token& stop) const {
-  const fleet::Done steps = run_steps(options_.step_directories, {StepAction::gate, options_.health_timeout}, variables, stop);
+MachineChecks MachineTasks::check_machine(const fleet::Purpose& purpose, bool is_draining, const Variables& variables, const std::stop_token& stop) const {
+  return is_draining ? check_gates_twice(purpose, true, variables, stop) : check_gates(purpose, false, variables, stop);
+}
+
+MachineChecks MachineTasks::check_gates_twice(const fleet::Purpose& purpose, bool only_monitors, const Variables& variables, const std::stop_token& stop) const {
+  MachineChecks first = check_gates(purpose, only_monitors, variables, stop);
+  if (first.gate.empty() && first.inhibitor.empty() && first.cannot_reboot.empty()) return first;
+  std::mutex mutex;
+  std::unique_lock lock(mutex);
+  std::condition_variable_any().wait_for(lock, stop, std::min(gate_repeat_pause, options_.agent.life.retry_pause), [] { return false; });
+  return check_gates(purpose, only_monitors, variables, stop);
+}
+
+MachineChecks MachineTasks::check_gates(const fleet::Purpose& purpose, bool only_monitors, const Variables& variables, const std::stop_token& stop) const {
+  const StepCall call{.action = StepAction::gate, .timeout = options_.health_timeout, .only_monitors = only_monitors, .for_service = !purpose.service.empty()};
+  const fleet::Done steps = run_steps(options_.step_directories, call, variables, stop);
   std::string gate = steps.detail;
   bool is_broken = !find_steps(options_.step_directories);
   for (const std::string& command : options_.gate_commands) {
@@ -91,10 +114,11 @@ MachineChecks MachineTasks::check_machine(const Variables& variables, const std:
     if (!ran.ok()) gate = "the gate command '" + command + "' " + ran.detail;
     is_broken = ran.is_missing() || !ran.ended;
   }
-  MachineChecks checks = check_logind(options_.reboot_command.empty(), options_.reboot_timeout, stop);
-  (steps.service_objects ? checks.service : checks.gate) = std::move(gate);
+  // An action shuts nothing down.
+  MachineChecks checks = purpose.action.empty() ? check_logind(options_.reboot_command.empty(), options_.reboot_timeout, stop) : MachineChecks{};
+  checks.service = steps.obstacle;
+  if (!steps.obstacle) checks.gate = std::move(gate);
   checks.gate_is_broken = is_broken;
-  checks.service_awaits_reboot = steps.awaits_reboot;
   return checks;
 }
 
@@ -130,28 +154,47 @@ std::vector<std::string> MachineTasks::passing(const std::vector<std::string>& c
 
 /// A health command that the drain itself makes fail, as Ceph's does while `noout` is set, would keep the machine drained for ever.
 /// So the commands run on both sides of the drain, and health() leaves out those that it broke until it has been undone.
-fleet::Done MachineTasks::drain(const Variables& variables, const std::stop_token& stop) {
+fleet::Done MachineTasks::drain(const fleet::Purpose& purpose, const Variables& variables, const std::stop_token& stop) {
   const std::vector<std::string> before = notes_.get().passed_before_drain.value_or(std::vector<std::string>());
-  const auto set_progress = [this](std::string line) {
-    const std::scoped_lock lock(mutex_);
-    drain_progress_ = std::move(line);
+  auto checked_at = std::chrono::steady_clock::now();
+  const auto before_each = [&]() -> std::optional<Obstacle> {
+    if (std::chrono::steady_clock::now() - checked_at < gates_fresh_for || stop.stop_requested()) return std::nullopt;
+    const Conditions conditions{.machine = check_gates_twice(purpose, false, variables, stop)};
+    checked_at = std::chrono::steady_clock::now();
+    return may_go_down(conditions);
   };
-  const StepCall call{.action = StepAction::drain, .timeout = options_.hook_timeout, .on_progress = set_progress};
+  const StepCall call{.action = StepAction::drain,
+                      .timeout = options_.hook_timeout,
+                      .on_progress = std::bind_front(&MachineTasks::set_progress, this),
+                      .for_service = !purpose.service.empty(),
+                      .before_each = before_each};
   fleet::Done done = run_steps(options_.step_directories, call, variables, stop);
   set_progress({});
-  if (done.ok) done = run_all(options_.pre_hooks, variables, options_.hook_timeout, stop);
+  if (done.ok && !call.for_service) done = run_all(options_.pre_hooks, variables, options_.hook_timeout, stop, before_each);
   if (!done.ok) return done;
   const std::vector<std::string> after = passing(before, variables, stop);
   if (stop.stop_requested()) return {false, "the drain was cancelled"};
   notes_.update([&](Notes& notes) {
-    notes.sentinel_at_drain = modified_at(options_.sentinel_file).value_or(std::nullopt).value_or(0);
-    // On a machine that has stayed drained through a reboot, that reboot may be what broke them.
+    if (purpose.action.empty()) notes.sentinel_at_drain = modified_at(options_.sentinel_file).value_or(std::nullopt).value_or(0);
+    // On a machine that has stayed drained through a reboot or an action, that may be what broke them.
     if (!notes.drained_in.empty() && notes.drained_in != options_.agent.machine.boot) return;
     notes.broken_by_drain = before;
     std::erase_if(notes.broken_by_drain, [&](const std::string& command) { return contains(after, command); });
   });
-  transfer_leadership(stop);
+  if (purpose.action.empty()) transfer_leadership(stop);
   return done;
+}
+
+fleet::Done MachineTasks::act(const Action& action, const Variables& variables, const std::stop_token& stop) {
+  notes_.update([](Notes& notes) { notes.drained_in = "before an action"; });
+  fleet::Done done = run_action(options_, action, variables, stop, std::bind_front(&MachineTasks::set_progress, this));
+  set_progress({});
+  return done;
+}
+
+void MachineTasks::set_progress(std::string line) {
+  const std::scoped_lock lock(mutex_);
+  drain_progress_ = std::move(line);
 }
 
 /// A leader also transfers its leadership when it is stopped, so a failure here costs nothing.
@@ -172,9 +215,10 @@ void MachineTasks::transfer_leadership(const std::stop_token& stop) {
                                                  moved.error().message());
 }
 
-fleet::Done MachineTasks::undrain(const Variables& variables, const std::stop_token& stop) {
-  fleet::Done done = run_all(options_.post_hooks, variables, options_.hook_timeout, stop);
-  if (done.ok) done = run_steps(options_.step_directories, {StepAction::undrain, options_.hook_timeout}, variables, stop);
+fleet::Done MachineTasks::undrain(const fleet::Purpose& purpose, const Variables& variables, const std::stop_token& stop) {
+  const StepCall call{.action = StepAction::undrain, .timeout = options_.hook_timeout, .for_service = !purpose.service.empty()};
+  fleet::Done done = call.for_service ? fleet::Done{} : run_all(options_.post_hooks, variables, options_.hook_timeout, stop);
+  if (done.ok) done = run_steps(options_.step_directories, call, variables, stop);
   if (!done.ok) return done;
   notes_.update([](Notes& notes) { notes.passed_before_drain.reset(); });
   return done;
@@ -214,8 +258,8 @@ Checks MachineTasks::health(fleet::HealthScope scope, const Variables& variables
   return checks;
 }
 
-fleet::Done MachineTasks::services(fleet::ServiceCheck what, const Variables& variables, const std::stop_token& stop) const {
-  StepCall call{.action = StepAction::gate, .timeout = options_.health_timeout, .only_monitors = true};
+fleet::Done MachineTasks::services(fleet::ServiceCheck what, const fleet::Purpose& purpose, const Variables& variables, const std::stop_token& stop) const {
+  StepCall call{.action = StepAction::gate, .timeout = options_.health_timeout, .only_monitors = true, .for_service = !purpose.service.empty()};
   if (what == fleet::ServiceCheck::check) call.action = StepAction::check;
   if (what == fleet::ServiceCheck::accept) call.action = StepAction::accept;
   if (what == fleet::ServiceCheck::undrain) call.action = StepAction::undrain;

@@ -19,6 +19,7 @@ Notes read_notes(const std::filesystem::path& path) {
     if (json.contains("passed_before_drain")) notes.passed_before_drain = json.at("passed_before_drain").get<Commands>();
     notes.broken_by_drain = json.at("broken_by_drain").get<Commands>();
     notes.drained_in = json.value("drained_in", "");
+    notes.needed_in = json.value("needed_in", "");
     return notes;
   } catch (const std::exception&) {
     return {};
@@ -29,6 +30,7 @@ std::string notes_text(const Notes& notes) {
   nlohmann::json json{{"needed_since_ms", notes.needed_since},
                       {"sentinel_at_drain_ms", notes.sentinel_at_drain},
                       {"sentinel_renewed_in", notes.sentinel_renewed_in},
+                      {"needed_in", notes.needed_in},
                       {"drained_in", notes.drained_in},
                       {"broken_by_drain", notes.broken_by_drain}};
   if (notes.passed_before_drain) json["passed_before_drain"] = *notes.passed_before_drain;

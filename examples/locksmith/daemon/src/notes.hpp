@@ -22,6 +22,7 @@ struct Notes {
   std::string drained_in{};  ///< the boot in which they passed
   /// Those of them that failed just after the last drain. They cannot pass before the post-reboot hooks.
   std::vector<std::string> broken_by_drain{};
+  std::string needed_in{};  ///< the boot of `needed_since`
   bool operator==(const Notes&) const = default;
 };
 

@@ -27,6 +27,7 @@ struct Options {
   /// A step in a later directory replaces one of the same name in an earlier directory.
   std::vector<std::string> step_directories{"/usr/lib/locksmith/steps.d", "/opt/conclave/lib/locksmith/steps.d",
                                             "/etc/locksmith/steps.d"};
+  std::string actions_directory = "/etc/locksmith/actions.d";
   std::optional<std::vector<std::string>> members;  ///< of conclave, on this machine; nothing: found by their addresses
   std::string metrics_address;
   std::vector<std::string> pre_hooks;

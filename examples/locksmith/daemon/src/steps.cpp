@@ -15,6 +15,8 @@ namespace {
 
 /// A monitor's exit code for a planned state: another machine's reboot at the gate, and an operator's maintenance in `health`.
 constexpr int exit_planned = 76;
+/// A monitor's exit code for an operator's maintenance at the gate.
+constexpr int exit_maintenance = 77;
 
 const char* argument_for(StepAction action) {
   switch (action) {
@@ -24,6 +26,7 @@ const char* argument_for(StepAction action) {
     case StepAction::health: return "health";
     case StepAction::check: return "check";
     case StepAction::accept: return "accept";
+    case StepAction::serves: return "serves";
   }
   return "";
 }
@@ -34,13 +37,22 @@ bool is_leftover(const std::string& name) {
   return name.starts_with('.') || name.ends_with('~') || name.ends_with(".bak") || contains(".dpkg-") || contains(".rpm");
 }
 
-}  // namespace
-
-bool is_monitor(const std::filesystem::path& step) {
+bool declares(const std::filesystem::path& step, const std::string& word) {
   std::string head(1024, '\0');
   std::ifstream(step).read(head.data(), static_cast<std::streamsize>(head.size()));
-  return head.find("\n# locksmithd: monitor\n") != std::string::npos;
+  return head.contains("\n# locksmithd: " + word + "\n");
 }
+
+std::optional<Obstacle> objection_in(const Ran& ran, std::string detail) {
+  if (ran.code == exit_maintenance) return Obstacle{Cause::by_operator, std::move(detail)};
+  if (ran.code != EX_TEMPFAIL && ran.code != exit_planned) return std::nullopt;
+  return Obstacle{.cause = Cause::service, .detail = std::move(detail), .awaits_reboot = ran.code == exit_planned};
+}
+
+}  // namespace
+
+bool is_monitor(const std::filesystem::path& step) { return declares(step, "monitor"); }
+bool drains_services(const std::filesystem::path& step) { return declares(step, "services"); }
 
 Result<std::vector<std::filesystem::path>> find_steps(const std::vector<std::string>& directories) {
   std::map<std::string, std::filesystem::path> by_name;
@@ -91,11 +103,13 @@ fleet::Done run_steps(const std::vector<std::string>& directories, const StepCal
   auto steps = find_steps(directories);
   if (!steps) return {false, steps.error().context};
   if (call.only_monitors) std::erase_if(*steps, std::not_fn(is_monitor));
+  if (call.for_service) std::erase_if(*steps, std::not_fn(drains_services));
   if (call.action == StepAction::undrain) std::ranges::reverse(*steps);
   const bool is_check = call.action != StepAction::drain && call.action != StepAction::undrain;
   const auto deadline = std::chrono::steady_clock::now() + call.timeout;
   for (const std::filesystem::path& step : *steps) {
     const std::string title = "step " + step.filename().string();
+    if (auto obstacle = call.before_each ? call.before_each() : std::nullopt) return {false, obstacle->detail, false, obstacle};
     if (stop.stop_requested()) return {false, title + " was cancelled"};
     const auto left = std::chrono::ceil<milliseconds>(deadline - std::chrono::steady_clock::now());
     const auto on_line = [&](const std::string& line) {
@@ -103,10 +117,11 @@ fleet::Done run_steps(const std::vector<std::string>& directories, const StepCal
     };
     const Ran ran = run_explained({step.string(), argument_for(call.action)}, variables, left, stop, is_check, on_line);
     if (ran.ok()) continue;
-    const bool service_objects = (ran.code == EX_TEMPFAIL || ran.code == exit_planned) && is_monitor(step);
-    const bool is_answer = service_objects || (call.action == StepAction::check && ran.code == 1);
-    return {false, is_answer && !ran.last_line.empty() ? ran.last_line : title + " " + ran.detail, service_objects,
-            !ran.ended && !stop.stop_requested(), service_objects && ran.code == exit_planned};
+    const std::string failure = title + " " + ran.detail;
+    const std::string& answer = ran.last_line.empty() ? failure : ran.last_line;
+    if (const auto objection = is_monitor(step) ? objection_in(ran, answer) : std::nullopt) return {false, answer, false, objection};
+    const bool is_answer = (call.action == StepAction::check || call.action == StepAction::serves) && ran.code == 1;
+    return {false, is_answer ? answer : failure, !ran.ended && !stop.stop_requested()};
   }
   return {};
 }

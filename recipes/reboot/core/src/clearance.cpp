@@ -10,10 +10,10 @@
 namespace conclave::locksmith {
 namespace {
 
-constexpr std::array<std::string_view, 18> cause_names{"",       "identity", "connection", "policy", "window",  "inhibitor",
-                                                       "gate",   "cluster",  "paused",     "frozen", "queue",   "drain",
-                                                       "reboot", "health",   "undrain",    "need",   "service", "restore"};
-static_assert(cause_names.size() == static_cast<std::size_t>(Cause::restore) + 1);
+constexpr std::array<std::string_view, 20> cause_names{
+    "",      "identity", "connection", "policy", "window",  "inhibitor", "gate",    "cluster", "paused",   "frozen",
+    "queue", "drain",    "reboot",     "health", "undrain", "need",      "service", "restore", "operator", "trial"};
+static_assert(cause_names.size() == static_cast<std::size_t>(Cause::trial) + 1);
 
 /// Windows repeat every week, and a change of clocks can shift one of these weeks.
 constexpr milliseconds window_horizon = std::chrono::hours(24 * 15);
@@ -25,7 +25,7 @@ std::optional<Obstacle> cluster_obstacle(const Conditions& conditions, const Own
   const std::string subject = cluster.anywhere ? "this machine may run a member of conclave"
                                                : "this machine runs conclave member " + joined(cluster.local, ", ");
   for (const SlotView& slot : conditions.other_slots) {
-    const bool is_ahead = own.token.is_zero() || slot.token < own.token;
+    const bool is_ahead = own.token.is_zero() || own.is_borrowed || slot.token < own.token;
     if (is_ahead && voters_among(cluster.members, slot.claim.members) > 0 && !mutants::ignore_other_voters)
       return Obstacle{Cause::queue, subject + ", and " + (slot.claim.host.empty() ? slot.claim.machine : slot.claim.host) +
                                         " (member " + joined(slot.claim.members, ", ") + ") holds a reboot slot"};
@@ -88,7 +88,8 @@ void set_group(Conditions& conditions, const GroupView& view, WallMillis now, st
 }
 
 std::optional<Obstacle> may_go_down(const Conditions& conditions, const OwnSlot& slot) {
-  if (!conditions.restore.empty()) return interrupts_drain(conditions);
+  if (!conditions.restore.empty()) return Obstacle{Cause::restore, conditions.restore, true};
+  if (!conditions.hold.empty()) return Obstacle{Cause::by_operator, conditions.hold};
   if (auto obstacle = store_obstacle(conditions); obstacle && slot.required) return obstacle;
   if (!conditions.windows_meet)
     return Obstacle{Cause::window, "this machine's reboot window and the group's are never open together; change one of them",
@@ -102,13 +103,7 @@ std::optional<Obstacle> may_go_down(const Conditions& conditions, const OwnSlot&
   if (conditions.cluster.has_unknown_member) return Obstacle{Cause::cluster, conditions.cluster.error, true};
   if (slot.required && !conditions.cluster.error.empty()) return Obstacle{Cause::connection, conditions.cluster.error};
   if (auto obstacle = cluster_obstacle(conditions, slot); obstacle && slot.required) return obstacle;
-  return interrupts_drain(conditions);
-}
-
-std::optional<Obstacle> interrupts_drain(const Conditions& conditions) {
-  if (!conditions.restore.empty()) return Obstacle{Cause::restore, conditions.restore, true};
-  if (!conditions.machine.service.empty())
-    return Obstacle{Cause::service, conditions.machine.service, false, conditions.machine.service_awaits_reboot};
+  if (conditions.machine.service) return conditions.machine.service;
   if (conditions.group == GroupState::paused) return Obstacle{Cause::paused, conditions.group_detail};
   if (conditions.group == GroupState::frozen) return Obstacle{Cause::frozen, "the group is frozen: " + conditions.group_detail};
   return std::nullopt;

@@ -2,8 +2,11 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
 #include <set>
+#include <tuple>
 
+#include "conclave/locksmith_core/trial.hpp"
 #include "mutants.hpp"
 
 namespace conclave::locksmith {
@@ -97,7 +100,8 @@ bool passes_regressions(const GroupView& view, const std::vector<const MachineVi
     if (other == &machine) return true;
     const SlotView* const slot = slot_of(view, other->id);
     const bool is_ahead = slot != nullptr && (own == nullptr || slot->token < own->token);
-    return !is_ahead && wish != view.wishes.end() && wish->revision > other->unhealthy_since;
+    const bool reverts = machine.presence && machine.presence->reverts;
+    return !is_ahead && (reverts || (wish != view.wishes.end() && wish->revision > other->unhealthy_since));
   });
 }
 
@@ -107,8 +111,8 @@ bool is_held_by_regression(const GroupView& view, std::string_view machine) {
   return !regressed.empty() && (own == nullptr || !passes_regressions(view, regressed, *own));
 }
 
-/// The waiters that compete for slots, in order. During a freeze these are the machines whose reboot may end it.
-std::vector<WaiterView> candidates(const GroupView& view, WallMillis now) {
+/// The waiters that no freeze holds back, in order. During a freeze these are the machines whose reboot may end it.
+std::vector<WaiterView> unfrozen_waiters(const GroupView& view, WallMillis now) {
   std::vector<WaiterView> order = queue_order(view);
   if (!is_frozen(view, now)) return order;
   const std::vector<const MachineView*> regressed = regressed_machines(view);
@@ -122,6 +126,31 @@ std::vector<WaiterView> candidates(const GroupView& view, WallMillis now) {
   std::erase_if(order, [&](const WaiterView& waiter) { return !exempt.contains(waiter.claim.machine); });
   // Failing machines go first. Every program in the queue must compute the same order, or two could wait for each other.
   std::ranges::stable_partition(order, [&](const WaiterView& waiter) { return failing.contains(waiter.claim.machine); });
+  return order;
+}
+
+/// The waiters that compete for slots, in order. Of those whose change is untried, only one in each rollout does.
+std::vector<WaiterView> candidates(const GroupView& view, WallMillis now) {
+  const Trials trials(view, now);
+  std::set<RunId> has_first;
+  std::vector<WaiterView> order;
+  for (WaiterView& waiter : unfrozen_waiters(view, now)) {
+    const Claim& claim = waiter.claim;
+    if (trials.covers(claim) || claim.overrides_hold ||
+        (!has_first.contains(claim.run) && trials.awaited_by(claim) == nullptr && has_first.insert(claim.run).second))
+      order.push_back(std::move(waiter));
+  }
+  return order;
+}
+
+/// `rank` gives each waiter a value that sorts those of one priority.
+std::vector<WaiterView> sorted_waiters(const GroupView& view, auto rank) {
+  std::vector<std::tuple<std::int64_t, WallMillis, Revision, const WaiterView*>> places;
+  for (const WaiterView& waiter : view.waiters)
+    places.emplace_back(view.policy.order == Order::priority ? ~waiter.claim.priority : 0, rank(waiter), waiter.since, &waiter);
+  std::ranges::sort(places);
+  std::vector<WaiterView> order;
+  for (const auto& place : places) order.push_back(*std::get<const WaiterView*>(place));
   return order;
 }
 
@@ -148,12 +177,6 @@ std::string explain_limit(const GroupView& view, WallMillis now) {
   return std::to_string(counted.size()) + (counted.size() == 1 ? " machine is" : " machines are") +
          " unhealthy; the policy allows " + amount_text(view.policy.unhealthy_max.value_or(Amount{})) + "; repair " +
          failures_text(view, counted) + forget_advice(view, counted) + ", or raise unhealthy_max";
-}
-
-/// How many come before, with the place `key` or at the end.
-std::size_t rank(const GroupView& view, std::string_view key, WallMillis now) {
-  const auto order = candidates(view, now);
-  return static_cast<std::size_t>(std::ranges::find(order, key, &WaiterView::key) - order.begin());
 }
 
 }  // namespace
@@ -236,20 +259,29 @@ std::string explain_freeze(const GroupView& view, WallMillis now) {
 }
 
 FreezeNotice freeze_notice(const GroupView& view, WallMillis now) {
-  if (!is_frozen(view, now)) return {};
-  const std::vector<WaiterView> exempt = candidates(view, now);
-  return {explain_freeze(view, now), exempt.empty() ? "" : exempt.front().claim.machine};
+  const std::vector<WaiterView> order = candidates(view, now);
+  if (is_frozen(view, now)) return {explain_freeze(view, now), order.empty() ? "" : order.front().claim.machine};
+  if (order.empty() || order.front().key == arrival_order(view).front().key) return {};
+  return {{}, order.front().claim.machine};
 }
 
 bool is_overdue(const SlotView& slot, WallMillis now) { return slot.claim.deadline != 0 && slot.claim.deadline < now; }
 
+std::vector<WaiterView> arrival_order(const GroupView& view) {
+  return sorted_waiters(view, [](const WaiterView&) { return WallMillis{0}; });
+}
+
 std::vector<WaiterView> queue_order(const GroupView& view) {
-  std::vector<WaiterView> order = view.waiters;
-  std::stable_sort(order.begin(), order.end(), [&](const WaiterView& a, const WaiterView& b) {
-    if (view.policy.order == Order::priority && a.claim.priority != b.claim.priority) return a.claim.priority > b.claim.priority;
-    return a.since < b.since;
+  // A waiter that gives no time of need may be a program that goes by arrival. It stays behind all that came before it, or the
+  // two could wait for each other.
+  std::map<Revision, WallMillis> latest;
+  for (const WaiterView& waiter : view.waiters)
+    latest[waiter.since] = waiter.claim.needed_since != 0 ? waiter.claim.needed_since : waiter.claim.at;
+  WallMillis so_far = 0;
+  for (auto& [arrival, time] : latest) time = so_far = std::max(so_far, time);
+  return sorted_waiters(view, [&](const WaiterView& waiter) {
+    return waiter.claim.needed_since != 0 ? waiter.claim.needed_since : latest.at(waiter.since);
   });
-  return order;
 }
 
 std::string_view name_of(GroupState state) {
@@ -283,11 +315,16 @@ std::string explain(const GroupView& view, WallMillis now, std::string_view mach
 }
 
 Verdict judge(const GroupView& view, std::string_view waiter_key, WallMillis now, std::string_view machine) {
-  if (const auto own = std::ranges::find(view.waiters, waiter_key, &WaiterView::key); own != view.waiters.end())
-    machine = own->claim.machine;
+  const auto own = std::ranges::find(view.waiters, waiter_key, &WaiterView::key);
+  if (own != view.waiters.end()) machine = own->claim.machine;
   if (state_of(view, now, machine) != GroupState::open) return {std::nullopt, explain(view, now, machine)};
+  if (own != view.waiters.end())
+    if (const MachineView* const awaited = Trials(view, now).awaited_by(own->claim)) return {std::nullopt, explain_trial(*awaited)};
   const std::uint64_t slots = effective_slots(view) + (mutants::one_slot_too_many ? 1 : 0);
-  const std::size_t ahead = rank(view, waiter_key, now);
+  const std::vector<WaiterView> order = candidates(view, now);
+  const auto place = std::ranges::find(order, waiter_key, &WaiterView::key);
+  if (place == order.end() && own != view.waiters.end()) return {std::nullopt, "another machine goes first, and alone"};
+  const auto ahead = static_cast<std::size_t>(place - order.begin());
   const std::uint64_t free = view.policy.spacing.count() > 0 ? 1 : slots - view.slots.size();  // after each the group rests
   if (ahead >= free) return {std::nullopt, "machines ahead in the queue: " + std::to_string(ahead)};
   return {free_number(view, slots), {}};

@@ -13,9 +13,9 @@ namespace {
 constexpr std::string_view magic = "locksmith-journal 1 ";
 constexpr std::string_view magic_any_version = "locksmith-journal ";
 constexpr std::size_t checksum_digits = 8;
-constexpr std::array<std::string_view, 14> stage_names{"idle",      "waiting",    "queueing",  "admitting", "draining",
+constexpr std::array<std::string_view, 15> stage_names{"idle",      "waiting",    "queueing",  "admitting", "draining",
                                                        "warning",   "confirming", "rebooting", "checking",  "restoring",
-                                                       "releasing", "undoing",    "returning", "verifying"};
+                                                       "releasing", "undoing",    "returning", "verifying", "acting"};
 
 std::string checksum_of(std::string_view body) { return formatted("{:0{}x}", crc32c(body), checksum_digits); }
 
@@ -28,7 +28,7 @@ Result<Revision> revision_in(const Fields& fields, std::string_view name) {
 }
 
 Result<Journal> read(const Fields& fields) {
-  if (const auto only = fields.only({"stage", "boot", "token", "wish", "reason", "repeats"}); !only) return fail(only.error());
+  if (const auto only = fields.only({"stage", "boot", "token", "wish", "reason", "repeats", "acted"}); !only) return fail(only.error());
   const auto stage = fields.text("stage");
   if (!stage) return fail(stage.error());
   const auto found = std::find(stage_names.begin(), stage_names.end(), *stage);
@@ -43,7 +43,9 @@ Result<Journal> read(const Fields& fields) {
   if (!wish) return fail(wish.error());
   const auto repeats = fields.has("repeats") ? fields.number("repeats", 0, 1000) : Result<std::uint64_t>(0);
   if (!repeats) return fail(repeats.error());
-  return Journal{static_cast<Stage>(found - stage_names.begin()), *boot, *token, *wish, *reason, static_cast<int>(*repeats)};
+  const auto acted = fields.has("acted") ? revision_in(fields, "acted") : Result<Revision>(Revision{});
+  if (!acted) return fail(acted.error());
+  return Journal{static_cast<Stage>(found - stage_names.begin()), *boot, *token, *wish, *reason, static_cast<int>(*repeats), *acted};
 }
 
 }  // namespace
@@ -57,6 +59,7 @@ std::string encode(const Journal& journal) {
             {"wish", journal.wish.value()},
             {"reason", journal.reason}};
   if (journal.repeats != 0) json["repeats"] = journal.repeats;
+  if (!journal.acted.is_zero()) json["acted"] = journal.acted.value();
   const std::string body = text_of(json) + "\n";
   return std::string(magic) + checksum_of(body) + "\n" + body;
 }

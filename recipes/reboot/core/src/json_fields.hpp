@@ -7,12 +7,27 @@
 
 #include "conclave/base/lenient_json.hpp"
 #include "conclave/base/result.hpp"
+#include "conclave/locksmith_core/run.hpp"
 
 /// Strict reading of JSON that others wrote, with errors that say where.
 namespace conclave::locksmith {
 
 using lenient::Json;
 using lenient::text_of;
+
+// The parts that both the store and the daemon's disk have.
+inline constexpr std::tuple action_fields{
+    lenient::always("run", &Action::run),
+    lenient::always("action", &Action::name),
+    lenient::unless_empty("argument", &Action::argument),
+    lenient::unless_empty("service", &Action::service),
+};
+inline constexpr std::tuple trial_fields{
+    lenient::unless_empty("run", &Trial::run),
+    lenient::always("began_ms", &Trial::began),
+    lenient::unless_empty("ends_ms", &Trial::ends),
+    lenient::unless_empty("passed", &Trial::has_passed),
+};
 
 /// What does not begin an object is an error that names `what`.
 [[nodiscard]] Result<Json> parse_object(std::string_view text, std::string_view what);

@@ -42,10 +42,17 @@ std::vector<Effect> Life::step(const Event& event, const Now& now) {
   is_stopped_ = !now.restore.empty();
   std::visit([&](const auto& what) { on(what, now, out); }, event);
   review_drain(now, out);
+  window_closes_.reset();
+  if (is_preparing() && now.window_open && now.window_changes != 0)
+    window_closes_ = now.time + milliseconds(std::max<WallMillis>(1, now.window_changes - now.wall));
   if (needs_person() && !needed_operator && std::ranges::none_of(out, reports_failure))
     out.emplace_back(todo::Notify{"failure", status(now).detail});
   check_invariants();
   return out;
+}
+
+std::optional<Instant> Life::wake_at() const {
+  return wake_at_ && window_closes_ ? std::min(wake_at_, window_closes_) : wake_at_ ? wake_at_ : window_closes_;
 }
 
 void Life::check_invariants() const {
@@ -54,6 +61,7 @@ void Life::check_invariants() const {
   // Every later stage is on the disk, or follows one that is.
   if (!is_at_rest() && stage() != Stage::admitting) CONCLAVE_ASSERT(journal_.stage != Stage::idle);
   if (stage() >= Stage::draining && stage() <= Stage::rebooting) CONCLAVE_ASSERT(attempt_.drained && !has_rebooted());
+  if (stage() == Stage::acting) CONCLAVE_ASSERT(attempt_.drained && has_acted());
 }
 
 Obstacle Life::status(const Now& now) const {
@@ -106,8 +114,9 @@ void Life::be_idle(const Now& now, Effects& out) {
   if (std::exchange(slot_.is_requeued, false)) out.emplace_back(todo::LeaveQueue{});
   const Journal before = std::exchange(journal_, Journal{});
   journal_.reason = last_reboot_.journal_reason();
-  slot_.token = slot_.used = {};
-  attempt_.drained = false;
+  slot_ = {};
+  attempt_.drained = attempt_.follows_action = false;
+  attempt_.action.reset();
   attempt_.asked = 0;
   enter(stages::Idle{});
   if (journal_ != before) out.emplace_back(todo::Save{journal_});
@@ -118,6 +127,7 @@ void Life::on(const happened::Began& began, const Now& now, Effects& out) {
   boot_ = began.boot;
   if (began.journal && !mutants::forget_journal) journal_ = *began.journal;
   slot_.token = journal_.token;
+  slot_.used = journal_.acted;
   if (journal_.stage == Stage::idle) last_reboot_ = LastReboot(journal_.reason);
   switch (journal_.stage) {
     case Stage::idle:
@@ -145,6 +155,11 @@ void Life::on(const happened::Began& began, const Now& now, Effects& out) {
       attempt_.drained = true;
       if (has_rebooted()) return check_health(now, out);
       return undo(out, "interrupted by a daemon restart");
+    case Stage::acting:
+      attempt_.drained = true;
+      enter(stages::Acting{}, "interrupted by a daemon restart");
+      out.emplace_back(todo::Act{});
+      return;
     case Stage::checking:
     case Stage::restoring:
     case Stage::verifying:
@@ -153,7 +168,7 @@ void Life::on(const happened::Began& began, const Now& now, Effects& out) {
 }
 
 void Life::on(const happened::SlotSeen& seen, const Now& now, Effects& out) {
-  slot_.used = seen.boot == boot_ ? Revision{} : seen.token;
+  slot_.used = seen.boot == boot_ && seen.token != journal_.acted ? Revision{} : seen.token;
   if (!is_at_rest()) {
     slot_.is_requeued = false;
     if (slot_.token.is_zero() && stage() != Stage::admitting) slot_.token = seen.token;
@@ -179,16 +194,17 @@ void Life::on(const happened::SlotGone&, const Now& now, Effects& out) {
       if (!needs_slot(options_.strategy, now.cluster)) return;
       if (!attempt_.drained) return be_idle(now, out);
       return undo(out, "the slot was revoked");
-    case Stage::warning:
     case Stage::confirming:
       if (!needs_slot(options_.strategy, now.cluster)) return;
-      return undo(out, "the slot was revoked");
+      return undo(out, now.hold.empty() ? "the slot was revoked" : now.hold);
     case Stage::returning: return be_idle(now, out);
-    case Stage::draining:  // review_drain() stops it
+    case Stage::draining:  // review_drain() stops these two
+    case Stage::warning:
     case Stage::idle:
     case Stage::waiting:
     case Stage::queueing:
     case Stage::rebooting:  // too late
+    case Stage::acting:
     case Stage::checking:
     case Stage::restoring:
     case Stage::verifying:
@@ -222,9 +238,7 @@ void Life::on(const happened::Looked& looked, const Now& now, Effects& out) {
   const bool was_cancelled = std::exchange(attempt_.saw_shutdown, looked.goes_down) && !looked.goes_down;
   if (looked.goes_down) return await_shutdown(now, out);
   if (was_cancelled) attempt_.asked = 0;
-  need_ = looked.need;
-  slot_.token = looked.token;
-  if (auto why = why_not(looked, now)) return call_off(std::move(*why), now, out);
+  if (auto why = take_in(looked, now)) return call_off(std::move(*why), now, out);
   if (!looked.suspect.empty()) {  // that ends soon, with a freeze or without a trace, so the drain can stay
     obstacle_.cause = Cause::queue;
     obstacle_.detail = looked.suspect;
@@ -241,6 +255,7 @@ void Life::on(const happened::Looked& looked, const Now& now, Effects& out) {
     attempt_.asked = 1;
   }
   if (stage() == Stage::admitting) return begin_drain(now, out);
+  if (need_.action) return act(*need_.action, out);
   note_need();
   request_reboot(now, out);
 }
@@ -248,11 +263,14 @@ void Life::on(const happened::Looked& looked, const Now& now, Effects& out) {
 void Life::note_need() {
   journal_.boot = boot_;
   journal_.wish = need_.wish;
-  journal_.reason = last_reboot_.followed_by(need_).journal_reason();
+  if (!need_.action) journal_.reason = last_reboot_.followed_by(need_).journal_reason();
 }
 
 void Life::begin_drain(const Now& now, Effects& out) {
+  // The journal is about to forget the reboot that has served this request.
+  if (need_.action && has_rebooted() && !journal_.wish.is_zero()) out.emplace_back(todo::Fulfil{journal_.wish});
   note_need();
+  attempt_.action = need_.action;
   window_fit_.begin(now.wall, now.window_changes);
   attempt_.drained = true;
   attempt_.refusals = attempt_.asked = 0;
@@ -283,12 +301,8 @@ void Life::call_off(Obstacle why, const Now& now, Effects& out) {
                   "`locksmithctl evict`";
     return hold({Cause::reboot, std::move(why.detail), true}, now);
   }
-  // The drain itself may have caused these, as when it makes an alert fire. Without a pause the machine would drain in a loop.
-  const bool may_recur = why.cause == Cause::inhibitor || why.cause == Cause::gate || why.cause == Cause::cluster ||
-                         why.cause == Cause::connection || why.cause == Cause::reboot || why.cause == Cause::queue;
-  if (stage() == Stage::confirming && may_recur) return retry_or_fail(std::move(why), now, out);
-  if (attempt_.drained && !now.window_open) window_fit_.call_off(now.wall, journal_.wish);
-  if (attempt_.drained) return undo(out, std::move(why.detail));
+  if (stage() == Stage::confirming && may_be_due_to_drain(why.cause)) return retry_or_fail(std::move(why), now, out);
+  if (attempt_.drained) return cancel_drain(std::move(why), now, out);
   if (slot_.token.is_zero()) {
     enter(stages::Idle{}, std::move(why.detail));
     return consider(now, out);
@@ -331,6 +345,7 @@ void Life::look_again(const Obstacle& why, const Now& now, Effects& out) {
 
 void Life::undo(Effects& out, std::string why) {
   journal_.boot = boot_;
+  attempt_.follows_action = false;
   enter_for_good(stages::Undoing{{why}, {}}, out, why);
   out.emplace_back(todo::Notify{attempt_.failed ? "failure" : "cancel", obstacle_.detail});
   out.emplace_back(todo::PostHooks{});
@@ -374,6 +389,7 @@ void Life::on(const happened::HooksDone& done, const Now& now, Effects& out) {
     case Stage::warning:
     case Stage::confirming:
     case Stage::rebooting:
+    case Stage::acting:
     case Stage::checking:
     case Stage::verifying:
     case Stage::releasing:
@@ -430,21 +446,36 @@ void Life::on(const happened::Woken&, const Now& now, Effects& out) {
     case Stage::returning:
       out.emplace_back(todo::Release{Deed::returned, slot_.token, part<stages::Explained>().why});
       return wake_at_.reset();
-    case Stage::draining: return;
+    case Stage::draining:
+    case Stage::acting: return;
   }
 }
 
-std::optional<Obstacle> Life::why_not(const happened::Looked& looked, const Now& now) const {
-  const OwnSlot slot{needs_slot(options_.strategy, now.cluster), looked.token, looked.members};
-  if (options_.strategy == Strategy::off) return Obstacle{Cause::none, "the strategy is off"};
-  if (slot.required && looked.token.is_zero()) return Obstacle{Cause::none, "the slot was revoked"};
-  if (looked.moved) return Obstacle{Cause::none, "the slot was acquired under this machine's previous group or id"};
-  if (!looked.need.needed) return Obstacle{Cause::none, need_.problem.empty() ? "a reboot is no longer needed" : need_.problem};
-  if (auto obstacle = in_vain()) return obstacle;
-  if (auto obstacle = may_go_down(now, slot)) return obstacle;
-  if (!attempt_.drained && !window_fit_.allows(now.wall, now.window_changes, looked.need.wish))
-    return Obstacle{Cause::window, window_fit_.why_not()};
+std::optional<Obstacle> Life::take_in(const happened::Looked& looked, const Now& now) {
+  need_ = looked.need;
+  slot_.token = looked.token;
+  slot_.has_moved = looked.moved;
+  slot_.members = looked.members;
+  slot_.is_borrowed = looked.is_borrowed;
+  if (auto why = why_not(now)) return why;
+  if (attempt_.drained) return std::nullopt;
+  if (looked.is_untried) return Obstacle{Cause::trial, "another update has arrived, which needs a trial"};
+  if (!window_fit_.allows(now.wall, now.window_changes, need_.wish)) return Obstacle{Cause::window, window_fit_.why_not()};
   return std::nullopt;
+}
+
+std::optional<Obstacle> Life::why_not(const Now& now) const {
+  const OwnSlot slot{needs_slot(options_.strategy, now.cluster), slot_.token, slot_.members, slot_.is_borrowed};
+  const bool has_task = stage() >= Stage::draining && stage() <= Stage::rebooting;
+  if (options_.strategy == Strategy::off) return Obstacle{Cause::none, "the strategy is off"};
+  if (slot.required && slot_.token.is_zero()) return Obstacle{Cause::none, now.hold.empty() ? "the slot was revoked" : now.hold};
+  if (slot_.has_moved) return Obstacle{Cause::none, "the slot was acquired under this machine's previous group or id"};
+  if (has_task && attempt_.action && attempt_.action != need_.action)
+    return Obstacle{Cause::none, title_of(*attempt_.action) + " is no longer needed"};
+  if (!need_.needed || (has_task && !attempt_.action && need_.action))
+    return Obstacle{Cause::none, need_.problem.empty() ? "a reboot is no longer needed" : need_.problem};
+  if (auto obstacle = in_vain()) return obstacle;
+  return may_go_down(now, slot);
 }
 
 }  // namespace conclave::locksmith

@@ -14,35 +14,39 @@ bool Life::is_preparing() const {
 }
 
 void Life::review_drain(const Now& now, Effects& out) {
-  if (stage() == Stage::draining && part<stages::Draining>().is_stopping) return;
+  if (stage() == Stage::draining && part<stages::Draining>().stops_for) return;
   if (!is_preparing() || mutants::finish_hopeless_drain) return;
   // A check that is under way decides by itself, with fresher facts. After a restart of the daemon nothing is known before it.
   if (stage() == Stage::admitting || (stage() == Stage::confirming && !wake_at_)) return;
-  std::string why;
-  if (auto obstacle = interrupts_drain(now)) {
-    why = std::move(obstacle->detail);
-  } else if (slot_.token.is_zero() && needs_slot(options_.strategy, now.cluster)) {
-    why = "the slot was revoked";
-  } else if (!need_.needed && need_.problem.empty()) {
-    why = "a reboot is no longer needed";
-  } else {
-    return;
-  }
-  if (stage() != Stage::draining) return undo(out, std::move(why));
+  std::optional<Obstacle> why = why_not(now);
+  // Nothing runs between the last checks, and retry_or_fail() bounds their number.
+  if (!why || (stage() == Stage::confirming && may_be_due_to_drain(why->cause))) return;
+  if (stage() != Stage::draining) return cancel_drain(std::move(*why), now, out);
   // The steps must have ended before they are undone.
-  part<stages::Draining>().is_stopping = true;
-  obstacle_.detail = std::move(why);
+  obstacle_.detail = why->detail;
+  part<stages::Draining>().stops_for = std::move(why);
   out.emplace_back(todo::StopDrain{});
+}
+
+void Life::cancel_drain(Obstacle why, const Now& now, Effects& out) {
+  if (!now.window_open) window_fit_.call_off(now.wall, journal_.wish);
+  const bool is_elsewhere = why.cause == Cause::service || why.cause == Cause::connection || why.cause == Cause::queue;
+  // Without a long pause, a drain that closes its own gate would run in a loop.
+  if (may_be_due_to_drain(why.cause) && !is_elsewhere) return fail_try(out, std::move(why));
+  if (is_elsewhere || why.cause == Cause::by_operator) defer(why, now);
+  undo(out, std::move(why.detail));
 }
 
 void Life::end_drain(const happened::HooksDone& done, const Now& now, Effects& out) {
   CONCLAVE_ASSERT(stage() == Stage::draining);
-  if (part<stages::Draining>().is_stopping) return undo(out, obstacle_.detail);
-  if (done.service_objects) {
-    defer({.cause = Cause::service, .detail = done.detail, .awaits_reboot = done.awaits_reboot}, now);
-    return undo(out, done.detail);
-  }
+  if (auto why = part<stages::Draining>().stops_for.or_else([&] { return done.obstacle; }))
+    return cancel_drain(std::move(*why), now, out);
   if (!done.ok) return fail_try(out, {Cause::drain, "pre-reboot hooks failed: " + done.detail});
+  if (attempt_.action) {  // it ends nobody's session
+    enter(stages::Confirming{}, need_.reason);
+    out.emplace_back(todo::Look{});
+    return;
+  }
   enter(stages::Warning{}, need_.reason);
   out.emplace_back(todo::WarnUsers{});
 }

@@ -39,7 +39,10 @@ bool Life::is_window_right(const Now& now) {
 std::optional<Obstacle> Life::why_not_queue(const Now& now) const {
   const bool queues = needs_slot(options_.strategy, now.cluster);
   const auto obstacle = may_go_down(now, {.required = queues});
-  return obstacle && queues && is_enforced_by_queue(obstacle->cause) ? std::nullopt : obstacle;
+  if (!obstacle || !queues) return obstacle;
+  // Another member's reboot ends before the only slot is free, so this machine can keep its place.
+  const bool keeps_place = is_enforced_by_queue(obstacle->cause) || (obstacle->cause == Cause::queue && now.is_only_slot_taken);
+  return keeps_place ? std::nullopt : obstacle;
 }
 
 bool Life::can_reboot_soon(const Now& now) const {
@@ -52,7 +55,7 @@ bool Life::can_reboot_soon(const Now& now) const {
   later.checked = true;
   later.cluster.error.clear();
   if (!later.other_slots.empty()) later.cluster = {};
-  if (later.machine.service_awaits_reboot) later.machine.service.clear();
+  if (later.machine.service && later.machine.service->awaits_reboot) later.machine.service.reset();
   return !may_go_down(later, {.required = needs_slot(options_.strategy, now.cluster)});
 }
 
@@ -82,6 +85,7 @@ void Life::consider(const Now& now, Effects& out) {
     enter(stages::Waiting{}, std::move(*obstacle));
     return wake_at_window(now);
   }
+  const bool has_window_opened = obstacle_.cause == Cause::window;
   if (!is_window_right(now)) return wake_at_window(now);
   if (!needs_slot(options_.strategy, now.cluster)) {
     enter(stages::Admitting{}, need_.reason);
@@ -90,20 +94,27 @@ void Life::consider(const Now& now, Effects& out) {
   }
   enter(stages::Queueing{}, need_.reason);
   wake_at_window(now);
-  out.emplace_back(todo::Queue{need_.reason, need_.priority});
+  out.emplace_back(todo::Queue{has_window_opened});
 }
 
 void Life::on(const happened::NeedKnown& known, const Now& now, Effects& out) {
+  // One failed run of the need command does not show that the need is gone. The last check decides.
+  if (is_preparing() && !known.need.needed && !known.need.problem.empty() && !attempt_.action) return;
   const Need before = std::exchange(need_, known.need);
-  if (need_.wish > before.wish) backoff_.not_before.reset();
+  if (need_.wish > before.wish || (need_.action && need_.action != before.action)) backoff_.not_before.reset();
   if (!is_at_rest()) return;  // it is looked at where it matters
-  if (!last_reboot_.journal_reason().empty() && last_reboot_.count_for(need_) == 0 && need_.problem.empty()) {
+  if (!last_reboot_.journal_reason().empty() && last_reboot_.count_for(need_) == 0 && need_.problem.empty() && !need_.action) {
     last_reboot_ = {};
     journal_.reason.clear();
     out.emplace_back(todo::Save{journal_});
   }
   if (stage() != Stage::queueing) return consider(now, out);
-  if (need_.needed && need_.priority == before.priority && !why_not_queue(now)) return;
+  const auto place_of = [](const Need& need) {
+    Claim claim = need.claim_of({});
+    claim.reason.clear();
+    return claim;
+  };
+  if (need_.needed && place_of(need_) == place_of(before) && !why_not_queue(now)) return;
   out.emplace_back(todo::LeaveQueue{});
   if (!need_.needed) return be_idle(now, out);
   consider(now, out);

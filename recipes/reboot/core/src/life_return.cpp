@@ -35,7 +35,7 @@ void Life::release(Stage stage, std::string detail, Effects& out) {
 
 void Life::check_health(const Now&, Effects& out) {
   journal_.repeats = 0;
-  enter_for_good(stages::Checking{}, out, "after the boot");
+  enter_for_good(stages::Checking{}, out, has_acted() && !has_rebooted() ? "after the action" : "after the boot");
   out.emplace_back(todo::CheckHealth{});
 }
 

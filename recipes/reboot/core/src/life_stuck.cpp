@@ -14,11 +14,13 @@ bool Life::is_recovering() const {
 bool Life::reboot_again(const Now& now, Effects& out) {
   auto& current = part<stages::Rebootable>();
   CONCLAVE_ASSERT(current.stalled_since.has_value());
-  const bool is_new = need_.wish > journal_.wish;
-  const bool is_pending = is_recovering() && !need_.wish.is_zero() && journal_.boot == boot_;
+  // A further run is a fix only for a machine that is known to be stuck. Any other must wait for that run's trial.
+  const bool is_action = need_.action && is_recovering() && (need_.action->reverts || obstacle_.needs_operator);
+  const bool is_new = !need_.action && need_.wish > journal_.wish;
+  const bool is_pending = is_recovering() && !need_.action && !need_.wish.is_zero() && journal_.boot == boot_ && !has_acted();
   const bool may_be_starting = !obstacle_.needs_operator && now.time - *current.stalled_since < options_.health_hold;
-  if (!(is_new || is_pending) || may_be_starting || options_.strategy == Strategy::off) return false;
-  if (is_new && is_recovering()) {  // from now on any reboot fulfils the request, also one by hand
+  if (!(is_action || is_new || is_pending) || may_be_starting || options_.strategy == Strategy::off) return false;
+  if (is_new && is_recovering() && !has_acted()) {  // from now on any reboot fulfils the request, also one by hand
     journal_.boot = boot_;
     journal_.wish = need_.wish;
     out.emplace_back(todo::Save{journal_});
@@ -39,18 +41,16 @@ bool Life::reboot_again(const Now& now, Effects& out) {
 }
 
 void Life::readmit(const happened::Looked& looked, const Now& now, Effects& out) {
-  need_ = looked.need;
   if (looked.goes_down) return refuse_readmission("a shutdown is in progress", now);
-  slot_.token = looked.token;
-  if (slot_.token.is_zero() && need_.needed && needs_slot(options_.strategy, now.cluster)) {
+  const std::optional<Obstacle> why = take_in(looked, now);
+  if (slot_.token.is_zero() && need_.needed && !attempt_.follows_action && needs_slot(options_.strategy, now.cluster)) {
     // An evicted machine queues from where it is, because undoing its drain would send traffic to a broken machine.
     if (auto obstacle = why_not_queue(now)) return refuse_readmission(std::move(obstacle->detail), now);
     slot_.is_requeued = true;
-    out.emplace_back(todo::Queue{need_.reason, need_.priority});
+    out.emplace_back(todo::Queue{});
     return refuse_readmission({}, now);
   }
-  if (auto why = why_not(looked, now))
-    return refuse_readmission(why->detail + (looked.moved ? "; reboot the machine by hand" : ""), now);
+  if (why) return refuse_readmission(why->detail + (looked.moved ? "; reboot the machine by hand" : ""), now);
   if (!looked.missing_report.empty()) return refuse_readmission(looked.missing_report, now);
   if (!looked.suspect.empty()) return refuse_readmission(looked.suspect, now);
   attempt_.failed = false;
@@ -59,7 +59,7 @@ void Life::readmit(const happened::Looked& looked, const Now& now, Effects& out)
 
 void Life::refuse_readmission(std::string why, const Now& now) {
   auto& current = part<stages::Rebootable>();
-  current.is_readmitting = false;
+  current.is_readmitting = attempt_.follows_action = false;
   current.readmission_obstacle = std::move(why);
   wake_in(options_.retry_pause, now);
 }

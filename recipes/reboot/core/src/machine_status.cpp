@@ -45,7 +45,7 @@ MachineStatus status_of_known(const GroupView& view, const MachineView& known) {
   machine.is_reporting = true;
   machine.is_healthy = presence.healthy;
   machine.needs_operator = presence.needs_person;
-  const std::optional<Cause> cause = enumerator_named(presence.blocked_by, Cause::restore);
+  const std::optional<Cause> cause = enumerator_named(presence.blocked_by, Cause::trial);
   machine.cause = cause ? StatusCause(*cause) : StatusCause(InferredCause::newer);
   machine.cause_name = presence.blocked_by;
   machine.suspect = presence.suspect;
@@ -142,7 +142,7 @@ bool MachineStatus::is_blocked_by(std::initializer_list<StatusCause> causes) con
 
 std::optional<Stage> reported_stage(const Presence& presence) {
   if (presence.state == reboots_off_state) return Stage::idle;
-  return enumerator_named(presence.state, Stage::verifying);
+  return enumerator_named(presence.state, Stage::acting);
 }
 
 std::vector<MachineStatus> machine_statuses(const GroupView& view, WallMillis now) {

@@ -49,4 +49,13 @@ CONCLAVE_PLANTED_BUG(keep_refusing_jobs);
 /// A drain runs to its end although it cannot lead to a reboot.
 CONCLAVE_PLANTED_BUG(finish_hopeless_drain);
 
+/// No machine waits for the trial of the first.
+CONCLAVE_PLANTED_BUG(skip_trial);
+
+/// An action that a crash has cut short is called again.
+CONCLAVE_PLANTED_BUG(repeat_interrupted_action);
+
+/// The daemon uses a slot that an operator has taken.
+CONCLAVE_PLANTED_BUG(use_operators_slot);
+
 }  // namespace conclave::locksmith::mutants

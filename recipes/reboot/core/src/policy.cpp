@@ -132,6 +132,7 @@ Result<void> read_into(Policy& policy, const Fields& fields) {
   if (auto set = set_if_there(fields, "order", policy.order, order); !set) return set;
   if (auto set = set_if_there(fields, "unhealthy_max", policy.unhealthy_max, amount_in); !set) return set;
   if (auto set = set_if_there(fields, "deadline", policy.deadline, duration_in); !set) return set;
+  if (auto set = set_if_there(fields, "trial", policy.trial, duration_in); !set) return set;
   if (fields.has("windows")) {
     auto windows = windows_in(fields);
     if (!windows) return fail(windows.error());
@@ -194,6 +195,7 @@ Result<void> check(const Policy& policy) {
     return wrong("spacing", "must be 0s, or from 2s to 24h");
   if (policy.windows.size() > windows_max) return wrong("windows", "more than " + std::to_string(windows_max));
   if (policy.deadline < milliseconds(0)) return wrong("deadline", "must not be negative");
+  if (policy.trial < milliseconds(0) || policy.trial > spacing_max) return wrong("trial", "must be from 0s to 24h");
   if (!policy.auto_release) return {};
   const AutoRelease& release = *policy.auto_release;
   if (release.after < seconds(2) || release.after > spacing_max) return wrong("auto_release.after", "must be from 2s to 24h");
@@ -217,7 +219,7 @@ Result<Policy> parse_policy(std::string_view text) {
                   "version: the policy has version " + std::to_string(*version) + "; this program supports only 1; correct it or upgrade locksmith");
   }
   const auto only = fields.only({"version", "slots", "percent", "paused", "paused_by", "spacing", "zone", "windows", "order",
-                                 "unhealthy_max", "deadline", "auto_release"});
+                                 "unhealthy_max", "deadline", "auto_release", "trial"});
   if (!only) return fail(only.error());
   Policy policy;
   if (const auto read = read_into(policy, fields); !read) return fail(read.error());
@@ -256,6 +258,7 @@ std::string to_json(const Policy& policy, bool pretty) {
   if (policy.order != usual.order) json["order"] = std::string(name_of(policy.order));
   if (policy.unhealthy_max) json["unhealthy_max"] = amount_text(*policy.unhealthy_max);
   if (policy.deadline != usual.deadline) json["deadline"] = duration_text(policy.deadline);
+  if (policy.trial != usual.trial) json["trial"] = duration_text(policy.trial);
   if (policy.auto_release)
     json["auto_release"] = Json{{"after", duration_text(policy.auto_release->after)}, {"down_max", policy.auto_release->down_max}};
   return text_of(json, pretty);

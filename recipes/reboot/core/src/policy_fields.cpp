@@ -38,6 +38,7 @@ Result<void> set_field(Policy& policy, std::string_view name, std::string_view v
   if (name == "slots") return set(policy.slots, parse_amount(value));
   if (name == "spacing") return set(policy.spacing, is_none(value) ? milliseconds(0) : parse_duration(value));
   if (name == "deadline") return set(policy.deadline, is_none(value) ? milliseconds(0) : parse_duration(value));
+  if (name == "trial") return set(policy.trial, is_none(value) ? milliseconds(0) : parse_duration(value));
   if (name == "windows") return set(policy.windows, windows_from(value));
   if (name == "zone") {
     policy.zone = std::string(value);
@@ -74,9 +75,10 @@ const std::vector<PolicyField>& policy_fields() {
   static const std::vector<PolicyField> fields{
       {"slots", "Machines that may reboot at once: a number, or a percentage such as 20%"},
       {"spacing", "Minimum time from granting or releasing a slot to the next grant: 0s, or 2s to 24h"},
+      {"trial", "Time for which the first machine of a rollout must work before the others go: 0s to 24h"},
       {"zone", "Time zone of the windows, such as Europe/Berlin"},
       {"windows", "Reboot windows, such as 'mon-thu 02:00 1h30m; sat 22:00 6h'; none: any time"},
-      {"order", "Order of the queue: arrival or priority"},
+      {"order", "Order of the queue: arrival (the oldest need first) or priority"},
       {"unhealthy_max", "Grant no slot while more machines are unhealthy: a number, a percentage, or none"},
       {"deadline", "Time after which a slot holder is reported as overdue, or none"},
       {"auto_release", "Time after which an unreachable machine loses its slot: 2s to 24h, or none"},

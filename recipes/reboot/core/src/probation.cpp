@@ -10,6 +10,8 @@ namespace {
 
 bool may_fail_for_a_drain(const Check& check) { return check.broken_by_drain && check.outcome == Check::Outcome::failed; }
 
+bool has_open_trial(const Safeguards& state) { return state.trial && !state.trial->has_passed; }
+
 bool is_another_drained(const GroupView& view, const std::string& own) {
   return std::ranges::any_of(view.slots, [&](const SlotView& slot) {
     const MachineView* const holder = machine_of(view, slot.claim.machine);
@@ -29,7 +31,20 @@ bool is_observed(const Safeguards& state, const Life& life) {
 Safeguards follow_stage(Safeguards state, const Life& life, const std::string& boot) {
   state.watched_boot = is_observed(state, life) ? boot : "";
   if (life.is_at_rest() && !state.on_probation) state.baseline.reset();
-  if (life.stage() == Stage::rebooting) state.crashes = 0;  // this reboot may bring the fix
+  if (life.stage() == Stage::rebooting || life.stage() == Stage::acting) state.crashes = 0;  // this may bring the fix
+  if (life.is_at_rest()) state.goes_first.reset();
+  if (state.trial && state.is_trial_current && !state.regression.empty()) state.trial = Trial{state.trial->run, state.trial->began};
+  if (life.stage() == Stage::rebooting && !life.has_acted()) state.change.is_watched = false;
+  state.change = follow_change(std::move(state.change), {.regression = state.regression,
+                                                         .is_stuck = life.is_stuck(),
+                                                         .is_proving = life.has_acted(),
+                                                         .on_probation = state.on_probation,
+                                                         .on_trial = has_open_trial(state) && state.trial->run == state.change.action.run});
+  // Nobody waits for the trial of a change that has failed.
+  if (!state.change.failure.empty()) {
+    if (state.goes_first == state.change.action.run) state.goes_first.reset();
+    if (state.trial && state.trial->run == state.change.action.run) state.trial.reset();
+  }
   return state;
 }
 
@@ -75,6 +90,25 @@ Safeguards Probation::begin(Safeguards state) {
   return state;
 }
 
+Safeguards Probation::release(Safeguards state, WallMillis wall) {
+  if (const auto run = std::exchange(state.goes_first, std::nullopt)) state.trial = Trial{*run, wall};
+  state.is_trial_current = has_open_trial(state);
+  trial_since_.reset();
+  return begin(std::move(state));
+}
+
+Safeguards Probation::follow_trial(Safeguards state, Duration length, Instant now, WallMillis wall) {
+  if (!state.trial || state.trial->has_passed || !state.regression.empty()) return state;
+  Trial& trial = *state.trial;
+  const bool begins = !trial_since_ || trial.ends == 0;
+  const Instant since = begins ? now : trial_since_.value_or(now);
+  trial_since_ = since;
+  if (std::exchange(trial_length_, length) != length || begins)
+    trial.ends = wall + std::chrono::duration_cast<milliseconds>(since + length - now).count();
+  trial.has_passed = now - since >= length && can_vouch();
+  return state;
+}
+
 Safeguards Probation::record(Safeguards state, Checks checks, bool connected, Instant now) {
   // Taking a broken machine out of service must not let the update spread.
   if (state.regression.empty() && !failures_.is_failing() && std::ranges::any_of(checks, &Check::in_maintenance))
@@ -84,7 +118,8 @@ Safeguards Probation::record(Safeguards state, Checks checks, bool connected, In
 
 Safeguards Probation::judge(Safeguards state, const Checks& checks, bool connected, bool at_once, Instant now) {
   if (!began_) began_ = now;
-  if (state.regression.empty() && !failures_.is_in_doubt() && now - *began_ >= probation_time) state.on_probation = false;
+  if (state.regression.empty() && !failures_.is_in_doubt() && !has_open_trial(state) && now - *began_ >= probation_time)
+    state.on_probation = false;
   if (!state.on_probation) state.crashes = 0;
   if (state.regression.empty() && !state.on_probation) return state;
   if (!state.regression.empty()) began_ = now;  // a whole probation follows an acceptance too

@@ -13,8 +13,9 @@ namespace {
 using lenient::always;
 using lenient::unless_empty;
 
-constexpr std::array<std::string_view, 12> deed_names{"took",   "released", "returned", "unlocked", "evicted", "auto-released",
-                                                      "paused", "resumed",  "changed",  "wished",   "forgot",  "accepted"};
+constexpr std::array<std::string_view, 13> deed_names{"took",          "released", "returned", "unlocked", "evicted",
+                                                      "auto-released", "paused",   "resumed",  "changed",  "wished",
+                                                      "forgot",        "accepted", "cancelled"};
 
 constexpr std::tuple claim_fields{
     always("machine", &Claim::machine),
@@ -30,6 +31,12 @@ constexpr std::tuple claim_fields{
     unless_empty("members", &Claim::members),
     unless_empty("failing", &Claim::failing),
     unless_empty("regressed", &Claim::regressed),
+    unless_empty("needed_since_ms", &Claim::needed_since),
+    unless_empty("run", &Claim::run),
+    unless_empty("changed_ms", &Claim::changed_at),
+    unless_empty("first", &Claim::is_first),
+    unless_empty("by_hand", &Claim::by_hand),
+    unless_empty("overrides_hold", &Claim::overrides_hold),
 };
 constexpr std::tuple presence_fields{
     always("host", &Presence::host),
@@ -47,12 +54,19 @@ constexpr std::tuple presence_fields{
     unless_empty("accepts", &Presence::accepts),
     always("awaits_reboot", &Presence::awaits_reboot),
     unless_empty("suspect", &Presence::suspect),
+    unless_empty("recovered", &Presence::is_recovered),
+    unless_empty("version", &Presence::version),
+    unless_empty("action", &Presence::action),
+    unless_empty("reverts", &Presence::reverts),
+    unless_empty("why_no_runs", &Presence::why_no_runs),
 };
 constexpr std::tuple wish_fields{
     always("reason", &Wish::reason),
     always("by", &Wish::by),
     always("at_ms", &Wish::at),
     unless_empty("priority", &Wish::priority),
+    unless_empty("now", &Wish::ignores_windows),
+    unless_empty("overrides_hold", &Wish::overrides_hold),
 };
 constexpr std::tuple entry_fields{
     always("at_ms", &Entry::at),
@@ -107,6 +121,9 @@ Presence presence_from_json(std::string_view text) {
   presence.cluster = ClusterId(leading_number(cluster));
   return presence;
 }
+
+std::string to_json(const Trial& trial) { return text_of(lenient::object_of(trial, trial_fields)); }
+Trial trial_from_json(std::string_view text) { return lenient::record_from(text, trial_fields).value_or(Trial{}); }
 
 std::string to_json(const Wish& wish) { return text_of(lenient::object_of(wish, wish_fields)); }
 Wish wish_from_json(std::string_view text) { return lenient::record_from(text, wish_fields).value_or(Wish{}); }

@@ -35,6 +35,31 @@ std::optional<Check> summary_of(const Checks& problems) {
   return summary;
 }
 
+constexpr std::tuple change_fields{
+    lenient::unless_empty("failure", &Change::failure),
+    lenient::unless_empty("watched", &Change::is_watched),
+    lenient::unless_empty("had_regressed", &Change::had_regressed),
+};
+
+Json change_json(const Change& change) {
+  Json json = lenient::object_of(change, change_fields);
+  json.update(lenient::object_of(change.action, action_fields));
+  json["progress"] = name_of(change.progress);
+  return json;
+}
+
+Change change_in(const Json& json) {
+  Change change = lenient::record_in(json, change_fields);
+  change.action = lenient::record_in(json, action_fields);
+  change.progress = progress_named(lenient::get<std::string>(json, "progress"));
+  return change;
+}
+
+template <class Value>
+std::optional<Value> optional_in(const Json& json, const char* name) {
+  return json.contains(name) ? std::optional(lenient::get<Value>(json, name)) : std::nullopt;
+}
+
 }  // namespace
 
 std::string encode(const Safeguards& safeguards) {
@@ -46,6 +71,11 @@ std::string encode(const Safeguards& safeguards) {
   if (safeguards.retries_drain) json["retries_drain"] = true;
   if (!safeguards.watched_boot.empty()) json["watched_boot"] = safeguards.watched_boot;
   if (safeguards.crashes != 0) json["crashes"] = safeguards.crashes;
+  if (safeguards.goes_first) json["goes_first"] = *safeguards.goes_first;
+  if (safeguards.trial) json["trial"] = lenient::object_of(*safeguards.trial, trial_fields);
+  if (safeguards.is_trial_current) json["trial_is_current"] = true;
+  if (safeguards.change.action.run != 0) json["change"] = change_json(safeguards.change);
+  if (safeguards.drained_service) json["drained_service"] = *safeguards.drained_service;
   return text_of(json) + "\n";
 }
 
@@ -70,7 +100,12 @@ Result<Safeguards> decode_safeguards(std::string_view text) {
                     .retries_drain = lenient::get<bool>(*json, "retries_drain"),
                     .watched_boot = lenient::get<std::string>(*json, "watched_boot"),
                     .crashes = lenient::get<std::int64_t>(*json, "crashes"),
-                    .failed_before = std::move(*failed_before)};
+                    .failed_before = std::move(*failed_before),
+                    .goes_first = optional_in<RunId>(*json, "goes_first"),
+                    .trial = json->contains("trial") ? std::optional(lenient::record_in(json->at("trial"), trial_fields)) : std::nullopt,
+                    .is_trial_current = lenient::get<bool>(*json, "trial_is_current"),
+                    .change = change_in(json->value("change", Json::object())),
+                    .drained_service = optional_in<std::string>(*json, "drained_service")};
 }
 
 Safeguards record_baseline(Safeguards state, const Checks& checks, bool keep) {
@@ -96,6 +131,7 @@ Safeguards record_boot(Safeguards state, const std::string& boot) {
 
 Safeguards accept_failures(Safeguards state, const Checks& checks) {
   state.crashes = 0;
+  state.change = accept_change(std::move(state.change));
   for (const Check& problem : problems_of(state, checks)) {
     // A step that only happens to have no answer at this moment is not what the operator has seen.
     const bool is_meant =

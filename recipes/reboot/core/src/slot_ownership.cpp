@@ -2,15 +2,26 @@
 
 #include <algorithm>
 
+#include "mutants.hpp"
+
 namespace conclave::locksmith {
 
 bool SlotOwnership::is_own(const SlotView& slot, Revision noted) const {
   return slot.token == noted || slot.claim.host.empty() || is_here(slot.claim) || slot.claim.boot == machine_.boot;
 }
 
+std::string SlotOwnership::hold_in(const GroupView& view) const {
+  const SlotView* const slot = slot_of(view, machine_.machine);
+  if (slot == nullptr || !slot->claim.is_hold(machine_.boot) || mutants::use_operators_slot) return {};
+  const auto wish = std::ranges::find(view.wishes, machine_.machine, &WishView::machine);
+  if (wish != view.wishes.end() && wish->wish.overrides_hold) return {};
+  const Claim& claim = slot->claim;
+  return "locked" + (claim.by.empty() ? "" : " by " + claim.by) + (claim.reason.empty() ? "" : ": " + claim.reason);
+}
+
 const SlotView* SlotOwnership::own_slot(const GroupView& view, Revision noted) const {
   const SlotView* const slot = slot_of(view, machine_.machine);
-  if (slot != nullptr && is_own(*slot, noted)) return slot;
+  if (slot != nullptr && is_own(*slot, noted) && hold_in(view).empty()) return slot;
   return left_behind_ ? &left_behind_->slot : nullptr;
 }
 
@@ -24,12 +35,13 @@ std::optional<Event> SlotOwnership::read(const GroupView& view, const Life& life
   const SlotView* const own = own_slot(view, life.journal().token);
   const SlotView* const any = slot_of(view, machine_.machine);
   other_slot_.clear();
-  if (any != nullptr && any != own)
+  if (any != nullptr && !is_own(*any, life.journal().token))
     other_slot_ = "a slot was taken under this machine's id by host '" + any->claim.host + "' (boot " + any->claim.boot +
                   "); if that is this machine's previous name, release the slot with `locksmithctl unlock`";
   seen_ = own == nullptr ? SlotView() : *own;
   if (own != nullptr && (own != any || !was_released(own->token)))
-    return happened::SlotSeen{own->token, own->claim.boot, own->claim.by == "locksmithd", own->claim.reason};
+    return happened::SlotSeen{own->token, own->claim.is_hold(machine_.boot) ? machine_.boot : own->claim.boot,
+                              own->claim.is_daemons(), own->claim.reason};
   if (own == nullptr && !life.slot().is_zero() && view.revision >= life.slot()) return happened::SlotGone{};
   return std::nullopt;
 }
@@ -43,7 +55,7 @@ void SlotOwnership::search(const std::vector<SlotInGroup>& all, Revision noted) 
     const bool same_id = claim.machine == machine_.machine;
     if (same_id && one.group == group_) continue;  // read() covers that
     const bool is_noted = one.slot.token == noted;
-    const bool from_daemon = same_id && claim.by == "locksmithd";
+    const bool from_daemon = same_id && claim.is_daemons();
     if ((is_noted && (same_id || is_here(claim))) || (from_daemon && claim.boot == machine_.boot)) {
       left_behind_ = one;
       return;

@@ -16,7 +16,7 @@ constexpr std::uint64_t history_entries_slack = 100;
 /// Whether this may be done to this slot now.
 Result<void> may_release(const GroupView& view, const SlotView& slot, const ReleaseRequest& request) {
   const bool same_boot = !slot.claim.boot.empty() && slot.claim.boot == request.boot;
-  if (request.deed == Deed::released && same_boot)
+  if (request.deed == Deed::released && same_boot && !request.has_acted)
     return fail(Errc::invalid_argument, "the machine has not rebooted since it took its slot");
   if (request.deed == Deed::returned && !same_boot)
     return fail(Errc::invalid_argument,
@@ -24,7 +24,11 @@ Result<void> may_release(const GroupView& view, const SlotView& slot, const Rele
   const MachineView* const machine = machine_of(view, slot.claim.machine);
   // A daemon in these stages has no slot of its own: it is a person's.
   const auto at_rest = [](std::optional<Stage> stage) { return stage == Stage::idle || stage == Stage::waiting; };
-  const bool looked_after = machine != nullptr && machine->presence && !at_rest(reported_stage(*machine->presence));
+  bool looked_after = machine != nullptr && machine->presence && !at_rest(reported_stage(*machine->presence));
+  // A daemon leaves an operator's slot alone, unless `locksmithctl reboot` has lent it.
+  if (looked_after && machine->presence->version >= actions_version && slot.claim.is_hold(machine->presence->boot))
+    looked_after = std::ranges::any_of(
+        view.wishes, [&](const WishView& one) { return one.machine == machine->id && one.wish.overrides_hold; });
   if (request.deed == Deed::unlocked && looked_after)
     return fail(Errc::invalid_argument, "the daemon of " + slot.claim.machine + " is busy (" + machine->presence->state +
                                             ") and will release the slot itself; to override, use `locksmithctl evict`");
@@ -51,8 +55,11 @@ Task<Result<bool>> Group::give_back(Group self, ReleaseRequest request, Call cal
   const SlotView* const found = slot_of(*view, request.machine);
   if (found == nullptr || (request.token && found->token != *request.token)) co_return false;
   const SlotView slot = *found;
+  const bool is_daemon = request.by == daemon_name;
+  if (is_daemon && slot.claim.is_hold(request.boot)) co_return false;
   if (const auto may = may_release(*view, slot, request); !may) co_return fail(may.error());
   Txn txn = self.slots().release(request.machine, slot.key, slot.token);
+  if (is_daemon) txn.when({Keys::one(slot.key), Compare::Target::mod, Compare::Relation::less, view->revision.next().value(), {}});
   if (request.deed == Deed::auto_released) {
     txn.when(Compare::missing(self.key("due", request.machine))).when(Compare::missing(self.key("alive", request.machine)));
     txn.when(Compare::mod_revision_is(self.budget_, view->policy_revision));
@@ -78,6 +85,7 @@ Task<Result<bool>> Group::give_back(Group self, ReleaseRequest request, Call cal
   }
   Result<Reply> reply = co_await execute(self.store(), write_of(std::move(txn)), call);
   if (!reply) co_return fail(std::move(reply.error()));
+  if (is_daemon && !succeeded(*reply)) co_return fail(unanswered, "an operator may have just taken the slot over");
   if (self.hub_->served())  // its store ends with the call
     (void)co_await trim_history(self);
   else
@@ -155,7 +163,7 @@ Task<bool> Group::trim_history(Group self) {
 }
 
 Task<Result<bool>> Group::make_wish(Group self, std::string machine, Wish wish, Call call) {
-  wish.at = self.store().wall_millis();
+  if (wish.at == 0) wish.at = self.store().wall_millis();
   Txn txn;
   txn.then(put(self.key("wish", machine), to_json(wish)));
   txn.then(self.entry_op({0, Deed::wished, machine, {}, wish.reason, wish.by}));
@@ -172,9 +180,18 @@ Task<Result<bool>> Group::remove_wish(Group self, std::string machine, Revision 
   co_return succeeded(*reply);
 }
 
+Task<Result<bool>> Group::withdraw_wish(Group self, std::string machine, std::string by, Call call) {
+  Txn txn;
+  txn.when(Compare::exists(self.key("wish", machine))).then(erase(self.key("wish", machine)));
+  txn.then(self.entry_op({0, Deed::cancelled, machine, {}, {}, std::move(by)}));
+  Result<Reply> reply = co_await execute(self.store(), write_of(std::move(txn)), call);
+  if (!reply) co_return fail(std::move(reply.error()));
+  co_return succeeded(*reply);
+}
+
 Txn Group::removal(const GroupView& view, const std::string& machine, std::string by) const {
   Txn txn;
-  for (const char* const part : {"known", "alive", "probation", "lost", "wish", "visitor", "unhealthy", "ask", "accept"})
+  for (const char* const part : {"known", "alive", "probation", "lost", "wish", "visitor", "unhealthy", "ask", "accept", "trial", "result"})
     txn.then(erase(key(part, machine)));
   if (!view.policy_revision.is_zero()) {
     PutOp touch = put(budget_, {});  // what goes by a percentage is decided anew
@@ -221,6 +238,8 @@ Task<Result<bool>> Group::remove_group(Group self, Call call) {
                                                ", daemons running: " + std::to_string(heard));
   Txn txn;
   for (const char* const part : {"slot", "queue", "alive"}) txn.when(no_key_under(self.directory(part)));
+  // Without its record of a failure, a run would open again.
+  if (const Result<RunView> runs = co_await self.look_at_run(false, call); runs && runs->run) txn.then(erase(self.run_key()));
   txn.then(erase(self.budget_)).then(DeleteOp{Keys::prefix(self.budget_ + "//"), false});
   Result<Reply> reply = co_await execute(self.store(), write_of(std::move(txn)), call);
   if (!reply) co_return fail(std::move(reply.error()));

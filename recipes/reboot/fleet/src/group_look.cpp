@@ -98,7 +98,8 @@ Task<Result<GroupView>> Group::look_at(Group self, Call call) {
   const auto all = [&](std::string_view part) { return rows_of(self.directory(part)); };
   std::vector<RangeOp> query{row_of(self.budget_), all("slot"), all("queue"), all("known"), all("alive"), row_of(self.rest_key()),
                              all("lost"), all("due"), all("wish"), all("visitor"), row_of(self.rest_after_release_key()),
-                             all("unhealthy"), row_of(self.frozen_key()), all("exempt"), row_of(self.resumed_key())};
+                             all("unhealthy"), row_of(self.frozen_key()), all("exempt"), row_of(self.resumed_key()),
+                             all("trial")};
   Result<Ranges> read = co_await read_ranges(self.store(), std::move(query), call);
   if (!read) co_return fail(std::move(read.error()));
   const std::vector<RangeResult>& parts = read->parts;
@@ -118,6 +119,8 @@ Task<Result<GroupView>> Group::look_at(Group self, Call call) {
   for (const KeyValue& kv : parts[4].kvs) alive[name_in(kv, self.directory("alive"))] = presence_from_json(kv.value);
   std::map<std::string, const KeyValue*> unhealthy;
   for (const KeyValue& kv : parts[11].kvs) unhealthy[name_in(kv, self.directory("unhealthy"))] = &kv;
+  std::map<std::string, Trial> trials;
+  for (const KeyValue& kv : parts[15].kvs) trials[name_in(kv, self.directory("trial"))] = trial_from_json(kv.value);
   std::set<std::string> lost;
   for (const KeyValue& kv : parts[6].kvs) lost.insert(name_in(kv, self.directory("lost")));
   std::set<std::string> with_daemon;
@@ -130,6 +133,7 @@ Task<Result<GroupView>> Group::look_at(Group self, Call call) {
       machine.last_unhealthy = presence_from_json(found->second->value);
       machine.unhealthy_since = found->second->mod_revision;
     }
+    if (const auto found = trials.find(machine.id); found != trials.end()) machine.trial = found->second;
     machine.was_auto_released = lost.erase(machine.id) > 0;
     with_daemon.insert(machine.id);
     view.machines.push_back(std::move(machine));

@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "conclave/locksmith_core/trial.hpp"
 #include "conclave/locksmith_fleet/group.hpp"
 #include "conclave/recipes_core/names.hpp"
 #include "conclave/recipes_core/waiting.hpp"
@@ -18,14 +19,38 @@ constexpr Duration terms_keep = seconds(1);
 /// The wall clock may be set while a machine waits for a window.
 constexpr milliseconds window_recheck_interval = seconds(60);
 
+/// The record of a slot after its machine has asked again, with `request`.
+Claim renewed(Claim slot, const Claim& request) {
+  ++slot.taken_again;
+  if (request.by_hand && slot.is_daemons()) {  // the daemon then undoes its drain, and leaves the slot where it is
+    slot.by = request.by;
+    slot.reason = request.reason;
+    slot.is_first = false;
+  }
+  if (request.by_hand) {
+    slot.by_hand = true;
+    slot.boot = request.boot;
+  }
+  if (request.overrides_hold && slot.is_hold(request.boot)) {
+    slot.boot = request.boot;
+    slot.members = request.members;
+  }
+  return slot;
+}
+
 }  // namespace
 
 /// A group's policy, for one request of one machine.
 class Group::Admission final : public SlotPolicy {
  public:
   /// Without `zones`, the windows are left to the caller.
-  Admission(Group group, Claim claim, bool wait, OnWait on_wait, ZoneLoader zones)
-      : group_(std::move(group)), claim_(std::move(claim)), wait_(wait), on_wait_(std::move(on_wait)), zones_(std::move(zones)) {}
+  Admission(Group group, Claim claim, bool wait, OnWait on_wait, ZoneLoader zones, Instant not_before = Instant::min())
+      : group_(std::move(group)),
+        claim_(std::move(claim)),
+        wait_(wait),
+        on_wait_(std::move(on_wait)),
+        zones_(std::move(zones)),
+        not_before_(not_before) {}
 
   Task<Result<Taken>> take(Call call);
   /// Whether take() has failed because the policy did not admit the machine in time.
@@ -75,6 +100,7 @@ class Group::Admission final : public SlotPolicy {
   bool wait_;
   OnWait on_wait_;
   ZoneLoader zones_;
+  Instant not_before_;
   PlacePtr place_;
   GroupView view_;
   Taken taken_;  ///< the slot of the last read or offer
@@ -96,7 +122,7 @@ Task<Result<Taken>> Group::Admission::take(Call call) {
 Task<Result<std::optional<HeldSlot>>> Group::Admission::read(Entered& queued, Call call) {
   taken_ = Taken();
   const bool is_waiting = wait_ && queued.place;
-  if (is_waiting && !place_ && claim_.by == "locksmithd") {  // other programs may wait several times for one machine
+  if (is_waiting && !place_ && claim_.is_daemons()) {  // other programs may wait several times for one machine
     (void)co_await replace_earlier_entry(group_, queued.place, claim_.machine, call);  // if it fails, the lease removes the entry
   }
   place_ = queued.place;
@@ -114,7 +140,7 @@ Task<Result<std::optional<HeldSlot>>> Group::Admission::read(Entered& queued, Ca
   if (mine == nullptr) co_return std::nullopt;
   taken_.slot = *mine;
   taken_.had_it = true;
-  ++taken_.slot->claim.taken_again;
+  taken_.slot->claim = renewed(mine->claim, claim_);
   const HeldSlot held{{LeaseId{}, mine->key, mine->token}, to_json(taken_.slot->claim)};
   co_return held;
 }
@@ -145,8 +171,13 @@ Task<Result<std::optional<PlaceRequest>>> Group::Admission::queue_entry(Call cal
 }
 
 Task<Result<std::optional<SlotOffer>>> Group::Admission::offer(PlacePtr place, Call call) {
-  if (wait_) {
-    (void)co_await publish_notice(group_, place, view_, call);  // only a hint, and the next read tries again
+  if (store().now() < not_before_) {
+    const Result<bool> waited = co_await pause(store(), not_before_ - store().now(), call);
+    if (!waited) co_return end_wait(waited.error());
+    co_return std::nullopt;
+  }
+  if (wait_) {  // only a hint, and the next read tries again
+    view_.notice = (co_await publish_notice(group_, place, view_, call)).value_or(view_.notice);
   }
   const Result<WindowState> window = window_state();
   if (!window) co_return fail(window.error());
@@ -236,6 +267,7 @@ Claim Group::Admission::stamp() const {
   claim.at = store().wall_millis();
   if (claim.deadline == 0 && view_.policy.deadline.count() != 0) claim.deadline = claim.at + view_.policy.deadline.count();
   claim.auto_release = !due_.is_zero();
+  claim.is_first = !Trials(view_, claim.at).covers(claim);
   if (const auto failure = failure_at_grant(view_, claim.at, claim.machine)) {
     claim.failing = failure->detail;
     claim.regressed = failure->regressed;
@@ -278,8 +310,8 @@ Op Group::entry_op(Entry entry) const {
   return op;
 }
 
-Task<Result<Taken>> Group::take_slot(Group self, Claim claim, bool wait, OnWait on_wait, Call call) {
-  Admission admission(std::move(self), std::move(claim), wait, std::move(on_wait), nullptr);
+Task<Result<Taken>> Group::take_slot(Group self, Claim claim, bool wait, OnWait on_wait, Instant not_before, Call call) {
+  Admission admission(std::move(self), std::move(claim), wait, std::move(on_wait), nullptr, not_before);
   Result<Taken> taken = co_await admission.take(call);
   if (admission.is_refused()) co_return Taken{std::nullopt, false, admission.why_not()};
   co_return taken;

@@ -39,7 +39,8 @@ MachineView& find_or_add(GroupView& view, const std::string& id) {
 /// Whether the machine's health has changed.
 bool set_presence(MachineView& machine, std::optional<Presence> presence) {
   const auto health = [](const std::optional<Presence>& of) {
-    return std::tuple(of.has_value(), of && of->healthy, of && !of->failing.empty(), of && of->regressed);
+    return std::tuple(of.has_value(), of && of->healthy, of && !of->failing.empty(), of && of->regressed,
+                      of && of->reverts);
   };
   const bool changed = health(machine.presence) != health(presence);
   machine.presence = std::move(presence);
@@ -66,17 +67,31 @@ bool apply_event(const Group& group, GroupView& view, const conclave::Event& eve
     MachineView& machine = find_or_add(view, key.name);
     machine.last_unhealthy = exists ? std::optional(presence_from_json(kv.value)) : std::nullopt;
     machine.unhealthy_since = kv.mod_revision;
-    set_presence(machine, presence_behind(machine.last_unhealthy.value_or(Presence{})));
+    // The same write has the presence, but not every watch sees that.
+    const Presence health = presence_behind(machine.last_unhealthy.value_or(Presence{}));
+    Presence presence = machine.presence.value_or(Presence{});
+    presence.healthy = health.healthy;
+    presence.failing = health.failing;
+    presence.regressed = health.regressed;
+    set_presence(machine, std::move(presence));
     return true;
   }
+  if (key.part == "trial") {
+    find_or_add(view, key.name).trial = exists ? std::optional(trial_from_json(kv.value)) : std::nullopt;
+    return true;
+  }
+  if (key.part == "frozen") view.notice.reason = exists ? kv.value : "";
+  if (key.part == "exempt" && (exists || view.notice.exempt == key.name)) view.notice.exempt = exists ? key.name : "";
   if (key.part == "wish") {
     std::erase_if(view.wishes, [&](const WishView& wish) { return wish.machine == key.name; });
     if (exists) view.wishes.push_back({key.name, wish_from_json(kv.value), kv.mod_revision});
     return true;
   }
   if (key.part == "slot") {
+    const auto slot = std::ranges::find(view.slots, kv.key, &SlotView::key);
     if (event.is_create()) view.slots.push_back(slot_from(group, kv));
-    if (!exists) std::erase_if(view.slots, [&](const SlotView& slot) { return slot.key == kv.key; });
+    else if (slot != view.slots.end() && exists) slot->claim = claim_from_json(kv.value);
+    else if (slot != view.slots.end()) view.slots.erase(slot);
     return true;
   }
   if (key.part == "queue") {
@@ -106,7 +121,9 @@ auto conclusions(const Group& group, const GroupView& view, const std::string& k
   FreezeNotice notice = freeze_notice(view, now);
   const bool frozen = !notice.reason.empty();
   if (unhealthy_machines(view, now) > prompt_names_max) notice.reason.clear();
-  return std::tuple(state, state == GroupState::frozen ? "" : judge(view, key, now).why_not, frozen, notice,
+  // While it is another machine's turn, slots that come and go do not concern this one.
+  const bool is_behind = !frozen && !notice.exempt.empty() && notice.exempt != machine;
+  return std::tuple(is_behind ? GroupState::full : state, is_behind || state == GroupState::frozen ? "" : judge(view, key, now).why_not, frozen, notice,
                     is_head(group, view, key), slot_of(view, machine) != nullptr, due_for_auto_release(view) != nullptr);
 }
 
@@ -133,14 +150,15 @@ Task<Result<bool>> await_change(Group group, PlacePtr place, std::string machine
   if (const auto going = may_go_on(store, call); !going) co_return fail(going.error());
   const Revision from = view.revision.next();
   const auto before = conclusions(group, view, place->key(), machine, store.wall_millis());
-  auto matters = [group, key = place->key(), machine, before, copy = std::move(view)](const WatchEvents& batch) mutable {
+  auto matters = [group, key = place->key(), machine, before, stored = view.notice, copy = GroupView(view)](const WatchEvents& batch) mutable {
     bool changed = false;
     for (const conclave::Event& event : batch.events) {
       const std::string part = split(group, event.kv.key).part;
-      if (event.kv.key == key || part == "frozen" || part == "exempt") return true;
+      if (event.kv.key == key) return true;
       if (event.kind != EventKind::put && (part == "rest" || part == "due" || part == "lost")) return true;
       changed = apply_event(group, copy, event) || changed;
     }
+    if (copy.notice != stored) return true;
     return changed && conclusions(group, copy, key, machine, group.store().wall_millis()) != before;
   };
   Waiting waiting(store, call, place->lease());

@@ -52,7 +52,7 @@ std::string queue_prefix(const Group& group, std::int64_t priority) {
 
 bool is_head(const Group& group, const GroupView& view, const std::string& key) {
   const std::string prefix = ranked_prefix(group);
-  for (const WaiterView& waiter : queue_order(view))
+  for (const WaiterView& waiter : arrival_order(view))
     if (waiter.key.starts_with(prefix)) return waiter.key == key;
   return false;
 }
@@ -103,9 +103,9 @@ Task<Result<bool>> await_head(Group group, PlacePtr place, Claim claim, OnWait o
   }
 }
 
-Task<Result<bool>> publish_notice(Group group, PlacePtr place, GroupView view, Call call) {
+Task<Result<FreezeNotice>> publish_notice(Group group, PlacePtr place, GroupView view, Call call) {
   const FreezeNotice notice = freeze_notice(view, group.store().wall_millis());
-  if (notice == view.notice || !is_head(group, view, place->key())) co_return false;
+  if (notice == view.notice || !is_head(group, view, place->key())) co_return view.notice;
   Txn txn;
   txn.when(Compare::exists(place->key()));
   // A former head may be writing too. The loser of the two sees the other's write, and tries again if it is still the head.
@@ -120,7 +120,7 @@ Task<Result<bool>> publish_notice(Group group, PlacePtr place, GroupView view, C
   }
   Result<Reply> reply = co_await execute(group.store(), write_of(std::move(txn)), call);
   if (!reply) co_return fail(std::move(reply.error()));
-  co_return succeeded(*reply);
+  co_return succeeded(*reply) ? notice : view.notice;
 }
 
 }  // namespace conclave::locksmith::fleet

@@ -47,12 +47,13 @@ void Registrar::start(std::string former_boot) {
   run(shared_from_this());
 }
 
-void Registrar::tell(Presence presence, Revision answered) {
+void Registrar::tell(Presence presence, Revision answered, LastingReport lasting) {
   Presence same = presence;
   same.since = presence_.since;
-  if (same == presence_ && answered == answered_) return;
+  if (same == presence_ && answered == answered_ && lasting == lasting_) return;
   if (same != presence_) presence_ = std::move(presence);
   answered_ = answered;
+  lasting_ = std::move(lasting);
   dirty_ = true;
   is_stored_ = false;
   changed_.tell();
@@ -91,6 +92,12 @@ Txn Registrar::announcement(LeaseId lease) const {
     txn.then(put(group_.key("probation", machine_), std::to_string(answered_.value()), lease));
   else
     txn.then(erase(group_.key("probation", machine_))).then(erase(group_.key("ask", machine_)));
+  if (lasting_ != stored_lasting_) {
+    const std::string trial = group_.key("trial", machine_);
+    txn.then(lasting_.trial ? Op(put(trial, to_json(*lasting_.trial))) : Op(erase(trial)));
+    if (lasting_.result.run != 0) txn.then(put(group_.key("result", machine_), to_json(lasting_.result)));
+    if (lasting_.failure.run != 0) txn.then(group_.failure_of_run(lasting_.failure));
+  }
   txn.otherwise(row_of(alive_key()));
   return txn;
 }
@@ -123,6 +130,7 @@ Detached Registrar::run(Self self) {
     if (lease) {
       self->lease_ = *lease;
       self->stored_health_.clear();  // an operator may have accepted the silence, which deletes the record
+      self->stored_lasting_.reset();
       self->dirty_ = true;
       (void)co_await serve(self, *lease);
     }
@@ -152,6 +160,8 @@ Task<Result<bool>> Registrar::announce(Self self, LeaseId lease) {
   auto writing = execute(store, write_of(self->announcement(lease)), call);
   std::string health = health_record(self->presence_, self->stored_health_);
   self->stored_health_.clear();
+  LastingReport lasting = self->lasting_;
+  self->stored_lasting_.reset();
   Result<Reply> reply = co_await std::move(writing);
   if (!reply) self->dirty_ = true;
   if (!reply) co_return fail(std::move(reply.error()));
@@ -159,6 +169,7 @@ Task<Result<bool>> Registrar::announce(Self self, LeaseId lease) {
   if (succeeded(*reply)) {
     self->written_ = reply->header.revision;
     self->stored_health_ = std::move(health);
+    self->stored_lasting_ = std::move(lasting);
     self->is_stored_ = !self->dirty_;
     self->former_boot_.clear();
     self->settle({});

@@ -203,10 +203,31 @@ Result<std::vector<Entry>> Group::history(std::uint64_t count, Wait wait) {
 }
 
 Result<void> Group::need_reboot(std::string machine, std::string reason, std::string by, std::int64_t priority, Wait wait) {
+  return need_reboot(std::move(machine), Wish{std::move(reason), std::move(by), priority}, std::move(wait));
+}
+
+Result<bool> Group::cancel_reboot(std::string machine, std::string by, Wait wait) {
+  return state_->ask<bool>(bounded(std::move(wait)),
+                           [machine, by](const fleet::Group& of, Call call) { return of.cancel_wish(machine, by, std::move(call)); });
+}
+
+Result<RunView> Group::latest_run(Wait wait) {
+  return state_->ask<RunView>(bounded(std::move(wait)),
+                              [](const fleet::Group& of, Call call) { return of.look_at_run(true, std::move(call)); });
+}
+
+Result<Run> Group::start_run(Run run, Wait wait) {
+  return state_->ask<Run>(bounded(std::move(wait)), [run](const fleet::Group& of, Call call) { return of.start_run(run, std::move(call)); });
+}
+
+Result<bool> Group::cancel_run(std::string by, Wait wait) {
+  return state_->ask<bool>(bounded(std::move(wait)), [by](const fleet::Group& of, Call call) { return of.cancel_run(by, std::move(call)); });
+}
+
+Result<void> Group::need_reboot(std::string machine, Wish wish, Wait wait) {
   Claim claim;
   claim.machine = machine;
   if (auto ok = check_claim(claim); !ok) return ok;
-  const Wish wish{std::move(reason), std::move(by), priority, 0};
   const auto made = state_->ask<bool>(bounded(std::move(wait)), [machine, wish](const fleet::Group& of, Call call) {
     return of.wish(machine, wish, std::move(call));
   });

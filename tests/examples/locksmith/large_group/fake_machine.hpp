@@ -93,7 +93,7 @@ class FakeMachine final : public fleet::Host {
   }
   void check_need(std::function<void(Need)> done) override { answer(done, need_); }
   void check_shutdown(bool, std::function<void(bool)> done) override { answer(done, false); }
-  void check_machine(std::function<void(MachineChecks)> done) override { answer(done, {}); }
+  void check_machine(fleet::Purpose, bool, std::function<void(MachineChecks)> done) override { answer(done, {}); }
   void check_members(std::vector<std::string>, std::function<void(MemberChecks)> done) override { answer(done, {}); }
   void run_hooks(fleet::HookCall call, OnDone done) override {
     if (!call.before) return answer(done, {});
@@ -101,7 +101,9 @@ class FakeMachine final : public fleet::Host {
   }
   void stop_drain() override { answer(std::exchange(drain_done_, nullptr), {false, "stopped"}); }
   [[nodiscard]] std::string drain_progress() const override { return {}; }
-  void check_services(fleet::ServiceCheck what, OnDone done) override {
+  void check_action(Action, OnDone done) override { answer(done, {}); }
+  void run_action(Action, OnDone done) override { answer(done, {}); }
+  void check_services(fleet::ServiceCheck what, fleet::Purpose, OnDone done) override {
     answer(done, is_failing_ && what == fleet::ServiceCheck::check ? fleet::Done{false, "web is down"} : fleet::Done{});
   }
   void warn_users(std::function<void(bool)> done) override { answer(done, false); }

@@ -9,7 +9,7 @@
 #include "conclave/base/member_downtime.hpp"
 #include "conclave/locksmith_core/group_view.hpp"
 
-/// May this machine go down? The daemon asks before it queues, before it drains and right before it reboots. `locksmithctl reboot`
+/// May this machine go down? The daemon asks before it queues, and from before its drain until it reboots. `locksmithctl reboot`
 /// and the FleetLock server ask before and after they take a slot.
 namespace conclave::locksmith {
 
@@ -33,6 +33,8 @@ enum class Cause : std::uint8_t {
   need,     ///< the need cannot be determined, or a reboot did not remove it
   service,  ///< a service would fall below its minimum without this machine
   restore,  ///< the cluster was replaced, and no operator has resumed the group since
+  by_operator,  ///< an operator has taken the machine's slot, or put it into maintenance
+  trial,        ///< the first machine of the rollout has not passed its trial
 };
 /// Empty for Cause::none.
 [[nodiscard]] std::string_view name_of(Cause cause);
@@ -51,8 +53,7 @@ struct MachineChecks {
   std::string inhibitor{};             ///< a program blocks shutdowns
   std::string gate{};                  ///< a gate command failed
   bool gate_is_broken = false;         ///< it failed because it cannot be run
-  std::string service{};               ///< a service cannot spare this machine
-  bool service_awaits_reboot = false;  ///< only because another machine is rebooting
+  std::optional<Obstacle> service{};  ///< a service cannot spare this machine, or it is in maintenance
 };
 
 /// conclave's own cluster, seen from one machine.
@@ -86,6 +87,7 @@ struct Conditions {
   /// The slots of other machines, in all groups. Needed only if runs_protected_voter(), and read after the own slot was granted.
   std::vector<SlotView> other_slots{};
   std::string restore{};  ///< set while Cause::restore applies; says how to end it
+  std::string hold{};     ///< says who has taken the machine's slot by hand, and why
 };
 /// Fills in `group`, `group_detail` and `policy_error`, as they apply to `machine`.
 void set_group(Conditions& conditions, const GroupView& view, WallMillis now, std::string_view machine = {});
@@ -94,17 +96,22 @@ struct OwnSlot {
   bool required = true;                ///< false: the machine reboots without a slot, so the state of its group does not matter
   Revision token{};                    ///< zero: it has none yet
   std::vector<std::string> members{};  ///< that the slot's claim names
+  bool is_borrowed = false;            ///< an operator took it, so it got those names later than its token
 };
 
-/// Nothing if the machine may go down. Of several obstacles it returns a pause or a freeze last, see is_enforced_by_queue().
+/// The one list of what forbids a drain, an action and a reboot. Nothing if the machine may go down. Of several obstacles it returns a pause or a freeze last, see is_enforced_by_queue().
 ///
 /// Two machines with voters never both get a yes while they hold their slots, even in different groups: each claim names its
 /// members, and the machine with the newer slot sees the older one.
 [[nodiscard]] std::optional<Obstacle> may_go_down(const Conditions& conditions, const OwnSlot& slot = {});
-/// The obstacles that interrupt a drain. The others wait for its end, because the drain itself may cause them for a while.
-[[nodiscard]] std::optional<Obstacle> interrupts_drain(const Conditions& conditions);
 /// The group grants no slot during a pause or a freeze, so a machine can wait for their end in the queue and keep its place.
 [[nodiscard]] constexpr bool is_enforced_by_queue(Cause cause) { return cause == Cause::paused || cause == Cause::frozen; }
+
+/// The drain itself may cause these, as when it makes an alert fire, and they are often brief.
+[[nodiscard]] constexpr bool may_be_due_to_drain(Cause cause) {
+  return cause == Cause::inhibitor || cause == Cause::gate || cause == Cause::cluster || cause == Cause::connection ||
+         cause == Cause::reboot || cause == Cause::queue;
+}
 
 /// Whether both lists of windows are open together at some time in the next two weeks.
 [[nodiscard]] bool windows_meet(const std::vector<Window>& one, const OffsetAt& one_zone, const std::vector<Window>& other,

@@ -37,6 +37,7 @@ struct MachineView {
   /// What counts while there is no presence. It outlives the daemon, so a crash ends no freeze, and on probation begins one.
   std::optional<Presence> last_unhealthy{};
   Revision unhealthy_since{};  ///< when that was written: at a regression, and again after each reboot
+  std::optional<Trial> trial{};
   [[nodiscard]] bool is_healthy() const { return presence && presence->healthy; }
 };
 
@@ -49,7 +50,7 @@ struct WishView {
 /// What the head of the queue tells the other waiters, which do not read the machines. A hint: no slot is granted because of it.
 struct FreezeNotice {
   std::string reason{};  ///< empty: the group is not frozen
-  std::string exempt{};  ///< the first machine in the queue that the freeze does not hold back, if there is one
+  std::string exempt{};  ///< the machine whose turn is next, unless the head knows that it is its own
   bool operator==(const FreezeNotice&) const = default;
 };
 
@@ -100,13 +101,16 @@ struct Failure {
 /// A fix may need a reboot. So `machine` itself does not count, and if it is failing, neither do other failing machines.
 [[nodiscard]] bool exceeds_unhealthy_max(const GroupView& view, WallMillis now, std::string_view machine = {});
 /// Another machine than `machine` has regressed, or exceeds_unhealthy_max(). Of several regressed machines one at a time is exempt,
-/// if its reboot was requested after the others regressed or rebooted. Unlike state_of(), it also holds for a paused group.
+/// if it reverts an action, or its reboot was requested after the others regressed or rebooted. Unlike state_of(), it also holds for
+/// a paused group.
 [[nodiscard]] bool is_frozen(const GroupView& view, WallMillis now, std::string_view machine = {});
 /// For a frozen group: the machines that cause the freeze, and how to end it.
 [[nodiscard]] std::string explain_freeze(const GroupView& view, WallMillis now);
 [[nodiscard]] FreezeNotice freeze_notice(const GroupView& view, WallMillis now);
 [[nodiscard]] bool is_overdue(const SlotView& slot, WallMillis now);
-/// The queue in the order in which slots are given.
+/// The queue as its waiters find their predecessors. Its head wakes the machine whose turn is next.
+[[nodiscard]] std::vector<WaiterView> arrival_order(const GroupView& view);
+/// The queue in the order in which slots are given: the oldest need first.
 [[nodiscard]] std::vector<WaiterView> queue_order(const GroupView& view);
 
 enum class GroupState : std::uint8_t { open, broken, paused, frozen, full, resting };

@@ -25,6 +25,7 @@ enum class Stage : std::uint8_t {
   undoing,     ///< post-reboot hooks run, because it will not reboot after all
   returning,   ///< the slot is given back unused
   verifying,   ///< after the post-reboot hooks: health must pass again; the journal stays at `restoring`
+  acting,      ///< an action runs, in place of `warning` and `rebooting`
 };
 [[nodiscard]] std::string_view name_of(Stage stage);
 
@@ -36,6 +37,7 @@ struct Journal {
   Revision wish;     ///< that is fulfilled by the reboot; zero: none
   std::string reason;
   int repeats = 0;  ///< how often the reboot request was repeated; written only if not zero
+  Revision acted{};  ///< the slot with which an action has begun; written only if not zero
   bool operator==(const Journal&) const = default;
 };
 

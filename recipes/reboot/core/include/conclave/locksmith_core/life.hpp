@@ -14,7 +14,7 @@
 #include "conclave/locksmith_core/records.hpp"
 #include "conclave/locksmith_core/window_fit.hpp"
 
-/// The life of a machine's reboots as a state machine: what happens goes in, what is to be done comes out. It has no clock, no file
+/// The life of a machine's reboots and actions as a state machine: what happens goes in, what is to be done comes out. It has no clock, no file
 /// and no store; whoever drives it does what it says, in that order, and tells it what came of it.
 namespace conclave::locksmith {
 
@@ -48,6 +48,7 @@ struct Now : Conditions {
   Instant time{};  ///< of a clock that is never set
   WallMillis wall = 0;
   WallMillis window_changes = 0;  ///< when the window opens or closes next; zero: not foreseen
+  bool is_only_slot_taken = false;  ///< the group has one slot, which is among `other_slots`
 };
 
 namespace happened {
@@ -79,6 +80,8 @@ struct Looked {
   std::vector<std::string> members{};  ///< that the slot's claim names
   std::string missing_report{};        ///< says which machine on probation has not confirmed that it still works
   std::string suspect{};               ///< says which machine has a failure that may yet turn out to be a regression
+  bool is_borrowed = false;            ///< as in OwnSlot
+  bool is_untried = false;             ///< the need has changed since the grant, and now needs a trial
 };
 struct LookFailed {
   std::string detail;
@@ -86,11 +89,14 @@ struct LookFailed {
 struct HooksDone {
   bool ok = true;
   std::string detail;
-  bool service_objects = false;  ///< the drain was refused for the sake of a service, which is no failure
-  bool awaits_reboot = false;    ///< as in Obstacle
+  std::optional<Obstacle> obstacle{};  ///< the drain has not failed, but met this
 };
 struct UsersWarned {
   bool anybody = false;
+};
+/// The answer to Act, whether the action has worked or not.
+struct Acted {
+  bool needs_reboot = false;  ///< because of the action
 };
 struct RebootFailed {
   std::string detail;
@@ -114,16 +120,16 @@ struct Woken {};
 using Event = std::variant<happened::Began, happened::NeedKnown, happened::SlotSeen, happened::SlotGone, happened::QueueFailed,
                            happened::Looked, happened::LookFailed, happened::HooksDone, happened::UsersWarned,
                            happened::RebootFailed, happened::Health, happened::Released, happened::ReleaseFailed, happened::Woken,
-                           happened::Accepted>;
+                           happened::Accepted, happened::Acted>;
 
 namespace todo {
 /// Puts it on the disk, for good, before anything that comes after.
 struct Save {
   Journal journal;
 };
+/// For the present need.
 struct Queue {
-  std::string reason;
-  std::int64_t priority = 0;
+  bool has_window_opened = false;  ///< so other machines queue at this moment too, and their needs may be older
 };
 struct LeaveQueue {};
 /// At need, slot and all conditions: linearizable, and answered by Looked or LookFailed.
@@ -135,6 +141,10 @@ struct PostHooks {};
 struct WarnUsers {};
 /// Answered only if it is refused, or if nobody knows.
 struct Reboot {};
+/// Calls the action, and reverts it if that fails.
+struct Act {
+  std::optional<Action> action;  ///< nothing: settle the one that a crash has interrupted
+};
 struct CheckHealth {
   bool undrained = false;  ///< include the checks that a drained machine cannot pass, and the machine's conclave members
 };
@@ -148,12 +158,12 @@ struct Fulfil {
 };
 /// Runs the operator's notify command. Not answered.
 struct Notify {
-  std::string event;  ///< drain, reboot, return, cancel or failure
+  std::string event;  ///< drain, reboot, action, return, cancel or failure
   std::string detail;
 };
 }  // namespace todo
 using Effect = std::variant<todo::Save, todo::Queue, todo::LeaveQueue, todo::Look, todo::PreHooks, todo::PostHooks, todo::WarnUsers,
-                            todo::Reboot, todo::CheckHealth, todo::Release, todo::Fulfil, todo::Notify, todo::StopDrain>;
+                            todo::Reboot, todo::CheckHealth, todo::Release, todo::Fulfil, todo::Notify, todo::StopDrain, todo::Act>;
 
 class Life {
  public:
@@ -182,17 +192,27 @@ class Life {
   /// What holds the machine up, for its group. The cause is none while it is idle or makes progress.
   [[nodiscard]] Obstacle status(const Now& now) const;
   /// When it wants to be woken.
-  [[nodiscard]] std::optional<Instant> wake_at() const { return wake_at_; }
+  [[nodiscard]] std::optional<Instant> wake_at() const;
   [[nodiscard]] const Journal& journal() const { return journal_; }
   [[nodiscard]] Revision slot() const { return slot_.token; }
-  /// The machine is drained, at least in part, and no reboot is under way. Its driver must then keep the need and the conditions
-  /// of interrupts_drain() fresh.
+  /// The machine is drained, at least in part, and no reboot is under way. Its driver must then keep the need and all
+  /// conditions fresh.
   [[nodiscard]] bool is_preparing() const;
-  /// The machine has rebooted and has not yet passed its checks.
+  /// Why the machine must not go down with its slot; nothing if it may. may_go_down() is a part of this.
+  [[nodiscard]] std::optional<Obstacle> why_not(const Now& now) const;
+  /// It is drained for a reboot that has not happened yet, or about to be.
+  [[nodiscard]] bool is_set_on_reboot() const;
+  /// An action has begun since the machine was last at rest.
+  [[nodiscard]] bool has_acted() const { return !journal_.acted.is_zero(); }
+  /// The action that it needs, or else the one that it has under way.
+  [[nodiscard]] std::optional<Action> current_action() const;
+  /// A freeze does not hold back a second use of the slot: that takes the update to no further machine, and may end the freeze.
+  [[nodiscard]] bool passes_freeze() const { return has_used_slot() && !attempt_.follows_action; }
+  /// The machine has rebooted or run an action, and has not yet passed its checks.
   [[nodiscard]] bool is_recovering() const;
   /// It has been so for too long, or has failed under traffic, so its services are not just slow to start.
   [[nodiscard]] bool is_stuck() const { return is_recovering() && obstacle_.needs_operator; }
-  /// The machine has rebooted since it took the slot that it holds.
+  /// The machine has rebooted or run an action since it took the slot that it holds.
   [[nodiscard]] bool has_used_slot() const { return !slot_.token.is_zero() && slot_.token == slot_.used; }
 
  private:
@@ -212,6 +232,7 @@ class Life {
   void on(const happened::ReleaseFailed& failed, const Now& now, Effects& out);
   void on(const happened::Woken& woken, const Now& now, Effects& out);
   void on(const happened::Accepted& accepted, const Now& now, Effects& out);
+  void on(const happened::Acted& acted, const Now& now, Effects& out);
 
   void enter(stages::Any next, std::string detail = {});
   void enter(stages::Any next, Obstacle obstacle);
@@ -226,6 +247,8 @@ class Life {
   void undo(Effects& out, std::string why);
   /// Stops and undoes a drain that can no longer lead to a reboot.
   void review_drain(const Now& now, Effects& out);
+  /// Undoes the drain, and decides when the next attempt may begin.
+  void cancel_drain(Obstacle why, const Now& now, Effects& out);
   /// The next attempt waits a little, but this one does not count as failed.
   void defer(Obstacle why, const Now& now);
   void end_drain(const happened::HooksDone& done, const Now& now, Effects& out);
@@ -234,6 +257,7 @@ class Life {
   /// An obstacle at the last check is often brief, so the drain is undone only after a few more checks.
   void retry_or_fail(Obstacle why, const Now& now, Effects& out);
   void call_off(Obstacle why, const Now& now, Effects& out);
+  void act(const Action& action, Effects& out);
   void request_reboot(const Now& now, Effects& out);
   /// Keeps the slot and the drain, and makes no request: an earlier one may still take effect.
   void hold(Obstacle why, const Now& now);
@@ -264,7 +288,8 @@ class Life {
     CONCLAVE_ASSERT(found != nullptr);
     return *found;
   }
-  [[nodiscard]] std::optional<Obstacle> why_not(const happened::Looked& looked, const Now& now) const;
+  /// Stores what the Look has found, and returns why_not().
+  [[nodiscard]] std::optional<Obstacle> take_in(const happened::Looked& looked, const Now& now);
   /// The obstacle that keeps the machine out of the queue, if any.
   [[nodiscard]] std::optional<Obstacle> why_not_queue(const Now& now) const;
   /// Whether a try may begin now as far as windows go; else it waits for the next one.
@@ -280,6 +305,7 @@ class Life {
   stages::Any state_;
   Obstacle obstacle_;  ///< in this stage
   std::optional<Instant> wake_at_;
+  std::optional<Instant> window_closes_;  ///< during a drain
   Journal journal_;  ///< as it is on the disk
   Need need_;
   SlotTenure slot_;

@@ -3,11 +3,13 @@
 #include <optional>
 #include <string>
 #include <variant>
+#include <vector>
 
 #include "conclave/base/time.hpp"
 #include "conclave/locksmith_core/clearance.hpp"
 #include "conclave/locksmith_core/failure_history.hpp"
 #include "conclave/locksmith_core/journal.hpp"
+#include "conclave/locksmith_core/run.hpp"
 
 /// The data of a Life, grouped by how long it lasts. Stage (journal.hpp) describes the stages.
 namespace conclave::locksmith {
@@ -38,7 +40,7 @@ struct Waiting {};
 struct Queueing {};
 struct Admitting {};
 struct Draining {
-  bool is_stopping = false;
+  std::optional<Obstacle> stops_for{};
 };
 struct Warning {};
 struct Confirming {};
@@ -51,11 +53,12 @@ struct Releasing : Explained, Retrying {};
 struct Undoing : Explained, Rebootable {};
 struct Returning : Explained, Retrying {};
 struct Verifying : HealthHold {};
+struct Acting {};
 
 /// In the order of Stage.
 using Any = std::variant<Idle, Waiting, Queueing, Admitting, Draining, Warning, Confirming, Rebooting, Checking, Restoring,
-                         Releasing, Undoing, Returning, Verifying>;
-static_assert(std::variant_size_v<Any> == static_cast<std::size_t>(Stage::verifying) + 1);
+                         Releasing, Undoing, Returning, Verifying, Acting>;
+static_assert(std::variant_size_v<Any> == static_cast<std::size_t>(Stage::acting) + 1);
 
 /// Null if the stage has no such part. `Part` is const for a const stage.
 template <class Part, class AnyStage>
@@ -77,6 +80,8 @@ struct RebootAttempt {
   int asked = 0;              ///< how often a reboot was requested and not refused
   bool saw_shutdown = false;  ///< at the last Look
   bool restarted = false;     ///< the daemon has restarted since the last request, under the same boot id
+  std::optional<Action> action{};  ///< that the last drain was for; nothing: a reboot
+  bool follows_action = false;     ///< the reboot is due to the action that has just run
 };
 
 /// What earlier attempts mean for the next one.
@@ -91,6 +96,10 @@ struct SlotTenure {
   Revision token{};          ///< zero: the machine has none
   Revision used{};           ///< the last token that was seen to be from an earlier boot
   bool is_requeued = false;  ///< it was evicted, and queues for another reboot without leaving its stage
+  // As of the last Look; see happened::Looked.
+  bool has_moved = false;
+  std::vector<std::string> members{};
+  bool is_borrowed = false;
 };
 
 }  // namespace conclave::locksmith

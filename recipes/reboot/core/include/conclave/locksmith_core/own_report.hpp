@@ -15,6 +15,7 @@ struct Activity {
   std::string progress{};        ///< of the drain
   std::string slow_report{};     ///< names the machine whose report is awaited
   std::string failing{};         ///< the instance that failed the last check
+  std::string why_no_runs{};     ///< as in Presence
 };
 
 struct OwnReport {

@@ -32,7 +32,7 @@ struct Amount {
 [[nodiscard]] std::string amount_text(const Amount& amount);
 
 enum class Order : std::uint8_t {
-  arrival,   ///< who has waited longest
+  arrival,   ///< who has needed its turn longest
   priority,  ///< the highest priority, and among those who has waited longest
 };
 [[nodiscard]] std::string_view name_of(Order order);
@@ -56,6 +56,7 @@ struct Policy {
   std::optional<Amount> unhealthy_max;              ///< more than so many unhealthy machines, and no slot is given
   milliseconds deadline{std::chrono::minutes(30)};  ///< after which a holder counts as overdue; zero: never
   std::optional<AutoRelease> auto_release;
+  milliseconds trial{std::chrono::minutes(15)};  ///< for which the first machine of a rollout must work; zero: there is none
   bool operator==(const Policy&) const = default;
 
   [[nodiscard]] std::uint64_t effective_slots(std::uint64_t machines) const {

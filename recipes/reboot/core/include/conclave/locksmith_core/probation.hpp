@@ -9,7 +9,7 @@
 /// When a machine's checks count against its last reboot, and what that means for the next machine (decision 0312).
 namespace conclave::locksmith {
 
-/// It begins anew with each start of the daemon, so no clock that can be set shortens it.
+/// It begins anew with each start of the daemon, so no clock that can be set shortens it. It also lasts as long as a trial.
 inline constexpr Duration probation_time = std::chrono::hours(1);
 /// A step that cannot tell for this long, although the cluster is reachable, has failed.
 inline constexpr Duration unknown_time_max = std::chrono::minutes(1);
@@ -37,6 +37,10 @@ class Probation {
 
   /// The machine is back from a reboot.
   [[nodiscard]] Safeguards begin(Safeguards state);
+  /// It is about to release its slot, with which the trial of a first machine begins.
+  [[nodiscard]] Safeguards release(Safeguards state, WallMillis wall);
+  /// After record(): counts the time of a trial, and passes it. A restart of the daemon begins that time again.
+  [[nodiscard]] Safeguards follow_trial(Safeguards state, Duration length, Instant now, WallMillis wall);
   /// `connected`: the daemon reaches the cluster, so an outage does not explain a check whose result is unknown.
   [[nodiscard]] Safeguards record(Safeguards state, Checks checks, bool connected, Instant now);
 
@@ -53,6 +57,7 @@ class Probation {
   /// Whether the last checks may answer a request for a report. After a failed run they must pass for the hold first, or a service
   /// in a crash loop would let the next machine go between two crashes.
   [[nodiscard]] bool can_vouch() const { return has_passed_ && !failures_.is_in_doubt(); }
+  [[nodiscard]] bool has_passed() const { return has_passed_; }
   [[nodiscard]] const FailureHistory& failures() const { return failures_; }
 
  private:
@@ -62,6 +67,8 @@ class Probation {
   Duration hold_;
   std::optional<Instant> began_;
   std::optional<Instant> passing_since_;
+  std::optional<Instant> trial_since_;
+  Duration trial_length_{};  ///< from which Trial::ends was computed
   std::optional<Instant> unknown_since_;
   FailureHistory failures_;
   bool has_passed_ = false;  ///< in the last run

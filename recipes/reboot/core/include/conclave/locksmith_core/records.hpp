@@ -10,7 +10,7 @@
 #include "conclave/locksmith_core/windows.hpp"
 
 /// What a group keeps in the store beside its policy, as JSON. Reading takes anything: what is missing or of another type is empty.
-/// Times are by the writer's clock, for people; nothing is decided by them.
+/// Times are by the writer's clock.
 namespace conclave::locksmith {
 
 /// Letters, digits and ".-_", at most 128 of them: what a file with a machine's id has.
@@ -18,6 +18,14 @@ namespace conclave::locksmith {
 /// What a group takes for a machine's id: anything that is not empty and not too long, as FleetLock does.
 [[nodiscard]] bool can_be_machine(std::string_view text);
 inline constexpr std::size_t machine_bytes_max = 1024;
+
+/// Names a run of an action (run.hpp). Later runs have higher ids. Where it names a rollout, zero stands for the group's reboots.
+using RunId = std::int64_t;
+
+/// Claim::by of a daemon.
+inline constexpr std::string_view daemon_name = "locksmithd";
+/// The Presence::version from which a daemon has trials and actions, and obeys an operator's slot.
+inline constexpr std::int64_t actions_version = 1;
 
 /// Who wants to reboot, or has a slot for it.
 struct Claim {
@@ -38,7 +46,17 @@ struct Claim {
   /// while the machine reboots for its fix nor stops that reboot.
   std::string failing{};
   bool regressed = false;
+  WallMillis needed_since = 0;  ///< orders the queue; zero: it is not known
+  RunId run = 0;                ///< the rollout that it belongs to
+  WallMillis changed_at = 0;    ///< when the need was last renewed; zero: it needs no trial
+  bool is_first = false;        ///< of a slot: its machine has the rollout's trial
+  bool by_hand = false;         ///< of `locksmithctl lock`, which takes a slot over from the machine's daemon
+  bool overrides_hold = false;  ///< as in Wish
   bool operator==(const Claim&) const = default;
+
+  [[nodiscard]] bool is_daemons() const { return by == daemon_name; }
+  /// Whether this slot keeps its machine up, which has the boot id `present`: another program took it, and has not rebooted since.
+  [[nodiscard]] bool is_hold(std::string_view present) const { return !is_daemons() && (boot.empty() ? by_hand : boot == present); }
 };
 /// The names are those of a reboot lock's slot and of a place in a queue.
 [[nodiscard]] std::string to_json(const Claim& claim);
@@ -63,6 +81,11 @@ struct Presence {
   /// The obstacle ends with another machine's reboot. It is also written if false, or programs of 0.6.0 would guess from `detail`.
   bool awaits_reboot = false;
   std::string suspect{};  ///< a failure since the reboot that is no regression yet; the next reboot waits for the outcome
+  bool is_recovered = false;  ///< it has regressed, but its last checks have passed
+  std::int64_t version = 0;   ///< see actions_version
+  std::string action{};       ///< the title of the action that it needs or has under way; empty for a reboot
+  bool reverts = false;       ///< that action is a revert
+  std::string why_no_runs{};  ///< empty if a run may name this machine
   bool operator==(const Presence&) const = default;
 };
 /// The regression of a machine whose presence has expired on probation.
@@ -70,12 +93,25 @@ inline constexpr std::string_view stopped_reporting = "stopped reporting";
 [[nodiscard]] std::string to_json(const Presence& presence);
 [[nodiscard]] Presence presence_from_json(std::string_view text);
 
+/// A machine's last trial (trial.hpp).
+struct Trial {
+  RunId run = 0;
+  WallMillis began = 0;  ///< when it released its slot
+  WallMillis ends = 0;   ///< if nothing fails; zero: the time is not running, as while the machine has regressed
+  bool has_passed = false;
+  bool operator==(const Trial&) const = default;
+};
+[[nodiscard]] std::string to_json(const Trial& trial);
+[[nodiscard]] Trial trial_from_json(std::string_view text);
+
 /// A person's or program's wish that a machine reboots.
 struct Wish {
   std::string reason;
   std::string by;
   std::int64_t priority = 0;
   WallMillis at = 0;
+  bool ignores_windows = false;
+  bool overrides_hold = false;  ///< of `locksmithctl reboot`: neither an operator's slot, nor maintenance, nor a trial holds it up
   bool operator==(const Wish&) const = default;
 };
 [[nodiscard]] std::string to_json(const Wish& wish);
@@ -94,6 +130,7 @@ enum class Deed : std::uint8_t {
   wished,   ///< that a machine reboots
   forgot,   ///< a machine
   accepted,  ///< a machine as it is
+  cancelled,  ///< a request for a reboot
 };
 [[nodiscard]] std::string_view name_of(Deed deed);
 

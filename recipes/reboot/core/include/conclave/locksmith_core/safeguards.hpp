@@ -10,6 +10,7 @@
 #include "conclave/base/ids.hpp"
 #include "conclave/base/result.hpp"
 #include "conclave/base/time.hpp"
+#include "conclave/locksmith_core/change.hpp"
 
 /// The two reasons for which a daemon holds reboots back after the event: its cluster was replaced, or its last reboot broke
 /// something that worked before. Both are on its disk, so that a crash or an upgrade does not end them.
@@ -44,6 +45,12 @@ struct Safeguards {
   std::int64_t crashes = 0;          ///< in this probation
   /// The health commands that failed before the drain already. All others count, so they may be reworded, added or removed.
   std::set<std::string> failed_before{};
+  std::optional<RunId> goes_first{};  ///< the rollout whose trial begins when the slot is released
+  std::optional<Trial> trial{};
+  bool is_trial_current = false;  ///< the machine has not gone down again since it passed, so a regression undoes the pass
+  Change change{};
+  /// From a drain until its undrain: the only service that is drained, or empty for the whole machine.
+  std::optional<std::string> drained_service{};
   bool operator==(const Safeguards&) const = default;
 };
 [[nodiscard]] std::string encode(const Safeguards& safeguards);

@@ -22,7 +22,9 @@ class SlotOwnership {
 
   /// For a slot under the machine's id in its group.
   [[nodiscard]] bool is_own(const SlotView& slot, Revision noted) const;
-  /// The machine's slot, in its group or left behind; null if it has none.
+  /// Says who keeps the machine up with a slot, and why. Empty if nobody does, or if `locksmithctl reboot` overrides that.
+  [[nodiscard]] std::string hold_in(const GroupView& view) const;
+  /// The machine's slot, in its group or left behind; null if it has none, or if that is a hold.
   [[nodiscard]] const SlotView* own_slot(const GroupView& view, Revision noted) const;
   /// Whether the next machine may take this slot of the machine away at any moment, because its registration has expired.
   [[nodiscard]] bool may_be_auto_released(const SlotView& slot, const GroupView& view) const;

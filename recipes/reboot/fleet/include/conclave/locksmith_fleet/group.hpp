@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "conclave/locksmith_core/group_view.hpp"
+#include "conclave/locksmith_core/run.hpp"
 #include "conclave/recipes_core/place.hpp"
 #include "conclave/recipes_core/reboot_slots.hpp"
 
@@ -46,6 +46,7 @@ struct ReleaseRequest {
   std::string detail;
   std::optional<Revision> token;  ///< only this slot and no later one
   bool has_moved = false;         ///< the machine has another group or id now, so the same write removes it from this group
+  bool has_acted = false;         ///< the slot has served an action, so `released` needs no new boot
 };
 
 /// A value: its calls outlive it. Slots are given by RebootSlots, in one write that holds only if the policy is
@@ -73,8 +74,9 @@ class Group {
   [[nodiscard]] Watches watch_health(recipes::core::Waiting& waiting, GroupView view, std::string machine) const;
   /// Queues for a slot, and gives the one that the machine has already. `wait` false: only if one is there at once. A wait that
   /// ends at the call's deadline is no error: `why_not` tells what was missing. Told as it waits: `on_wait`, with why.
-  [[nodiscard]] Task<Result<Taken>> take(Claim claim, bool wait, OnWait on_wait, Call call) const {
-    return take_slot(*this, std::move(claim), wait, std::move(on_wait), std::move(call));
+  /// Until `not_before` it only holds its place in the queue.
+  [[nodiscard]] Task<Result<Taken>> take(Claim claim, bool wait, OnWait on_wait, Call call, Instant not_before = Instant::min()) const {
+    return take_slot(*this, std::move(claim), wait, std::move(on_wait), not_before, std::move(call));
   }
   /// Like take(), which leaves the windows to its caller, but only while a window is open. It is one attempt for outlast_outages():
   /// a refusal is the error deadline_passed, which comes early if the window has closed during the wait in the queue.
@@ -102,6 +104,25 @@ class Group {
   [[nodiscard]] Task<Result<bool>> fulfil(std::string machine, Revision made, Call call) const {
     return remove_wish(*this, std::move(machine), made, std::move(call));
   }
+  /// Removes the machine's wish on an operator's word. False if it has none.
+  [[nodiscard]] Task<Result<bool>> cancel_wish(std::string machine, std::string by, Call call) const {
+    return withdraw_wish(*this, std::move(machine), std::move(by), std::move(call));
+  }
+
+  /// The latest run. Without `with_results`, its size does not depend on what the machines have reported.
+  [[nodiscard]] Task<Result<RunView>> look_at_run(bool with_results, Call call) const {
+    return read_run(*this, with_results, std::move(call));
+  }
+  /// Gives the run its id and time, and stores it. It writes only run_key(). Errors: invalid_argument for a bad name or argument;
+  /// already_exists while machines wait for another run; unsupported if why_no_run() objects to a machine.
+  [[nodiscard]] Task<Result<Run>> start_run(Run run, Call call) const { return write_run(*this, std::move(run), std::move(call)); }
+  /// No further machine begins the latest run. False if none would have anyway. It writes only run_key().
+  [[nodiscard]] Task<Result<bool>> cancel_run(std::string by, Call call) const {
+    return close_run(*this, std::move(by), std::move(call));
+  }
+  /// Stores the failure, unless one of this run or of a later one is stored.
+  [[nodiscard]] Txn failure_of_run(const RunFailure& failure) const;
+
   /// The group knows the machine no more. invalid_argument if it has a slot or is heard.
   [[nodiscard]] Task<Result<bool>> forget(std::string machine, std::string by, Call call) const {
     return forget_machine(*this, std::move(machine), std::move(by), std::move(call));
@@ -132,6 +153,9 @@ class Group {
   [[nodiscard]] std::string resumed_key() const { return budget_ + "//resumed"; }
   [[nodiscard]] std::string notified_key() const { return budget_ + "//notified"; }
   [[nodiscard]] std::string frozen_key() const { return budget_ + "//frozen"; }
+  [[nodiscard]] std::string failed_run_key() const { return budget_ + "//failed-run"; }
+  /// It lies outside the group's other keys, all of which a daemon's login may write.
+  [[nodiscard]] std::string run_key() const { return "/conclave/action/" + name_; }
 
  private:
   class Admission;
@@ -139,7 +163,7 @@ class Group {
 
   static Task<Result<GroupView>> look_at(Group self, Call call);
   static Task<Result<GroupView>> look_at_own(Group self, std::string machine, Call call);
-  static Task<Result<Taken>> take_slot(Group self, Claim claim, bool wait, OnWait on_wait, Call call);
+  static Task<Result<Taken>> take_slot(Group self, Claim claim, bool wait, OnWait on_wait, Instant not_before, Call call);
   static Task<Result<SlotView>> take_slot_in_window(Group self, Claim claim, ZoneLoader zones, Call call);
   static Task<Result<bool>> give_back(Group self, ReleaseRequest request, Call call);
   static Task<Result<Policy>> change_policy(Group self, Edit edit, Entry entry, bool over_broken, Call call);
@@ -147,6 +171,10 @@ class Group {
   static Task<bool> trim_history(Group self);
   static Task<Result<bool>> make_wish(Group self, std::string machine, Wish wish, Call call);
   static Task<Result<bool>> remove_wish(Group self, std::string machine, Revision made, Call call);
+  static Task<Result<bool>> withdraw_wish(Group self, std::string machine, std::string by, Call call);
+  static Task<Result<RunView>> read_run(Group self, bool with_results, Call call);
+  static Task<Result<Run>> write_run(Group self, Run run, Call call);
+  static Task<Result<bool>> close_run(Group self, std::string by, Call call);
   /// Removes the machine from the group, without conditions.
   [[nodiscard]] Txn removal(const GroupView& view, const std::string& machine, std::string by) const;
   static Task<Result<bool>> forget_machine(Group self, std::string machine, std::string by, Call call);

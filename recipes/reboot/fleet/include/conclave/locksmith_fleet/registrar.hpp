@@ -8,6 +8,14 @@
 
 namespace conclave::locksmith::fleet {
 
+/// What a machine reports for good, in the same write as its presence.
+struct LastingReport {
+  std::optional<Trial> trial{};
+  RunResult result{};    ///< its `run` is zero if there is none
+  RunFailure failure{};  ///< likewise
+  bool operator==(const LastingReport&) const = default;
+};
+
 /// Makes a machine known to its group, and tells of it as long as this goes on: a key for good, and one on a lease, which is there
 /// while the machine is heard. A machine that was given up for lost is no longer. On the store's thread.
 ///
@@ -21,7 +29,7 @@ class Registrar : public std::enable_shared_from_this<Registrar> {
   void start(std::string former_boot = {});
   void stop() { stop_->raise(); }
   /// Written when it differs from what stands there. `answered`: the last request for a report that the presence answers.
-  void tell(Presence presence, Revision answered = {});
+  void tell(Presence presence, Revision answered = {}, LastingReport lasting = {});
   /// Waits until the group has what tell() was given, or another machine is known to use the id.
   [[nodiscard]] static Task<Result<bool>> flush(std::shared_ptr<Registrar> self, Call call);
   [[nodiscard]] bool is_connected() const;
@@ -52,6 +60,8 @@ class Registrar : public std::enable_shared_from_this<Registrar> {
   Presence presence_;
   std::string stored_health_;  ///< the value of the machine's `unhealthy` key; empty if there is none, or in doubt
   Revision answered_;
+  LastingReport lasting_;
+  std::optional<LastingReport> stored_lasting_;  ///< nothing if it is in doubt
   std::string former_boot_;
   KeptLeasePtr::weak_type lease_;
   bool is_stored_ = false;  ///< the group has `presence_`

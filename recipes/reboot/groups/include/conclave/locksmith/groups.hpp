@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "conclave/client.hpp"
-#include "conclave/locksmith_core/group_view.hpp"
+#include "conclave/locksmith_core/run.hpp"
 #include "conclave/recipes/wait.hpp"
 
 /// Groups of machines that reboot a few at a time, for programs: what locksmithd, locksmithctl and locksmith-fleetlock stand on.
@@ -95,6 +95,16 @@ class Group {
   Result<std::vector<Entry>> history(std::uint64_t count = 100, Wait wait = {});
   /// Asks a machine's daemon to reboot it when it may.
   Result<void> need_reboot(std::string machine, std::string reason, std::string by, std::int64_t priority = 0, Wait wait = {});
+  Result<void> need_reboot(std::string machine, Wish wish, Wait wait = {});
+  /// Withdraws that request. False if there is none.
+  Result<bool> cancel_reboot(std::string machine, std::string by, Wait wait = {});
+
+  /// The group's latest run with the machines' results. permission_denied for a login that may read only the group's own keys.
+  Result<RunView> latest_run(Wait wait = {});
+  /// As fleet::Group::start_run().
+  Result<Run> start_run(Run run, Wait wait = {});
+  /// No further machine begins the latest run. False if none would have anyway.
+  Result<bool> cancel_run(std::string by, Wait wait = {});
 
  private:
   struct State;
