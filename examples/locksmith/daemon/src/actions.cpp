@@ -41,9 +41,8 @@ fleet::Done run_action(const Options& options, const Action& action, const std::
   if (!action.argument.empty()) command.push_back(action.argument);
   const std::filesystem::path log = std::filesystem::path(options.state_directory) / "action.log";
   if (std::error_code ignored; !action.reverts) std::filesystem::remove(log, ignored);
-  const Ran ran = run_logged(std::move(command), variables, options.hook_timeout, stop, log, [&](const std::string& line) {
-    on_line(title_of(action) + (line.empty() ? "" : ": " + line));
-  });
+  const Ran ran = run_logged(std::move(command), variables, options.hook_timeout, stop, log,
+                             [&](const std::string& line) { on_line(title_of(action) + (line.empty() ? "" : ": " + line)); });
   return {ran.ok(), ran.detail};
 }
 

@@ -71,8 +71,8 @@ class OutputTail {
   std::string tail_;
 };
 
-Ran run_into(OutputTail& output, std::vector<std::string> command, const std::map<std::string, std::string>& variables, milliseconds timeout,
-                  const std::stop_token& stop, const std::function<void(const std::string&)>& on_line) {
+Ran run_into(OutputTail& output, std::vector<std::string> command, const std::map<std::string, std::string>& variables,
+             milliseconds timeout, const std::stop_token& stop, const std::function<void(const std::string&)>& on_line) {
   const auto poll = [&] {
     output.read_some();
     if (on_line) on_line(output.last_line());
@@ -105,7 +105,8 @@ Ran run_explained(std::vector<std::string> command, const std::map<std::string, 
 }
 
 Ran run_logged(std::vector<std::string> command, const std::map<std::string, std::string>& variables, milliseconds timeout,
-               const std::stop_token& stop, const std::filesystem::path& log, const std::function<void(const std::string&)>& on_line) {
+               const std::stop_token& stop, const std::filesystem::path& log,
+               const std::function<void(const std::string&)>& on_line) {
   OutputTail output(log);
   return run_into(output, std::move(command), variables, timeout, stop, on_line);
 }

@@ -29,10 +29,10 @@ struct Ran {
 [[nodiscard]] Ran run_explained(std::vector<std::string> command, const std::map<std::string, std::string>& variables,
                                 milliseconds timeout, const std::stop_token& stop, bool quiet,
                                 const std::function<void(const std::string&)>& on_line = {});
-/// As run_explained(), but the output is also appended to the file `log`, and goes through no pipe. A server that the command leaves
-/// running would die of a closed pipe.
-[[nodiscard]] Ran run_logged(std::vector<std::string> command, const std::map<std::string, std::string>& variables, milliseconds timeout,
-                             const std::stop_token& stop, const std::filesystem::path& log,
+/// As run_explained(), but the output is also appended to the file `log`, and goes through no pipe. A server that the command
+/// leaves running would die of a closed pipe.
+[[nodiscard]] Ran run_logged(std::vector<std::string> command, const std::map<std::string, std::string>& variables,
+                             milliseconds timeout, const std::stop_token& stop, const std::filesystem::path& log,
                              const std::function<void(const std::string&)>& on_line);
 
 }  // namespace conclave::locksmith::daemon

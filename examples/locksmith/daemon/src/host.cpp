@@ -11,9 +11,9 @@
 #include <utility>
 
 #include "actions.hpp"
+#include "conclave/command_line/text.hpp"
 #include "conclave/command_line/zones.hpp"
 #include "conclave/locksmith_core/duration_text.hpp"
-#include "conclave/command_line/text.hpp"
 #include "conclave/program/atomic_file.hpp"
 #include "logind.hpp"
 #include "people.hpp"
@@ -99,12 +99,13 @@ void SystemHost::run_hooks(fleet::HookCall call, std::function<void(fleet::Done)
   if (call.will_retry) known["LOCKSMITH_RETRY"] = "1";
   const std::string cancelled = std::exchange(has_warned_users_, false) && !before ? wall_message("will not reboot now") : "";
   drain_stop_ = std::stop_source();
-  start(std::move(done), [this, before, cancelled, purpose = call.purpose, drain_stop = drain_stop_, known](const std::stop_token& stop) {
-    if (!cancelled.empty()) (void)tell_users(cancelled, logind_patience, stop);
-    if (!before) return tasks_.undrain(purpose, known, stop);
-    const std::stop_callback on_exit(stop, [&drain_stop] { std::stop_source(drain_stop).request_stop(); });
-    return tasks_.drain(purpose, known, drain_stop.get_token());
-  });
+  start(std::move(done),
+        [this, before, cancelled, purpose = call.purpose, drain_stop = drain_stop_, known](const std::stop_token& stop) {
+          if (!cancelled.empty()) (void)tell_users(cancelled, logind_patience, stop);
+          if (!before) return tasks_.undrain(purpose, known, stop);
+          const std::stop_callback on_exit(stop, [&drain_stop] { std::stop_source(drain_stop).request_stop(); });
+          return tasks_.drain(purpose, known, drain_stop.get_token());
+        });
 }
 
 void SystemHost::check_services(fleet::ServiceCheck what, fleet::Purpose purpose, std::function<void(fleet::Done)> done) {

@@ -14,8 +14,8 @@
 
 #include "commands.hpp"
 #include "conclave/base/parse_number.hpp"
-#include "conclave/posix/read_file.hpp"
 #include "conclave/locksmith_core/duration_text.hpp"
+#include "conclave/posix/read_file.hpp"
 
 namespace conclave::locksmith::daemon {
 namespace {

@@ -29,7 +29,8 @@ constexpr Duration gates_fresh_for = seconds(1);
 
 /// Runs one after the other until one fails, or `before_each` finds an obstacle.
 fleet::Done run_all(const std::vector<std::string>& commands, const std::map<std::string, std::string>& variables,
-                    milliseconds timeout, const std::stop_token& stop, const std::function<std::optional<Obstacle>()>& before_each = {}) {
+                    milliseconds timeout, const std::stop_token& stop,
+                    const std::function<std::optional<Obstacle>()>& before_each = {}) {
   const auto until = std::chrono::steady_clock::now() + timeout;
   for (const std::string& command : commands) {
     if (auto obstacle = before_each ? before_each() : std::nullopt) return {false, obstacle->detail, false, obstacle};
@@ -83,28 +84,36 @@ Need MachineTasks::need(WallMillis now, const std::stop_token& stop) {
   need.problem.clear();
   const auto note_start = [&](Notes& notes) {
     // A need from before a reboot is not the present one, and must not get its place in the queue or pass for tried.
-    const bool is_new = std::exchange(notes.needed_in, need.needed ? options_.agent.machine.boot : "") != options_.agent.machine.boot;
+    const bool is_new =
+        std::exchange(notes.needed_in, need.needed ? options_.agent.machine.boot : "") != options_.agent.machine.boot;
     if (!need.needed || is_new) notes.needed_since = need.needed ? now : 0;
   };
   need.since = notes_.update(note_start).needed_since;
   return need;
 }
 
-MachineChecks MachineTasks::check_machine(const fleet::Purpose& purpose, bool is_draining, const Variables& variables, const std::stop_token& stop) const {
+MachineChecks MachineTasks::check_machine(const fleet::Purpose& purpose, bool is_draining, const Variables& variables,
+                                          const std::stop_token& stop) const {
   return is_draining ? check_gates_twice(purpose, true, variables, stop) : check_gates(purpose, false, variables, stop);
 }
 
-MachineChecks MachineTasks::check_gates_twice(const fleet::Purpose& purpose, bool only_monitors, const Variables& variables, const std::stop_token& stop) const {
+MachineChecks MachineTasks::check_gates_twice(const fleet::Purpose& purpose, bool only_monitors, const Variables& variables,
+                                              const std::stop_token& stop) const {
   MachineChecks first = check_gates(purpose, only_monitors, variables, stop);
   if (first.gate.empty() && first.inhibitor.empty() && first.cannot_reboot.empty()) return first;
   std::mutex mutex;
   std::unique_lock lock(mutex);
-  std::condition_variable_any().wait_for(lock, stop, std::min(gate_repeat_pause, options_.agent.life.retry_pause), [] { return false; });
+  std::condition_variable_any().wait_for(lock, stop, std::min(gate_repeat_pause, options_.agent.life.retry_pause),
+                                         [] { return false; });
   return check_gates(purpose, only_monitors, variables, stop);
 }
 
-MachineChecks MachineTasks::check_gates(const fleet::Purpose& purpose, bool only_monitors, const Variables& variables, const std::stop_token& stop) const {
-  const StepCall call{.action = StepAction::gate, .timeout = options_.health_timeout, .only_monitors = only_monitors, .for_service = !purpose.service.empty()};
+MachineChecks MachineTasks::check_gates(const fleet::Purpose& purpose, bool only_monitors, const Variables& variables,
+                                        const std::stop_token& stop) const {
+  const StepCall call{.action = StepAction::gate,
+                      .timeout = options_.health_timeout,
+                      .only_monitors = only_monitors,
+                      .for_service = !purpose.service.empty()};
   const fleet::Done steps = run_steps(options_.step_directories, call, variables, stop);
   std::string gate = steps.detail;
   bool is_broken = !find_steps(options_.step_directories);
@@ -115,7 +124,8 @@ MachineChecks MachineTasks::check_gates(const fleet::Purpose& purpose, bool only
     is_broken = ran.is_missing() || !ran.ended;
   }
   // An action shuts nothing down.
-  MachineChecks checks = purpose.action.empty() ? check_logind(options_.reboot_command.empty(), options_.reboot_timeout, stop) : MachineChecks{};
+  MachineChecks checks =
+      purpose.action.empty() ? check_logind(options_.reboot_command.empty(), options_.reboot_timeout, stop) : MachineChecks{};
   checks.service = steps.obstacle;
   if (!steps.obstacle) checks.gate = std::move(gate);
   checks.gate_is_broken = is_broken;
@@ -258,8 +268,12 @@ Checks MachineTasks::health(fleet::HealthScope scope, const Variables& variables
   return checks;
 }
 
-fleet::Done MachineTasks::services(fleet::ServiceCheck what, const fleet::Purpose& purpose, const Variables& variables, const std::stop_token& stop) const {
-  StepCall call{.action = StepAction::gate, .timeout = options_.health_timeout, .only_monitors = true, .for_service = !purpose.service.empty()};
+fleet::Done MachineTasks::services(fleet::ServiceCheck what, const fleet::Purpose& purpose, const Variables& variables,
+                                   const std::stop_token& stop) const {
+  StepCall call{.action = StepAction::gate,
+                .timeout = options_.health_timeout,
+                .only_monitors = true,
+                .for_service = !purpose.service.empty()};
   if (what == fleet::ServiceCheck::check) call.action = StepAction::check;
   if (what == fleet::ServiceCheck::accept) call.action = StepAction::accept;
   if (what == fleet::ServiceCheck::undrain) call.action = StepAction::undrain;

@@ -19,7 +19,8 @@ class MachineTasks {
   MachineTasks(const Options& options, Client& client);
 
   [[nodiscard]] Need need(WallMillis now, const std::stop_token& stop);
-  [[nodiscard]] MachineChecks check_machine(const fleet::Purpose& purpose, bool is_draining, const Variables& variables, const std::stop_token& stop) const;
+  [[nodiscard]] MachineChecks check_machine(const fleet::Purpose& purpose, bool is_draining, const Variables& variables,
+                                            const std::stop_token& stop) const;
   [[nodiscard]] MemberChecks members(std::vector<std::string> claimed, const std::stop_token& stop);
   /// The steps, then the pre-reboot hooks, then the transfer of conclave's leadership. Follows health() for the baseline.
   /// For a single service, only the steps that can drain one.
@@ -27,16 +28,19 @@ class MachineTasks {
   /// The post-reboot hooks, then the steps in reverse.
   [[nodiscard]] fleet::Done undrain(const fleet::Purpose& purpose, const Variables& variables, const std::stop_token& stop);
   [[nodiscard]] Checks health(fleet::HealthScope scope, const Variables& variables, const std::stop_token& stop);
-  [[nodiscard]] fleet::Done services(fleet::ServiceCheck what, const fleet::Purpose& purpose, const Variables& variables, const std::stop_token& stop) const;
+  [[nodiscard]] fleet::Done services(fleet::ServiceCheck what, const fleet::Purpose& purpose, const Variables& variables,
+                                     const std::stop_token& stop) const;
   [[nodiscard]] fleet::Done act(const Action& action, const Variables& variables, const std::stop_token& stop);
   /// Does not block. Empty unless a step of the drain, or an action, runs.
   [[nodiscard]] std::string drain_progress() const;
 
  private:
   /// `only_monitors`: as in StepCall.
-  [[nodiscard]] MachineChecks check_gates(const fleet::Purpose& purpose, bool only_monitors, const Variables& variables, const std::stop_token& stop) const;
+  [[nodiscard]] MachineChecks check_gates(const fleet::Purpose& purpose, bool only_monitors, const Variables& variables,
+                                          const std::stop_token& stop) const;
   /// The same, but a gate or an inhibitor must object twice: a drain is worth more than one lost probe.
-  [[nodiscard]] MachineChecks check_gates_twice(const fleet::Purpose& purpose, bool only_monitors, const Variables& variables, const std::stop_token& stop) const;
+  [[nodiscard]] MachineChecks check_gates_twice(const fleet::Purpose& purpose, bool only_monitors, const Variables& variables,
+                                                const std::stop_token& stop) const;
   void set_progress(std::string line);
   [[nodiscard]] std::vector<std::string> passing(const std::vector<std::string>& commands, const Variables& variables,
                                                  const std::stop_token& stop) const;

@@ -119,7 +119,8 @@ fleet::Done run_steps(const std::vector<std::string>& directories, const StepCal
     if (ran.ok()) continue;
     const std::string failure = title + " " + ran.detail;
     const std::string& answer = ran.last_line.empty() ? failure : ran.last_line;
-    if (const auto objection = is_monitor(step) ? objection_in(ran, answer) : std::nullopt) return {false, answer, false, objection};
+    if (const auto objection = is_monitor(step) ? objection_in(ran, answer) : std::nullopt)
+      return {false, answer, false, objection};
     const bool is_answer = (call.action == StepAction::check || call.action == StepAction::serves) && ran.code == 1;
     return {false, is_answer ? answer : failure, !ran.ended && !stop.stop_requested()};
   }

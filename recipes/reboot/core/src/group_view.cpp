@@ -253,9 +253,10 @@ bool is_frozen(const GroupView& view, WallMillis now, std::string_view machine) 
 std::string explain_freeze(const GroupView& view, WallMillis now) {
   const std::vector<const MachineView*> regressed = regressed_machines(view);
   if (regressed.empty()) return explain_limit(view, now);
-  return failures_text(view, regressed) + " began to fail after a reboot; repair " +
-         (regressed.size() == 1 ? "it" : "them, reboot one with a new `locksmithctl need-reboot HOST`") + forget_advice(view, regressed) +
-         ", or go on with `locksmithctl accept " + (regressed.size() == 1 ? shown(*regressed.front()) : "--all") + "`";
+  return failures_text(view, regressed) + " began to fail after a reboot or an action; repair " +
+         (regressed.size() == 1 ? "it" : "them, reboot one with a new `locksmithctl need-reboot HOST`") +
+         forget_advice(view, regressed) + ", or go on with `locksmithctl accept " +
+         (regressed.size() == 1 ? shown(*regressed.front()) : "--all") + "`";
 }
 
 FreezeNotice freeze_notice(const GroupView& view, WallMillis now) {

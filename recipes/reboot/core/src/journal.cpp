@@ -28,7 +28,8 @@ Result<Revision> revision_in(const Fields& fields, std::string_view name) {
 }
 
 Result<Journal> read(const Fields& fields) {
-  if (const auto only = fields.only({"stage", "boot", "token", "wish", "reason", "repeats", "acted"}); !only) return fail(only.error());
+  if (const auto only = fields.only({"stage", "boot", "token", "wish", "reason", "repeats", "acted"}); !only)
+    return fail(only.error());
   const auto stage = fields.text("stage");
   if (!stage) return fail(stage.error());
   const auto found = std::find(stage_names.begin(), stage_names.end(), *stage);
@@ -45,7 +46,8 @@ Result<Journal> read(const Fields& fields) {
   if (!repeats) return fail(repeats.error());
   const auto acted = fields.has("acted") ? revision_in(fields, "acted") : Result<Revision>(Revision{});
   if (!acted) return fail(acted.error());
-  return Journal{static_cast<Stage>(found - stage_names.begin()), *boot, *token, *wish, *reason, static_cast<int>(*repeats), *acted};
+  return Journal{
+      static_cast<Stage>(found - stage_names.begin()), *boot, *token, *wish, *reason, static_cast<int>(*repeats), *acted};
 }
 
 }  // namespace

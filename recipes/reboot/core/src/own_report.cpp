@@ -12,7 +12,8 @@ OwnReport own_report(const Life& life, const Now& now, const Safeguards& safegua
   auto& [status, presence] = report;
   if (life.stage() == Stage::queueing && status.cause == Cause::queue && activity.queue_is_frozen)
     status = {Cause::frozen, "the group is frozen: " + activity.waits_for};
-  if ((life.stage() == Stage::draining || life.stage() == Stage::acting) && !activity.progress.empty()) status.detail = activity.progress;
+  if ((life.stage() == Stage::draining || life.stage() == Stage::acting) && !activity.progress.empty())
+    status.detail = activity.progress;
   if (!activity.slow_report.empty() && !status.needs_operator) status = {Cause::queue, activity.slow_report};
   presence.state = life.stage() == Stage::idle && life.strategy() == Strategy::off ? "off" : name_of(life.stage());
   // How long it has been healthy would cost a write for each check.
@@ -27,15 +28,17 @@ OwnReport own_report(const Life& life, const Now& now, const Safeguards& safegua
   if (!presence.regressed) presence.suspect = presence.on_probation ? probation.failures().suspect() : life.suspect();
   presence.awaits_reboot = status.awaits_reboot;
   presence.accepts = true;
-  presence.is_recovered = presence.regressed && (life.is_recovering() ? life.is_passing_checks() : life.is_at_rest() && probation.has_passed());
+  presence.is_recovered =
+      presence.regressed && (life.is_recovering() ? life.is_passing_checks() : life.is_at_rest() && probation.has_passed());
   presence.version = actions_version;
   if (const auto action = life.current_action()) {
     presence.action = title_of(*action);
     presence.reverts = action->reverts;
   }
-  presence.why_no_runs = life.strategy() == Strategy::lock
-                             ? activity.why_no_runs
-                             : "its daemon has the strategy '" + std::string(name_of(life.strategy())) + "', and actions need 'lock'";
+  presence.why_no_runs =
+      life.strategy() == Strategy::lock
+          ? activity.why_no_runs
+          : "its daemon has the strategy '" + std::string(name_of(life.strategy())) + "', and actions need 'lock'";
   presence.since = now.wall;
   return report;
 }

@@ -35,11 +35,12 @@ Safeguards follow_stage(Safeguards state, const Life& life, const std::string& b
   if (life.is_at_rest()) state.goes_first.reset();
   if (state.trial && state.is_trial_current && !state.regression.empty()) state.trial = Trial{state.trial->run, state.trial->began};
   if (life.stage() == Stage::rebooting && !life.has_acted()) state.change.is_watched = false;
-  state.change = follow_change(std::move(state.change), {.regression = state.regression,
-                                                         .is_stuck = life.is_stuck(),
-                                                         .is_proving = life.has_acted(),
-                                                         .on_probation = state.on_probation,
-                                                         .on_trial = has_open_trial(state) && state.trial->run == state.change.action.run});
+  state.change =
+      follow_change(std::move(state.change), {.regression = state.regression,
+                                              .is_stuck = life.is_stuck(),
+                                              .is_proving = life.has_acted(),
+                                              .on_probation = state.on_probation,
+                                              .on_trial = has_open_trial(state) && state.trial->run == state.change.action.run});
   // Nobody waits for the trial of a change that has failed.
   if (!state.change.failure.empty()) {
     if (state.goes_first == state.change.action.run) state.goes_first.reset();
@@ -106,13 +107,17 @@ Safeguards Probation::follow_trial(Safeguards state, Duration length, Instant no
   if (std::exchange(trial_length_, length) != length || begins)
     trial.ends = wall + std::chrono::duration_cast<milliseconds>(since + length - now).count();
   trial.has_passed = now - since >= length && can_vouch();
+  // A machine out of service has proved nothing, and must not hold the others up for days. The next one goes first.
+  if (trial.has_passed && is_in_maintenance_) state.trial.reset();
   return state;
 }
 
 Safeguards Probation::record(Safeguards state, Checks checks, bool connected, Instant now) {
   // Taking a broken machine out of service must not let the update spread.
-  if (state.regression.empty() && !failures_.is_failing() && std::ranges::any_of(checks, &Check::in_maintenance))
-    std::erase_if(checks, [](const Check& check) { return check.is_command; });
+  const bool is_excused =
+      state.regression.empty() && !failures_.is_failing() && std::ranges::any_of(checks, &Check::in_maintenance);
+  if (std::exchange(is_in_maintenance_, is_excused) && !is_excused) trial_since_.reset();
+  if (is_excused) std::erase_if(checks, [](const Check& check) { return check.is_command; });
   return judge(std::move(state), checks, connected, false, now);
 }
 

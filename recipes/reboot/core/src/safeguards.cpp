@@ -92,20 +92,21 @@ Result<Safeguards> decode_safeguards(std::string_view text) {
   // A file that 0.5.0 wrote lists the health commands too.
   std::erase_if(*baseline, [](const std::string& name) { return name.starts_with("health command '"); });
   if (!json->contains("baseline")) baseline.reset();
-  return Safeguards{.cluster = ClusterId((*json)["cluster"].get<std::uint64_t>()),
-                    .on_probation = lenient::get<bool>(*json, "on_probation"),
-                    .regression = lenient::get<std::string>(*json, "regression"),
-                    .baseline = std::move(baseline),
-                    .accepted = std::move(*accepted),
-                    .retries_drain = lenient::get<bool>(*json, "retries_drain"),
-                    .watched_boot = lenient::get<std::string>(*json, "watched_boot"),
-                    .crashes = lenient::get<std::int64_t>(*json, "crashes"),
-                    .failed_before = std::move(*failed_before),
-                    .goes_first = optional_in<RunId>(*json, "goes_first"),
-                    .trial = json->contains("trial") ? std::optional(lenient::record_in(json->at("trial"), trial_fields)) : std::nullopt,
-                    .is_trial_current = lenient::get<bool>(*json, "trial_is_current"),
-                    .change = change_in(json->value("change", Json::object())),
-                    .drained_service = optional_in<std::string>(*json, "drained_service")};
+  return Safeguards{
+      .cluster = ClusterId((*json)["cluster"].get<std::uint64_t>()),
+      .on_probation = lenient::get<bool>(*json, "on_probation"),
+      .regression = lenient::get<std::string>(*json, "regression"),
+      .baseline = std::move(baseline),
+      .accepted = std::move(*accepted),
+      .retries_drain = lenient::get<bool>(*json, "retries_drain"),
+      .watched_boot = lenient::get<std::string>(*json, "watched_boot"),
+      .crashes = lenient::get<std::int64_t>(*json, "crashes"),
+      .failed_before = std::move(*failed_before),
+      .goes_first = optional_in<RunId>(*json, "goes_first"),
+      .trial = json->contains("trial") ? std::optional(lenient::record_in(json->at("trial"), trial_fields)) : std::nullopt,
+      .is_trial_current = lenient::get<bool>(*json, "trial_is_current"),
+      .change = change_in(json->value("change", Json::object())),
+      .drained_service = optional_in<std::string>(*json, "drained_service")};
 }
 
 Safeguards record_baseline(Safeguards state, const Checks& checks, bool keep) {

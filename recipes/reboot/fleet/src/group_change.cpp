@@ -27,8 +27,8 @@ Result<void> may_release(const GroupView& view, const SlotView& slot, const Rele
   bool looked_after = machine != nullptr && machine->presence && !at_rest(reported_stage(*machine->presence));
   // A daemon leaves an operator's slot alone, unless `locksmithctl reboot` has lent it.
   if (looked_after && machine->presence->version >= actions_version && slot.claim.is_hold(machine->presence->boot))
-    looked_after = std::ranges::any_of(
-        view.wishes, [&](const WishView& one) { return one.machine == machine->id && one.wish.overrides_hold; });
+    looked_after = std::ranges::any_of(view.wishes,
+                                       [&](const WishView& one) { return one.machine == machine->id && one.wish.overrides_hold; });
   if (request.deed == Deed::unlocked && looked_after)
     return fail(Errc::invalid_argument, "the daemon of " + slot.claim.machine + " is busy (" + machine->presence->state +
                                             ") and will release the slot itself; to override, use `locksmithctl evict`");
@@ -191,7 +191,8 @@ Task<Result<bool>> Group::withdraw_wish(Group self, std::string machine, std::st
 
 Txn Group::removal(const GroupView& view, const std::string& machine, std::string by) const {
   Txn txn;
-  for (const char* const part : {"known", "alive", "probation", "lost", "wish", "visitor", "unhealthy", "ask", "accept", "trial", "result"})
+  for (const char* const part :
+       {"known", "alive", "probation", "lost", "wish", "visitor", "unhealthy", "ask", "accept", "trial", "result"})
     txn.then(erase(key(part, machine)));
   if (!view.policy_revision.is_zero()) {
     PutOp touch = put(budget_, {});  // what goes by a percentage is decided anew

@@ -96,9 +96,21 @@ Task<Result<GroupView>> Group::look_at_own(Group self, std::string machine, Call
 
 Task<Result<GroupView>> Group::look_at(Group self, Call call) {
   const auto all = [&](std::string_view part) { return rows_of(self.directory(part)); };
-  std::vector<RangeOp> query{row_of(self.budget_), all("slot"), all("queue"), all("known"), all("alive"), row_of(self.rest_key()),
-                             all("lost"), all("due"), all("wish"), all("visitor"), row_of(self.rest_after_release_key()),
-                             all("unhealthy"), row_of(self.frozen_key()), all("exempt"), row_of(self.resumed_key()),
+  std::vector<RangeOp> query{row_of(self.budget_),
+                             all("slot"),
+                             all("queue"),
+                             all("known"),
+                             all("alive"),
+                             row_of(self.rest_key()),
+                             all("lost"),
+                             all("due"),
+                             all("wish"),
+                             all("visitor"),
+                             row_of(self.rest_after_release_key()),
+                             all("unhealthy"),
+                             row_of(self.frozen_key()),
+                             all("exempt"),
+                             row_of(self.resumed_key()),
                              all("trial")};
   Result<Ranges> read = co_await read_ranges(self.store(), std::move(query), call);
   if (!read) co_return fail(std::move(read.error()));

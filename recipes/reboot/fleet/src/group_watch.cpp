@@ -39,8 +39,7 @@ MachineView& find_or_add(GroupView& view, const std::string& id) {
 /// Whether the machine's health has changed.
 bool set_presence(MachineView& machine, std::optional<Presence> presence) {
   const auto health = [](const std::optional<Presence>& of) {
-    return std::tuple(of.has_value(), of && of->healthy, of && !of->failing.empty(), of && of->regressed,
-                      of && of->reverts);
+    return std::tuple(of.has_value(), of && of->healthy, of && !of->failing.empty(), of && of->regressed, of && of->reverts);
   };
   const bool changed = health(machine.presence) != health(presence);
   machine.presence = std::move(presence);
@@ -89,9 +88,12 @@ bool apply_event(const Group& group, GroupView& view, const conclave::Event& eve
   }
   if (key.part == "slot") {
     const auto slot = std::ranges::find(view.slots, kv.key, &SlotView::key);
-    if (event.is_create()) view.slots.push_back(slot_from(group, kv));
-    else if (slot != view.slots.end() && exists) slot->claim = claim_from_json(kv.value);
-    else if (slot != view.slots.end()) view.slots.erase(slot);
+    if (event.is_create())
+      view.slots.push_back(slot_from(group, kv));
+    else if (slot != view.slots.end() && exists)
+      slot->claim = claim_from_json(kv.value);
+    else if (slot != view.slots.end())
+      view.slots.erase(slot);
     return true;
   }
   if (key.part == "queue") {
@@ -123,7 +125,8 @@ auto conclusions(const Group& group, const GroupView& view, const std::string& k
   if (unhealthy_machines(view, now) > prompt_names_max) notice.reason.clear();
   // While it is another machine's turn, slots that come and go do not concern this one.
   const bool is_behind = !frozen && !notice.exempt.empty() && notice.exempt != machine;
-  return std::tuple(is_behind ? GroupState::full : state, is_behind || state == GroupState::frozen ? "" : judge(view, key, now).why_not, frozen, notice,
+  return std::tuple(is_behind ? GroupState::full : state,
+                    is_behind || state == GroupState::frozen ? "" : judge(view, key, now).why_not, frozen, notice,
                     is_head(group, view, key), slot_of(view, machine) != nullptr, due_for_auto_release(view) != nullptr);
 }
 
@@ -150,7 +153,8 @@ Task<Result<bool>> await_change(Group group, PlacePtr place, std::string machine
   if (const auto going = may_go_on(store, call); !going) co_return fail(going.error());
   const Revision from = view.revision.next();
   const auto before = conclusions(group, view, place->key(), machine, store.wall_millis());
-  auto matters = [group, key = place->key(), machine, before, stored = view.notice, copy = GroupView(view)](const WatchEvents& batch) mutable {
+  auto matters = [group, key = place->key(), machine, before, stored = view.notice,
+                  copy = GroupView(view)](const WatchEvents& batch) mutable {
     bool changed = false;
     for (const conclave::Event& event : batch.events) {
       const std::string part = split(group, event.kv.key).part;

@@ -130,7 +130,9 @@ Task<Result<bool>> Group::accept_machine(Group self, std::string machine, std::s
   if (known->presence)
     txn.then(put(self.key("accept", machine), known->presence->boot));
   else
-    txn.when(Compare::missing(self.key("alive", machine))).then(erase(self.key("unhealthy", machine))).then(erase(self.key("trial", machine)));
+    txn.when(Compare::missing(self.key("alive", machine)))
+        .then(erase(self.key("unhealthy", machine)))
+        .then(erase(self.key("trial", machine)));
   const std::string& problem = status.suspect.empty() ? status.detail : status.suspect;
   txn.then(self.entry_op({0, Deed::accepted, machine, status.host, status.has_regressed ? status.failure : problem, by}));
   Result<Reply> reply = co_await execute(self.store(), write_of(std::move(txn)), call);

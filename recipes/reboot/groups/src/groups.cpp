@@ -207,8 +207,9 @@ Result<void> Group::need_reboot(std::string machine, std::string reason, std::st
 }
 
 Result<bool> Group::cancel_reboot(std::string machine, std::string by, Wait wait) {
-  return state_->ask<bool>(bounded(std::move(wait)),
-                           [machine, by](const fleet::Group& of, Call call) { return of.cancel_wish(machine, by, std::move(call)); });
+  return state_->ask<bool>(bounded(std::move(wait)), [machine, by](const fleet::Group& of, Call call) {
+    return of.cancel_wish(machine, by, std::move(call));
+  });
 }
 
 Result<RunView> Group::latest_run(Wait wait) {
@@ -217,11 +218,13 @@ Result<RunView> Group::latest_run(Wait wait) {
 }
 
 Result<Run> Group::start_run(Run run, Wait wait) {
-  return state_->ask<Run>(bounded(std::move(wait)), [run](const fleet::Group& of, Call call) { return of.start_run(run, std::move(call)); });
+  return state_->ask<Run>(bounded(std::move(wait)),
+                          [run](const fleet::Group& of, Call call) { return of.start_run(run, std::move(call)); });
 }
 
 Result<bool> Group::cancel_run(std::string by, Wait wait) {
-  return state_->ask<bool>(bounded(std::move(wait)), [by](const fleet::Group& of, Call call) { return of.cancel_run(by, std::move(call)); });
+  return state_->ask<bool>(bounded(std::move(wait)),
+                           [by](const fleet::Group& of, Call call) { return of.cancel_run(by, std::move(call)); });
 }
 
 Result<void> Group::need_reboot(std::string machine, Wish wish, Wait wait) {

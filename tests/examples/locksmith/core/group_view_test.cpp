@@ -118,7 +118,7 @@ TEST_CASE("a regression freezes the group whatever unhealthy_max allows, and onl
   CHECK_FALSE(is_frozen(view, now));
   view.machines[1] = failing("b", true);
   CHECK(judge(view, "place-a", now).why_not ==
-        "b (web is down) began to fail after a reboot; repair it, or go on with `locksmithctl accept b`");
+        "b (web is down) began to fail after a reboot or an action; repair it, or go on with `locksmithctl accept b`");
   CHECK(freeze_notice(view, now).exempt == "b");
   CHECK(judge(view, "place-b", now).slot);
 }

@@ -20,6 +20,7 @@ inline std::string name_of_effect(const Effect& effect) {
     std::string operator()(const todo::PostHooks&) const { return "restore"; }
     std::string operator()(const todo::WarnUsers&) const { return "warn"; }
     std::string operator()(const todo::Reboot&) const { return "reboot"; }
+    std::string operator()(const todo::Act& act) const { return act.action ? title_of(*act.action) : "settle"; }
     std::string operator()(const todo::CheckHealth& check) const { return check.undrained ? "verify" : "health"; }
     std::string operator()(const todo::Release& release) const { return std::string(name_of(release.deed)); }
     std::string operator()(const todo::Fulfil&) const { return "fulfil"; }

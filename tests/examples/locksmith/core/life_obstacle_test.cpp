@@ -104,7 +104,7 @@ TEST_CASE("a machine whose drain keeps failing needs an operator, also while it 
   bench.happens(happened::HooksDone{});
   bench.happens(happened::Released{});
   CHECK(bench.life.status(bench.now).detail == "5 attempts have failed; pre-reboot hooks failed: no");
-  bench.now.machine.service = "web needs it";
+  bench.now.machine.service = Obstacle{Cause::service, "web needs it"};
   CHECK(bench.wakes().empty());
   CHECK(bench.life.status(bench.now).detail.ends_with("hooks failed: no; the next one waits: web needs it"));
 }

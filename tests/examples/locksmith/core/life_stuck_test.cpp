@@ -131,12 +131,12 @@ TEST_CASE("between two attempts, a reboot can follow only if it waits for nothin
   Bench bench;
   bench.to_queue();
   bench.now.group = GroupState::full;
-  bench.now.machine = {.service = "web needs it", .service_awaits_reboot = true};
+  bench.now.machine = {.service = Obstacle{.cause = Cause::service, .detail = "web needs it", .awaits_reboot = true}};
   CHECK(bench.life.can_reboot_soon(bench.now));
   SECTION("a closed window") { bench.now.window_open = false; }
   SECTION("a gate") { bench.now.machine.gate = "an alert fires"; }
   SECTION("an inhibitor") { bench.now.machine.inhibitor = "a backup runs"; }
-  SECTION("a service that is sick elsewhere") { bench.now.machine.service_awaits_reboot = false; }
+  SECTION("a service that is sick elsewhere") { bench.now.machine.service->awaits_reboot = false; }
   SECTION("a pause") { bench.now.group = GroupState::paused; }
   CHECK_FALSE(bench.life.can_reboot_soon(bench.now));
 }

@@ -16,4 +16,28 @@ TEST_CASE("a fulfilled request for a reboot hides no other, not even an older on
   CHECK(needs.whole().needed == (made != needs.fulfilled));
 }
 
+TEST_CASE("a need keeps its place from its start, and needs a trial from its last renewal") {
+  Needs needs;
+  needs.local = Need{.needed = true, .since = 100, .changed_at = 300};
+  CHECK(needs.whole().claim_of({}).changed_at == 300);
+  needs.wish = Need{.needed = true, .wish = Revision(5), .since = 400};
+  const Claim claim = needs.whole().claim_of({});
+  CHECK(claim.needed_since == 100);
+  CHECK(claim.changed_at == 400);
+}
+
+TEST_CASE("an action comes before a reboot, unless that has begun or is more urgent") {
+  Needs needs;
+  needs.local = Need{.needed = true};
+  needs.action = Need{.needed = true, .action = Action{.run = 1, .name = "deploy"}};
+  CHECK(needs.whole().action);
+  CHECK_FALSE(needs.whole(true).action);
+  needs.wish = Need{.needed = true, .ignores_windows = true};
+  CHECK_FALSE(needs.whole().action);
+  needs.action.ignores_windows = true;
+  CHECK(needs.whole().action);
+  needs.wish.overrides_hold = true;
+  CHECK_FALSE(needs.whole().action);
+}
+
 }  // namespace conclave::locksmith

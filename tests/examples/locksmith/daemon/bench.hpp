@@ -7,10 +7,10 @@
 
 namespace conclave::test {
 
-/// A cluster of one member and a group of one slot.
+/// A cluster of one member, and a group of one slot without a trial.
 struct Bench {
   Bench() : client(cluster.client()), group(client, "web") {
-    if (!group.set_max(1, "test")) throw std::runtime_error("no group can be made");
+    if (!group.set("trial", "0s", "test")) throw std::runtime_error("no group can be made");
   }
   FakeMachine machine(const std::string& id, std::vector<std::string> flags = {}) {
     return {cluster, cluster.directory(), id, std::move(flags)};

@@ -23,6 +23,7 @@ using Costs = std::map<std::string, double>;
 
 struct Fleet {
   Fleet(std::size_t size, const Settings& settings) {
+    REQUIRE(group.set("trial", "0s", "test"));
     for (const auto& [name, value] : settings) REQUIRE(group.set(name, value, "test"));
     for (std::size_t number = 0; number < size; ++number) machines.emplace_back(cluster, number);
     await_all([](const fleet::Shown& shown) { return shown.trouble.empty(); });

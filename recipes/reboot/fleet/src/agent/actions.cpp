@@ -66,13 +66,13 @@ Task<bool> ActionRunner::answer() {
 }
 
 Need ActionRunner::need() const {
+  constexpr WallMillis before_all = 1;  // a revert goes to the front of the queue
   if (std::optional<Action> revert = due_revert(agent_.safeguards.change))
-    return {.needed = true, .reason = title_of(*revert), .wish = {}, .action = std::move(revert), .ignores_windows = true};
+    return {.needed = true, .reason = title_of(*revert), .since = before_all, .action = std::move(revert), .ignores_windows = true};
   const Run* const run = pending();
   if (run == nullptr || answer_.run != run->action.run || answer_.progress != Progress::waiting) return {};
   return {.needed = true,
           .reason = title_of(run->action),
-          .wish = {},
           .since = run->at,
           .action = run->action,
           .ignores_windows = run->ignores_windows};

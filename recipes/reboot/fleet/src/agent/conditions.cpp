@@ -33,8 +33,9 @@ Now ConditionMonitor::now() const {
     at.identity = registrar.hindrance().empty() ? agent_.slots.ownership().other_slot() : registrar.hindrance();
   }
   const std::string own_slots = agent_.group.directory("slot");
-  at.is_only_slot_taken = last_read_.policy.slots == Amount{Amount::Kind::absolute, 1} &&
-                          std::ranges::any_of(at.other_slots, [&](const SlotView& slot) { return slot.key.starts_with(own_slots); });
+  at.is_only_slot_taken =
+      last_read_.policy.slots == Amount{Amount::Kind::absolute, 1} &&
+      std::ranges::any_of(at.other_slots, [&](const SlotView& slot) { return slot.key.starts_with(own_slots); });
   if (!agent_.need().ignores_windows) calendar_.fill(at);
   if (uses_slot() && (!last_read_.is_known || !at.policy_error.empty())) at.window_open = false;
   return at;
@@ -119,7 +120,8 @@ void ConditionMonitor::poll_services() {
 
 Task<Result<ConditionMonitor::Checked>> ConditionMonitor::check_host(bool is_draining) {
   Host& host = agent_.host;
-  auto machine = co_await agent_.ask_host<MachineChecks>([&](auto done) { host.check_machine(purpose(), is_draining, std::move(done)); });
+  auto machine =
+      co_await agent_.ask_host<MachineChecks>([&](auto done) { host.check_machine(purpose(), is_draining, std::move(done)); });
   if (!machine) co_return fail(std::move(machine.error()));
   auto cluster = co_await agent_.ask_host<MemberChecks>([&](auto done) { host.check_members({}, std::move(done)); });
   if (!cluster) co_return fail(std::move(cluster.error()));
@@ -180,7 +182,8 @@ Detached ConditionMonitor::look(std::string missing_report) {
   const Purpose checked_for = purpose();
   Result<Checked> checked = co_await check_host(false);
   const bool or_scheduled = agent_.life.stage() == Stage::rebooting;
-  const Result<bool> goes_down = co_await agent_.ask_host<bool>([&](auto done) { host.check_shutdown(or_scheduled, std::move(done)); });
+  const Result<bool> goes_down =
+      co_await agent_.ask_host<bool>([&](auto done) { host.check_shutdown(or_scheduled, std::move(done)); });
   if (!checked || !goes_down) co_return;
   Result<happened::Looked> looked = co_await look_at_group(std::move(*checked), std::move(missing_report));
   if (!looked) co_return agent_.handle(happened::LookFailed{looked.error().message()});

@@ -84,7 +84,8 @@ void AgentCore::handle(const Event& event) {
   update_safeguards();
   if (is_stopped()) return;
   timer_.reset();
-  if (const auto at = life.wake_at()) timer_ = std::make_unique<Timer>(store(), *at, if_running([this] { handle(happened::Woken{}); }));
+  if (const auto at = life.wake_at())
+    timer_ = std::make_unique<Timer>(store(), *at, if_running([this] { handle(happened::Woken{}); }));
   status.tell();
   reports.review_wait();
   actions.review_need();
@@ -104,8 +105,12 @@ void AgentCore::carry_out(const Effect& effect) {
       [this](const todo::PreHooks&) { drainer.drain(); },
       [this](const todo::StopDrain&) { drainer.stop_drain(); },
       [this](const todo::PostHooks&) { drainer.undrain(); },
-      [this](const todo::WarnUsers&) { host.warn_users(if_running([this](bool anybody) { handle(happened::UsersWarned{anybody}); })); },
-      [this](const todo::Reboot&) { host.reboot(if_running([this](const NoReboot& no) { handle(happened::RebootFailed{no.why, no.certain}); })); },
+      [this](const todo::WarnUsers&) {
+        host.warn_users(if_running([this](bool anybody) { handle(happened::UsersWarned{anybody}); }));
+      },
+      [this](const todo::Reboot&) {
+        host.reboot(if_running([this](const NoReboot& no) { handle(happened::RebootFailed{no.why, no.certain}); }));
+      },
       [this](const todo::Act& what) { actions.run(what.action); },
       [this](const todo::CheckHealth& what) { health.check(what); },
       [this](const todo::Release& what) {

@@ -8,9 +8,9 @@ void Drainer::drain() {
   agent_.activity.progress.clear();
   is_stopped_ = false;
   ++agent_.epoch;
-  agent_.host.check_health(HealthScope::baseline, agent_.if_running([this, purpose = agent_.conditions.purpose()](const Checks& before) {
-    run_steps(before, purpose);
-  }));
+  agent_.host.check_health(
+      HealthScope::baseline,
+      agent_.if_running([this, purpose = agent_.conditions.purpose()](const Checks& before) { run_steps(before, purpose); }));
 }
 
 void Drainer::run_steps(const Checks& before, Purpose purpose) {
@@ -60,7 +60,8 @@ void Drainer::undrain() {
 
 void Drainer::review_retry() {
   const ConditionMonitor& conditions = agent_.conditions;
-  if (!agent_.safeguards.retries_drain || !agent_.needs.local || (conditions.uses_slot() && !conditions.last_read().is_known)) return;
+  if (!agent_.safeguards.retries_drain || !agent_.needs.local || (conditions.uses_slot() && !conditions.last_read().is_known))
+    return;
   if (!agent_.need().needed || agent_.activity.queue_is_frozen || !agent_.life.can_reboot_soon(conditions.now())) end_retry();
 }
 

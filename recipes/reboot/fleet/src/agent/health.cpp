@@ -12,7 +12,9 @@ HealthMonitor::HealthMonitor(AgentCore& agent) : agent_(agent), probation_(agent
 
 void HealthMonitor::begin_probation() { agent_.set_safeguards(probation_.begin(agent_.safeguards)); }
 
-void HealthMonitor::begin_probation_and_trial() { agent_.set_safeguards(probation_.release(agent_.safeguards, agent_.host.wall())); }
+void HealthMonitor::begin_probation_and_trial() {
+  agent_.set_safeguards(probation_.release(agent_.safeguards, agent_.host.wall()));
+}
 
 void HealthMonitor::notify_regression() {
   const Change& change = agent_.safeguards.change;
@@ -49,12 +51,13 @@ void HealthMonitor::check_members_are_back() {
   if (has_slot && !agent_.conditions.last_read().is_known)
     return agent_.handle(happened::Health{false, "not yet connected to the cluster", Cause::connection});
   const SlotOwnership& ownership = agent_.slots.ownership();
-  agent_.host.check_members(ownership.seen().claim.members, agent_.if_running([this, &ownership, has_slot](const MemberChecks& cluster) {
-    // A slot that was taken by hand names no members, so only the list tells whether there are any.
-    std::string why = member_not_back(cluster, ownership.seen().claim.members);
-    if (why.empty() && has_slot) why = cluster.error;
-    agent_.handle(happened::Health{why.empty(), why, Cause::cluster});
-  }));
+  agent_.host.check_members(ownership.seen().claim.members,
+                            agent_.if_running([this, &ownership, has_slot](const MemberChecks& cluster) {
+                              // A slot that was taken by hand names no members, so only the list tells whether there are any.
+                              std::string why = member_not_back(cluster, ownership.seen().claim.members);
+                              if (why.empty() && has_slot) why = cluster.error;
+                              agent_.handle(happened::Health{why.empty(), why, Cause::cluster});
+                            }));
 }
 
 void HealthMonitor::poll_instances() {
@@ -76,7 +79,8 @@ Task<std::optional<Checks>> HealthMonitor::without_excused(Checks checks) {
   }
   if (has_regressed || !first_regression(agent_.safeguards, checks)) co_return checks;
   // A shutdown may stop the services before it stops the daemon.
-  const Result<bool> goes_down = co_await agent_.ask_host<bool>([this](auto done) { agent_.host.check_shutdown(false, std::move(done)); });
+  const Result<bool> goes_down =
+      co_await agent_.ask_host<bool>([this](auto done) { agent_.host.check_shutdown(false, std::move(done)); });
   if (goes_down.value_or(true)) co_return std::nullopt;
   co_return checks;
 }
@@ -117,7 +121,8 @@ void HealthMonitor::record_verdict(Safeguards verdict) {
 Detached HealthMonitor::follow_requests() {
   const auto kept = agent_.keep();
   Store& store = agent_.store();
-  const std::vector<RangeOp> query{row_of(agent_.group.key("ask", agent_.machine())), row_of(agent_.group.key("accept", agent_.machine()))};
+  const std::vector<RangeOp> query{row_of(agent_.group.key("ask", agent_.machine())),
+                                   row_of(agent_.group.key("accept", agent_.machine()))};
   while (!agent_.is_stopped() && !store.is_closed()) {
     const Result<Ranges> read = co_await read_ranges(store, query, agent_.within(agent_request_timeout));
     Result<bool> served = read.has_value();
@@ -130,7 +135,8 @@ Detached HealthMonitor::follow_requests() {
     if (agent_.is_stopped()) co_return;
     if (served.value_or(false)) {
       Waiting waiting(store, agent_.until_stop());
-      for (const RangeOp& row : query) waiting.on_events({.keys = row.keys, .from = read->header.revision.next(), .keys_only = true});
+      for (const RangeOp& row : query)
+        waiting.on_events({.keys = row.keys, .from = read->header.revision.next(), .keys_only = true});
       served = co_await waiting.wait();
     }
     if (!served.value_or(false)) (void)co_await pause(store, agent_.options.life.retry_pause, agent_.until_stop());

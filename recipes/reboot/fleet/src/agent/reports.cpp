@@ -21,7 +21,8 @@ Detached ReportGatherer::gather() {
   });
   Result<bool> reported = co_await await_reports(agent_.group, agent_.machine(), on_wait, call);
   if (reported.value_or(false) && !slow_report.empty())  // the other answers have aged during that wait
-    reported = co_await await_reports(agent_.group, agent_.machine(), on_wait, Call{agent_.store().now() + report_timeout, call.stop});
+    reported =
+        co_await await_reports(agent_.group, agent_.machine(), on_wait, Call{agent_.store().now() + report_timeout, call.stop});
   if (agent_.is_stopped() || end_wait_ != call.stop) co_return;
   end_wait_.reset();
   std::string missing = std::exchange(slow_report, {});
@@ -34,10 +35,11 @@ Detached ReportGatherer::gather() {
 
 void ReportGatherer::review_wait() {
   if (!end_wait_ || !agent_.needs.local) return;
-  const Now now = agent_.conditions.now();
-  // The Look is about to check these anew.
+  // The Look is about to check the machine and the cluster anew.
+  Now now = agent_.conditions.now();
+  now.checked = true;
   const auto why = agent_.life.why_not(now);
-  if (why && now.checked && !may_be_due_to_drain(why->cause)) end_wait();
+  if (why && !may_be_due_to_drain(why->cause)) end_wait();
 }
 
 void ReportGatherer::end_wait() {

@@ -30,9 +30,9 @@ enum class Cause : std::uint8_t {
   reboot,  ///< the reboot is refused, or does not happen
   health,
   undrain,
-  need,     ///< the need cannot be determined, or a reboot did not remove it
-  service,  ///< a service would fall below its minimum without this machine
-  restore,  ///< the cluster was replaced, and no operator has resumed the group since
+  need,         ///< the need cannot be determined, or a reboot did not remove it
+  service,      ///< a service would fall below its minimum without this machine
+  restore,      ///< the cluster was replaced, and no operator has resumed the group since
   by_operator,  ///< an operator has taken the machine's slot, or put it into maintenance
   trial,        ///< the first machine of the rollout has not passed its trial
 };
@@ -49,10 +49,10 @@ struct Obstacle {
 
 /// What the machine says about itself. Each text is a reason not to go down, or empty.
 struct MachineChecks {
-  std::string cannot_reboot{};         ///< there is no way to request a reboot
-  std::string inhibitor{};             ///< a program blocks shutdowns
-  std::string gate{};                  ///< a gate command failed
-  bool gate_is_broken = false;         ///< it failed because it cannot be run
+  std::string cannot_reboot{};        ///< there is no way to request a reboot
+  std::string inhibitor{};            ///< a program blocks shutdowns
+  std::string gate{};                 ///< a gate command failed
+  bool gate_is_broken = false;        ///< it failed because it cannot be run
   std::optional<Obstacle> service{};  ///< a service cannot spare this machine, or it is in maintenance
 };
 
@@ -99,7 +99,8 @@ struct OwnSlot {
   bool is_borrowed = false;            ///< an operator took it, so it got those names later than its token
 };
 
-/// The one list of what forbids a drain, an action and a reboot. Nothing if the machine may go down. Of several obstacles it returns a pause or a freeze last, see is_enforced_by_queue().
+/// The one list of what forbids a drain, an action and a reboot. Nothing if the machine may go down. Of several obstacles it
+/// returns a pause or a freeze last, see is_enforced_by_queue().
 ///
 /// Two machines with voters never both get a yes while they hold their slots, even in different groups: each claim names its
 /// members, and the machine with the newer slot sees the older one.

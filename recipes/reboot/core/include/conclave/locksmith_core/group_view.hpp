@@ -14,10 +14,10 @@
 namespace conclave::locksmith {
 
 struct SlotView {
-  std::string key;
+  std::string key{};
   std::uint64_t number = 0;
-  Revision token;  ///< the create revision of its key: of slots that are given one after the other it grows
-  Claim claim;
+  Revision token{};  ///< the create revision of its key: of slots that are given one after the other it grows
+  Claim claim{};
   /// Its time to be taken away has come: only of slots that were given while the policy has auto_release.
   bool is_past_auto_release = false;
 };
@@ -29,9 +29,9 @@ struct WaiterView {
 };
 
 struct MachineView {
-  std::string id;
-  std::string host;
-  std::optional<Presence> presence;  ///< nothing: its daemon is not heard
+  std::string id{};
+  std::string host{};
+  std::optional<Presence> presence{};  ///< nothing: its daemon is not heard
   bool was_auto_released = false;    ///< it lost its slot and was not heard since
   bool has_daemon = true;            ///< else it speaks FleetLock, and nobody knows whether it is well
   /// What counts while there is no presence. It outlives the daemon, so a crash ends no freeze, and on probation begins one.
@@ -101,8 +101,8 @@ struct Failure {
 /// A fix may need a reboot. So `machine` itself does not count, and if it is failing, neither do other failing machines.
 [[nodiscard]] bool exceeds_unhealthy_max(const GroupView& view, WallMillis now, std::string_view machine = {});
 /// Another machine than `machine` has regressed, or exceeds_unhealthy_max(). Of several regressed machines one at a time is exempt,
-/// if it reverts an action, or its reboot was requested after the others regressed or rebooted. Unlike state_of(), it also holds for
-/// a paused group.
+/// if it reverts an action, or its reboot was requested after the others regressed or rebooted. Unlike state_of(), it also holds
+/// for a paused group.
 [[nodiscard]] bool is_frozen(const GroupView& view, WallMillis now, std::string_view machine = {});
 /// For a frozen group: the machines that cause the freeze, and how to end it.
 [[nodiscard]] std::string explain_freeze(const GroupView& view, WallMillis now);

@@ -14,8 +14,8 @@
 #include "conclave/locksmith_core/records.hpp"
 #include "conclave/locksmith_core/window_fit.hpp"
 
-/// The life of a machine's reboots and actions as a state machine: what happens goes in, what is to be done comes out. It has no clock, no file
-/// and no store; whoever drives it does what it says, in that order, and tells it what came of it.
+/// The life of a machine's reboots and actions as a state machine: what happens goes in, what is to be done comes out. It has no
+/// clock, no file and no store; whoever drives it does what it says, in that order, and tells it what came of it.
 namespace conclave::locksmith {
 
 enum class Strategy : std::uint8_t {

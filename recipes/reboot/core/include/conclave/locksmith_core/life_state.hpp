@@ -74,12 +74,12 @@ template <class Part, class AnyStage>
 
 /// One attempt to reboot, from the drain until the machine is idle again.
 struct RebootAttempt {
-  bool drained = false;       ///< pre-reboot hooks have run, or begun
-  bool failed = false;        ///< it is being undone after a failure, and was not just called off
-  int refusals = 0;           ///< of the reboot
-  int asked = 0;              ///< how often a reboot was requested and not refused
-  bool saw_shutdown = false;  ///< at the last Look
-  bool restarted = false;     ///< the daemon has restarted since the last request, under the same boot id
+  bool drained = false;            ///< pre-reboot hooks have run, or begun
+  bool failed = false;             ///< it is being undone after a failure, and was not just called off
+  int refusals = 0;                ///< of the reboot
+  int asked = 0;                   ///< how often a reboot was requested and not refused
+  bool saw_shutdown = false;       ///< at the last Look
+  bool restarted = false;          ///< the daemon has restarted since the last request, under the same boot id
   std::optional<Action> action{};  ///< that the last drain was for; nothing: a reboot
   bool follows_action = false;     ///< the reboot is due to the action that has just run
 };

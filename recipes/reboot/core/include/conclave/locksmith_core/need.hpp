@@ -10,13 +10,13 @@ namespace conclave::locksmith {
 /// Why a reboot or an action is needed, if one is.
 struct Need {
   bool needed = false;
-  std::string reason;
+  std::string reason{};
   std::int64_t priority = 0;
-  Revision wish;          ///< if it is somebody's wish
-  WallMillis since = 0;   ///< when the need arose
-  bool renewed = false;   ///< it arose after the last drain, although it may have the same reason as the need before
-  std::string problem{};  ///< why it cannot be determined whether a reboot is needed
-  WallMillis changed_at = 0;  ///< when it was last renewed, as by a second update; zero: at `since`
+  Revision wish{};                 ///< if it is somebody's wish
+  WallMillis since = 0;            ///< when the need arose
+  bool renewed = false;            ///< it arose after the last drain, although it may have the same reason as the need before
+  std::string problem{};           ///< why it cannot be determined whether a reboot is needed
+  WallMillis changed_at = 0;       ///< when it was last renewed, as by a second update; zero: at `since`
   std::optional<Action> action{};  ///< nothing: a reboot
   bool ignores_windows = false;
   bool overrides_hold = false;  ///< as in Wish

@@ -71,7 +71,9 @@ class Probation {
   Duration trial_length_{};  ///< from which Trial::ends was computed
   std::optional<Instant> unknown_since_;
   FailureHistory failures_;
-  bool has_passed_ = false;  ///< in the last run
+  // In the last run.
+  bool has_passed_ = false;
+  bool is_in_maintenance_ = false;
 };
 
 }  // namespace conclave::locksmith

@@ -29,11 +29,11 @@ inline constexpr std::int64_t actions_version = 1;
 
 /// Who wants to reboot, or has a slot for it.
 struct Claim {
-  std::string machine;
-  std::string boot;  ///< the id of the boot when it asked; empty if nobody knows
-  std::string host;
-  std::string reason;
-  std::string by;             ///< which program: "locksmithd", "locksmithctl", "fleetlock"
+  std::string machine{};
+  std::string boot{};  ///< the id of the boot when it asked; empty if nobody knows
+  std::string host{};
+  std::string reason{};
+  std::string by{};           ///< which program: "locksmithd", "locksmithctl", "fleetlock"
   std::int64_t priority = 0;  ///< a higher one comes first, where the group goes by it
   WallMillis at = 0;
   WallMillis deadline = 0;    ///< of a slot: after which it is overdue; zero: never
@@ -64,10 +64,10 @@ struct Claim {
 
 /// What a machine tells of itself while its daemon lives.
 struct Presence {
-  std::string host;
-  std::string boot;
-  std::string state;  ///< of the daemon, as in docs: "idle", "queueing", "draining", ...
-  std::string detail;
+  std::string host{};
+  std::string boot{};
+  std::string state{};  ///< of the daemon, as in docs: "idle", "queueing", "draining", ...
+  std::string detail{};
   bool healthy = true;
   WallMillis since = 0;       ///< this state
   bool needs_person = false;  ///< it does nothing before somebody has looked; `detail` says at what
@@ -106,8 +106,8 @@ struct Trial {
 
 /// A person's or program's wish that a machine reboots.
 struct Wish {
-  std::string reason;
-  std::string by;
+  std::string reason{};
+  std::string by{};
   std::int64_t priority = 0;
   WallMillis at = 0;
   bool ignores_windows = false;
@@ -126,10 +126,10 @@ enum class Deed : std::uint8_t {
   auto_released,  ///< it stayed away for too long
   paused,
   resumed,
-  changed,  ///< the policy
-  wished,   ///< that a machine reboots
-  forgot,   ///< a machine
-  accepted,  ///< a machine as it is
+  changed,    ///< the policy
+  wished,     ///< that a machine reboots
+  forgot,     ///< a machine
+  accepted,   ///< a machine as it is
   cancelled,  ///< a request for a reboot
 };
 [[nodiscard]] std::string_view name_of(Deed deed);

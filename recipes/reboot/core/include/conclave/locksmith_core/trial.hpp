@@ -20,7 +20,7 @@ class Trials {
 
  private:
   const GroupView& view_;
-  std::map<RunId, WallMillis> passed_;            ///< the start of each rollout's latest trial that was passed
+  std::map<RunId, WallMillis> passed_;             ///< the start of each rollout's latest trial that was passed
   std::map<RunId, const MachineView*> under_way_;  ///< the first machine of each rollout, from its grant until the end of its trial
 };
 

@@ -75,7 +75,8 @@ class Group {
   /// Queues for a slot, and gives the one that the machine has already. `wait` false: only if one is there at once. A wait that
   /// ends at the call's deadline is no error: `why_not` tells what was missing. Told as it waits: `on_wait`, with why.
   /// Until `not_before` it only holds its place in the queue.
-  [[nodiscard]] Task<Result<Taken>> take(Claim claim, bool wait, OnWait on_wait, Call call, Instant not_before = Instant::min()) const {
+  [[nodiscard]] Task<Result<Taken>> take(Claim claim, bool wait, OnWait on_wait, Call call,
+                                         Instant not_before = Instant::min()) const {
     return take_slot(*this, std::move(claim), wait, std::move(on_wait), not_before, std::move(call));
   }
   /// Like take(), which leaves the windows to its caller, but only while a window is open. It is one attempt for outlast_outages():
