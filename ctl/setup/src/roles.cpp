@@ -9,6 +9,9 @@ namespace {
 
 using Grants = std::vector<Grant>;
 
+/// Whoever writes there runs actions on a whole group, so no machine's login may.
+constexpr const char* runs_prefix = "/conclave/action/";
+
 Grant reading(const std::string& prefix) { return {Keys::prefix(prefix), Permission::read}; }
 Grant writing(const std::string& prefix) { return {Keys::prefix(prefix), Permission::read_write}; }
 
@@ -22,6 +25,7 @@ Grants grants_of_fleet_user(const std::string& name) {
   const std::string scheduler = "/conclave/scheduler/main/";
   Grants grants;
   if (name == "locksmith") add_recipe(grants, "/conclave/reboot/");
+  if (name == "locksmith") grants.push_back(reading(runs_prefix));
   if (name == "discovery") add_recipe(grants, "/conclave/service");
   if (name == "balancer") grants.push_back(reading("/conclave/service"));
   if (name == "discovery" || name == "balancer") grants.push_back(reading("/conclave/drain/"));
@@ -119,6 +123,13 @@ AccessChanges narrowing_of_discovery(const AccessList& rules) {
   add_recipe(old, "/conclave/service");
   if (!std::ranges::is_permutation(grants_in(rules, "discovery"), old)) return {};
   return {{AccessChange::RoleGrant{"discovery", reading("/conclave/drain/")}}};
+}
+
+AccessChanges widening_of_locksmith(const AccessList& rules) {
+  Grants old;
+  add_recipe(old, "/conclave/reboot/");
+  if (!std::ranges::is_permutation(grants_in(rules, "locksmith"), old)) return {};
+  return {{AccessChange::RoleGrant{"locksmith", reading(runs_prefix)}}};
 }
 
 }  // namespace conclave::setup

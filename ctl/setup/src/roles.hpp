@@ -26,5 +26,7 @@ using AccessChanges = std::vector<AccessChange>;
 [[nodiscard]] bool has_custom_scheduler(const AccessList& rules);
 /// Takes from the role `discovery`, if it is as version 0.4 made it, what its agents never needed.
 [[nodiscard]] AccessChanges narrowing_of_discovery(const AccessList& rules);
+/// Lets the role `locksmith`, if it is as versions up to 0.6 made it, read the runs of actions.
+[[nodiscard]] AccessChanges widening_of_locksmith(const AccessList& rules);
 
 }  // namespace conclave::setup

@@ -103,7 +103,7 @@ Result<Site> Site::open(const Arguments& arguments, bool renews) {
   return site;
 }
 
-Result<void> Site::narrow_roles() {
+Result<void> Site::update_roles() {
   const auto has_agent = [](const auto& entry) {
     return std::ranges::any_of(entry.second.programs,
                                [](const std::string& program) { return users_of(program).contains(agent_user); });
@@ -111,6 +111,10 @@ Result<void> Site::narrow_roles() {
   AccessChanges changes = narrowing_of_discovery(cluster->rules());
   if (!changes.empty())
     warnings.emplace_back("The user discovery may no longer drain instances or machines; use root's login for that.");
+  if (const AccessChanges widening = widening_of_locksmith(cluster->rules()); !widening.empty()) {
+    changes.insert(changes.end(), widening.begin(), widening.end());
+    warnings.emplace_back("The user locksmith may now read /conclave/action/, which its daemons need for `locksmithctl run`.");
+  }
   if (!inventory().has_agent_login && std::ranges::any_of(inventory().machines, has_agent)) {
     const AccessChanges for_agents = changes_for_user(cluster->rules(), inventory(), agent_user);
     if (!for_agents.empty() && has_custom_scheduler(cluster->rules())) {

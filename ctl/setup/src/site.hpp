@@ -13,8 +13,8 @@ struct Site {
   /// Saves the directory, and then gives the cluster the revocations, the `changes` and the inventory. The report says which
   /// folders the operator must copy, and has the `notes` if there are any such.
   [[nodiscard]] Result<Report> save(const Scope& scope, const Report& notes = {}, const AccessChanges& changes = {});
-  /// Gives a fleet of version 0.4 the narrower roles. The agents use theirs with the next bundles.
-  [[nodiscard]] Result<void> narrow_roles();
+  /// Gives the fleet of an earlier version the present roles. The scheduler's agents use theirs with the next bundles.
+  [[nodiscard]] Result<void> update_roles();
   [[nodiscard]] Inventory& inventory() { return directory.inventory(); }
 
   Directory directory;

@@ -78,7 +78,7 @@ Result<Report> save_with_users(Site& site, const Scope& scope, const std::set<st
   for (const std::string& user : users)
     if (const auto ours = check_user(site.cluster->rules(), site.inventory(), user, takes_over); !ours) return fail(ours.error());
   if (is_fleet_user(*users.begin()))
-    if (const auto narrowed = site.narrow_roles(); !narrowed) return fail(narrowed.error());
+    if (const auto updated = site.update_roles(); !updated) return fail(updated.error());
   AccessChanges changes;
   for (const std::string& user : users)
     if (user != agent_user || site.inventory().has_agent_login)
@@ -253,7 +253,7 @@ Result<Report> renew(const Arguments& arguments) {
     if (const auto moved = move_backup(site->directory, arguments); !moved) return fail(moved.error());
     notes.emplace_back("To apply the backup's settings, install with --replace, and restart one member at a time.");
   }
-  if (const auto narrowed = site->cluster ? site->narrow_roles() : Result<void>(); !narrowed) return fail(narrowed.error());
+  if (const auto updated = site->cluster ? site->update_roles() : Result<void>(); !updated) return fail(updated.error());
   return site->save({.is_everybody = true, .renews = true}, notes);
 }
 
