@@ -16,7 +16,7 @@ struct CommandLine {
 
   CLI::App app;
   GlobalFlags flags;
-  Run run;
+  Verb run;
   Early early;
 };
 

@@ -24,7 +24,7 @@ int run_import(Session& session, const std::string& path) {
 
 }  // namespace
 
-void add_import(CLI::App& app, Run& run) {
+void add_import(CLI::App& app, Verb& run) {
   auto path = std::make_shared<std::string>();
   CLI::App* import = app.add_subcommand("import", "Import the semaphore of locksmith 0.6 or airlock");
   import->group("Groups")->footer(

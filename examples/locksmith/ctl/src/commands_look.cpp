@@ -4,21 +4,34 @@
 
 #include "commands.hpp"
 #include "conclave/command_line/text.hpp"
+#include "report/run.hpp"
 
 namespace conclave::locksmith::ctl {
 namespace {
 
 using report::Json;
 
-int run_status(Session& session, bool checks) {
+void print_status(Session& session, const GroupView& view, const report::Viewer& viewer) {
+  const auto runs = session.group().latest_run(session.wait());
+  if (!runs && runs.error().code != Errc::permission_denied) complain("warning: cannot read the latest run: " + runs.error().message());
+  const std::optional<Run> run = runs ? runs->run : std::nullopt;
+  if (session.json()) {
+    Json json = report::json_of(view, viewer);
+    if (runs) json["run"] = run ? report::json_of(*run, run_status(*runs, view)) : Json(nullptr);
+    return print_json(json);
+  }
+  std::string text = report::status_text(view, viewer, session.look());
+  // It ends the head, because scripts for locksmith 0.6 take what follows "MACHINE ID" for the holders.
+  if (run) text.insert(text.find("\n\n") + 1, report::run_text(*run, run_status(*runs, view), viewer.now, session.look()));
+  print(text);
+}
+
+int show_status(Session& session, bool checks) {
   Group group = session.group();
   const auto view = group.status(session.wait());
   if (!view) return report_error(view.error());
   const report::Viewer viewer = session.viewer(view->policy);
-  if (session.json())
-    print_json(report::json_of(*view, viewer));
-  else
-    print(report::status_text(*view, viewer, session.look()));
+  print_status(session, *view, viewer);
   if (!checks) return exit_ok;
   const auto groups = list_groups(session.client(), session.wait());
   // The name may be mistyped. It is no error, because a check may be set up before the group's first machine.
@@ -82,13 +95,13 @@ int run_history(Session& session, std::uint64_t count) {
 
 }  // namespace
 
-void add_looks(CLI::App& app, Run& run) {
+void add_looks(CLI::App& app, Verb& run) {
   auto checks = std::make_shared<bool>(false);
-  CLI::App* status = app.add_subcommand("status", "Show the group's slots, holders and queue")->group("Status");
+  CLI::App* status = app.add_subcommand("status", "Show the group's slots, holders, queue and latest run")->group("Status");
   status->footer("Examples:\n  locksmithctl --group web status\n  locksmithctl -o json status --check");
   status->add_flag("--check", *checks,
-                   "Exit with code 3 if the group is frozen, a holder is overdue, a machine needs an operator or the policy is invalid");
-  status->callback([checks, &run] { run = [checks](Session& session) { return run_status(session, *checks); }; });
+                   "Exit with code 3 if the status says Stuck");
+  status->callback([checks, &run] { run = [checks](Session& session) { return show_status(session, *checks); }; });
   app.add_subcommand("groups", "List all groups")->group("Status")->callback([&run] { run = run_groups; });
   app.add_subcommand("machines", "List the group's machines with their state and health")->group("Status")->callback([&run] {
     run = run_machines;

@@ -114,7 +114,7 @@ int run_pause_or_resume(Session& session, const PauseFlags& flags) {
 
 }  // namespace
 
-void add_pause(CLI::App& app, Run& run) {
+void add_pause(CLI::App& app, Verb& run) {
   const auto add = [&](const char* verb, const char* help, bool pauses) {
     auto flags = std::make_shared<PauseFlags>();
     flags->pauses = pauses;

@@ -111,7 +111,7 @@ int show_changed(Session& session, Group& group, const std::string& text) {
   return exit_ok;
 }
 
-CLI::App& add_policy(CLI::App& app, Run& run) {
+CLI::App& add_policy(CLI::App& app, Verb& run) {
   auto slots = std::make_shared<std::string>();
   CLI::App* set_max = app.add_subcommand("set-max", "Set how many machines may reboot at once")->group("Groups");
   set_max->footer("Examples:\n  locksmithctl set-max 2\n  locksmithctl --group web set-max 20%");

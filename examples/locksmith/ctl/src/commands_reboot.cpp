@@ -89,7 +89,9 @@ std::optional<int> confirm(Session& session, Group& group, const Claim& claim, c
   const auto clearance = clearance_of(session, claim, attempt.slot);
   if (clearance && !clearance->obstacle) return std::nullopt;
   const int code = clearance ? report_obstacle(claim, *clearance->obstacle) : report_error(clearance.error());
-  if (attempt.had_it || !group.unlock(claim.machine, session.by(), session.wait()))
+  if (attempt.had_it)
+    complain("the machine keeps the slot that it had before");
+  else if (!group.unlock(claim.machine, session.by(), session.wait()))
     complain("the machine still holds a slot; to release it, run `locksmithctl unlock`");
   return code;
 }
@@ -112,6 +114,7 @@ int run_reboot(Session& session, const RebootFlags& flags, bool is_superuser) {
   if (!claim) return report_error(claim.error());
   claim->reason = flags.reason.empty() ? "requested by " + session.by() : flags.reason;
   claim->by = session.by();
+  claim->overrides_hold = true;
   Group group = session.group();
   const auto wait = patience_of(flags.wait);
   if (!wait) return report_error(wait.error());
@@ -127,7 +130,7 @@ int run_reboot(Session& session, const RebootFlags& flags, bool is_superuser) {
   if (!clearance) return report_error(clearance.error());
   if (clearance->obstacle) return report_obstacle(*claim, *clearance->obstacle);
   claim->members = clearance->members;
-  const auto attempt = take_slot(group, *claim, flags.wait);
+  const auto attempt = take_slot(group, *claim, *wait);
   if (!attempt) return report_error(attempt.error());
   if (!attempt->slot) return refuse("no slot for " + claim->machine + ": " + attempt->why_not);
   if (const auto refused = confirm(session, group, *claim, *attempt)) return *refused;
@@ -145,7 +148,7 @@ int run_reboot(Session& session, const RebootFlags& flags, bool is_superuser) {
 
 }  // namespace
 
-void add_reboot(CLI::App& app, Run& run, Ports ports) {
+void add_reboot(CLI::App& app, Verb& run, Ports ports) {
   auto flags = std::make_shared<RebootFlags>();
   CLI::App* command = app.add_subcommand("reboot", "Reboot this machine if it may go down now, through locksmithd if that runs")->group("Slots");
   command->footer("Examples:\n  sudo locksmithctl reboot --reason 'kernel 6.1.90' --wait 1h");

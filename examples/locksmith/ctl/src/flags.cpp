@@ -39,7 +39,9 @@ std::vector<std::string> modern_words_of(int argc, const char* const* argv) {
                        "key",      "etcd-keyfile", "etcd-username", "etcd-password",  "server-name", "timeout", "output",
                        "machine",  "boot",         "debug",         "version",        "help",        "reason",  "wait",
                        "force",    "priority",     "count",         "reboot-command", "check",     "connection",
-                       "user",     "password-file", "ca-file", "cert-file", "key-file", "zone", "all", "environment-file"});
+                       "user",     "password-file", "ca-file", "cert-file", "key-file", "zone", "all", "environment-file",
+                       "arg",      "service",      "now",           "run"},
+                      {"arg", "service", "reason"});
 }
 
 }  // namespace conclave::locksmith::ctl

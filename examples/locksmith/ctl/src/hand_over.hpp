@@ -10,8 +10,8 @@ namespace conclave::locksmith::ctl {
 /// Whether the machine's daemon is reporting, in this boot, and would reboot it on request.
 [[nodiscard]] bool has_active_daemon(const GroupView& view, const Claim& machine);
 
-/// Requests the reboot and returns the exit code once the daemon has begun to drain. If the daemon is still held up when `wait` has
-/// passed, or on an interrupt, the request is withdrawn.
+/// Requests a reboot that passes an operator's hold, and returns the exit code once the daemon has begun to drain. If the daemon is
+/// still held up when `wait` has passed, or on an interrupt, the request is withdrawn, and an earlier one is put back.
 [[nodiscard]] int hand_over_reboot(Session& session, const GroupView& view, const Claim& machine, const Wait& wait);
 
 }  // namespace conclave::locksmith::ctl

@@ -46,4 +46,24 @@ Result<std::string> machine_id_of(Session& session, const std::string& name, IfU
   return fail(Errc::invalid_argument, id.error().context + "; see `locksmithctl machines`");
 }
 
+Result<std::vector<std::string>> known_machine_ids(const GroupView& view, const std::vector<std::string>& names) {
+  std::vector<std::string> ids;
+  for (const std::string& name : names) {
+    if (!can_be_machine(name)) return fail(Errc::invalid_argument, "a machine id must be valid text of 1 to 1024 bytes");
+    const auto id = resolve_machine(view, name);
+    if (!id) return fail(Errc::invalid_argument, id.error().context + "; see `locksmithctl machines`");
+    if (!std::ranges::contains(ids, *id)) ids.push_back(*id);
+  }
+  return ids;
+}
+
+std::string name_of_machine(const Claim& claim) {
+  return claim.host.empty() || claim.host == claim.machine ? claim.machine : claim.machine + " (" + claim.host + ")";
+}
+
+const WishView* wish_of(const GroupView& view, const std::string& id) {
+  const auto found = std::ranges::find(view.wishes, id, &WishView::machine);
+  return found == view.wishes.end() ? nullptr : &*found;
+}
+
 }  // namespace conclave::locksmith::ctl

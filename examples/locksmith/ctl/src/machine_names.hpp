@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "session.hpp"
 
@@ -17,5 +18,12 @@ enum class IfUnknown : std::uint8_t {
 /// The id of the machine that an operator means by `name`: an id, a unique host name, or nothing for this machine.
 /// invalid_argument for a name that is invalid, ambiguous or unknown.
 [[nodiscard]] Result<std::string> machine_id_of(Session& session, const std::string& name, IfUnknown if_unknown);
+/// The ids for ids and host names that the group knows, each once. invalid_argument as above.
+[[nodiscard]] Result<std::vector<std::string>> known_machine_ids(const GroupView& view, const std::vector<std::string>& names);
+
+/// "ID (HOST)", or only the id.
+[[nodiscard]] std::string name_of_machine(const Claim& claim);
+/// The machine's reboot request; null if it has none.
+[[nodiscard]] const WishView* wish_of(const GroupView& view, const std::string& id);
 
 }  // namespace conclave::locksmith::ctl

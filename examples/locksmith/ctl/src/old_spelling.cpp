@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include <set>
+#include <utility>
 
 #include "conclave/json/parse.hpp"
 #include "conclave/locksmith_core/records.hpp"
@@ -65,15 +66,22 @@ Result<void> only(const nlohmann::json& json, const std::set<std::string>& known
 
 }  // namespace
 
-std::vector<std::string> modern_words(const std::vector<std::string>& words, const std::vector<std::string_view>& long_flags) {
+std::vector<std::string> modern_words(const std::vector<std::string>& words, const std::vector<std::string_view>& long_flags,
+                                      const std::vector<std::string_view>& text_flags) {
   std::vector<std::string> out;
   bool over = false;
+  bool is_text = false;
   for (const std::string& word : words) {
+    if (std::exchange(is_text, false)) {
+      out.push_back(word);
+      continue;
+    }
     over = over || word == "--";
     const bool one_dash = word.size() > 2 && word[0] == '-' && word[1] != '-';
     const std::string_view name = one_dash ? std::string_view(word).substr(1, word.find('=') - 1) : std::string_view();
     const bool known = !over && one_dash && std::find(long_flags.begin(), long_flags.end(), name) != long_flags.end();
     out.push_back(known ? "-" + word : word);
+    is_text = out.back().starts_with("--") && std::ranges::contains(text_flags, std::string_view(out.back()).substr(2));
   }
   return out;
 }

@@ -11,9 +11,11 @@
 namespace conclave::locksmith::ctl {
 
 /// Go's flag package writes long flags with one dash: `-group=db`, `-endpoint a`. The words with such flags in our spelling
-/// (`--group=db`); what is no flag of these names, what follows `--`, and short flags stay as they are.
+/// (`--group=db`); what is no flag of these names, what follows `--`, and short flags stay as they are. So does the value
+/// of one of `text_flags`, whatever it looks like.
 [[nodiscard]] std::vector<std::string> modern_words(const std::vector<std::string>& words,
-                                                    const std::vector<std::string_view>& long_flags);
+                                                    const std::vector<std::string_view>& long_flags,
+                                                    const std::vector<std::string_view>& text_flags = {});
 
 /// What the older programs kept in one key.
 struct OldSemaphore {

@@ -28,10 +28,12 @@ int run_help(CLI::App& app, const std::vector<std::string>& verbs) {
   return exit_ok;
 }
 
-void add_verbs(CLI::App& app, Run& run, Early& early, const Ports& ports) {
+void add_verbs(CLI::App& app, Verb& run, Early& early, const Ports& ports) {
   add_looks(app, run);
   add_slots(app, run);
   add_reboot(app, run, ports);
+  add_run(app, run);
+  add_cancel(app, run);
   add_policy(app, run);
   add_pause(app, run);
   add_import(app, run);

@@ -15,6 +15,7 @@
 #include "conclave/command_line/text.hpp"
 #include "conclave/program/process.hpp"
 #include "json_text.hpp"
+#include "polling.hpp"
 
 namespace conclave::locksmith::ctl {
 namespace {
@@ -87,7 +88,7 @@ std::string Session::by() const {
 
 report::Viewer Session::viewer(const Policy& policy) const {
   report::Viewer viewer;
-  viewer.now = std::chrono::duration_cast<milliseconds>(std::chrono::system_clock::now().time_since_epoch()).count();
+  viewer.now = wall_now();
   if (const auto claim = self()) viewer.machine = claim->machine;
   if (policy.windows.empty()) return viewer;
   auto zone = command_line::load_zone(policy.zone);
