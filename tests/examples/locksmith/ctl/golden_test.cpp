@@ -57,7 +57,7 @@ class Fixture {
     if (command.has("broken")) group.broken = command.text("broken");
     group.policy.paused = command.has("paused_by");
     group.policy.paused_by = command.text_or("paused_by", "");
-    for (const char* const name : {"slots", "spacing", "windows", "order", "unhealthy_max", "deadline", "auto_release"}) {
+    for (const char* const name : {"slots", "spacing", "windows", "order", "unhealthy_max", "deadline", "auto_release", "trial"}) {
       if (!command.has(name)) continue;
       auto changed = with_field(group.policy, name, command.text(name));
       if (!changed) return changed.error().message() + "\n";
@@ -85,6 +85,10 @@ class Fixture {
     one.at = command.has("since") ? ago(command, "since") : 0;
     one.deadline = in(command, "due").value_or(0);
     one.priority = static_cast<std::int64_t>(command.number_or("priority", 0));
+    one.by_hand = command.has("by_hand");
+    one.regressed = command.has("regressed");
+    one.run = static_cast<RunId>(command.number_or("run", 0));
+    if (command.has("needed")) one.needed_since = one.changed_at = ago(command, "needed");
     return one;
   }
   std::string holder(const Command& command) {
@@ -111,6 +115,7 @@ class Fixture {
     Presence presence;
     presence.regressed = command.has("regressed");
     presence.failing = command.text_or("regressed", "");
+    if (const auto ends = in(command, "trial_ends")) one.trial = Trial{.began = now_ms, .ends = *ends};
     if (presence.regressed) one.last_unhealthy = presence;
     if (!command.has("state")) return {};
     presence.state = command.text("state");
@@ -122,6 +127,10 @@ class Fixture {
     presence.needed_since = command.has("needed") ? ago(command, "needed") : 0;
     presence.blocked_by = command.text_or("blocked_by", "");
     presence.suspect = command.text_or("suspect", "");
+    presence.is_recovered = command.has("recovered");
+    presence.action = command.text_or("action", "");
+    presence.reverts = command.has("reverts");
+    presence.version = actions_version;
     one.presence = std::move(presence);
     return {};
   }
@@ -142,6 +151,11 @@ class Fixture {
     const Look with = look(command);
     const Viewer viewer{now_ms, "own", fixed_offset(3600)};
     if (command.name == "status") return status_text(groups_.back(), viewer, with);
+    if (command.name == "check") {
+      std::string text;
+      for (const std::string& problem : problems_of(groups_.back(), now_ms)) text += problem + "\n";
+      return text.empty() ? "passes\n" : text;
+    }
     if (command.name == "groups") {
       std::vector<ZonedGroup> zoned;
       for (const GroupView& group : groups_) zoned.emplace_back(group, fixed_offset(3600));

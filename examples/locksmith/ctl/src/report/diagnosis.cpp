@@ -32,7 +32,7 @@ Statuses blockers_of(const Statuses& machines) {
   });
   std::ranges::stable_partition(blockers, &MachineStatus::has_regressed);
   const auto can_go = [](const MachineStatus& machine) {
-    return machine.is_in_progress() || machine.is_blocked_by({Cause::queue});
+    return machine.is_in_progress() || machine.is_blocked_by({Cause::queue, Cause::trial});
   };
   if (!blockers.empty() || std::ranges::any_of(machines, can_go)) return blockers;
   return statuses_where(machines, [](const MachineStatus& machine) { return machine.outlook == Outlook::obstructed; });
@@ -63,7 +63,7 @@ std::string nameless_text(const MachineStatus& machine) {
 
 bool have_same_cause(const MachineStatus& one, const MachineStatus& other) {
   if (one.has_regressed != other.has_regressed || one.remedies != other.remedies) return false;
-  if (!one.has_regressed && one.cause_name != other.cause_name) return false;
+  if (!one.has_regressed && (one.cause_name != other.cause_name || one.action != other.action)) return false;
   return own_text(one) == own_text(other) || nameless_text(one) == nameless_text(other);
 }
 
@@ -74,9 +74,10 @@ std::string cause_text(const Statuses& alike) {
       std::ranges::all_of(alike, [&](const MachineStatus& other) { return own_text(other) == own_text(first); });
   const std::string text = is_literal ? own_text(first) : nameless_text(first);
   const std::string detail = text.empty() ? "" : ": " + text;
-  if (first.has_regressed) return (is_one ? "regressed after its reboot" : "regressed after their reboots") + detail;
+  if (first.has_regressed) return (is_one ? "has regressed" : "have regressed") + detail;
   if (first.outlook == Outlook::starting) return "has not passed its health checks yet" + detail;
   if (first.is_blocked_by({Cause::restore})) return "stopped after a restore of the cluster";
+  if (first.is_blocked_by({InferredCause::away}) && !first.action.empty()) return "stopped reporting during " + first.action;
   if (first.is_blocked_by({InferredCause::away}))
     return is_one ? "has not come back from its reboot" : "have not come back from their reboots";
   if (first.is_blocked_by({InferredCause::overdue}))
@@ -138,6 +139,31 @@ void add_finding(Diagnosis& diagnosis, const GroupView& group, const Statuses& a
   diagnosis.findings.push_back(std::move(finding));
 }
 
+/// Machines that are being repaired keep a group frozen, but need nothing from an operator.
+bool is_stuck_at_limit(const GroupView& group, const Statuses& all, WallMillis now) {
+  if (!group.policy.unhealthy_max) return false;
+  const auto repairs = std::ranges::count_if(all, [](const MachineStatus& machine) { return machine.repair != Repair::none; });
+  return unhealthy_machines(group, now) > group.policy.unhealthy_max->of(present_machines(group)) + static_cast<std::uint64_t>(repairs);
+}
+
+/// Every blocker is named in at least one.
+std::vector<std::string> problems_with(const Statuses& blockers) {
+  std::vector<std::string> problems;
+  const auto add = [&](auto predicate, const char* one, const char* many, const std::string& rest) {
+    std::vector<std::string> names;
+    for (const MachineStatus& machine : statuses_where(blockers, predicate)) names.push_back(machine.name());
+    if (!names.empty()) problems.push_back(terminal::count_text(names.size(), one, many) + rest + ": " + names_text(names));
+  };
+  const auto is_obstructed = [](const MachineStatus& machine) { return machine.outlook == Outlook::obstructed; };
+  const auto awaits_resume = [](const MachineStatus& machine) { return machine.is_blocked_by({Cause::restore}); };
+  add(&MachineStatus::is_overdue, "holder is", "holders are", " overdue");
+  add(&MachineStatus::needs_operator, "machine needs", "machines need", " an operator");
+  add(awaits_resume, "machine waits", "machines wait", " for `locksmithctl resume` after a restore of the cluster");
+  add(&MachineStatus::has_regressed, "machine has", "machines have", " regressed, so the group is frozen");
+  add(is_obstructed, "machine", "machines", " cannot go on");
+  return problems;
+}
+
 Finding limit_finding(const GroupView& group, const Statuses& all, WallMillis now) {
   const std::vector<std::string> names = unhealthy_names(group, now);
   // A regressed machine has a finding of its own.
@@ -158,7 +184,9 @@ Diagnosis diagnose(const GroupView& group, WallMillis now) {
   Diagnosis diagnosis;
   const Statuses machines = machine_statuses(group, now);
   std::vector<Statuses> by_cause;
-  for (const MachineStatus& machine : blockers_of(machines)) {
+  const Statuses blockers = blockers_of(machines);
+  diagnosis.problems = problems_with(blockers);
+  for (const MachineStatus& machine : blockers) {
     const auto same =
         std::ranges::find_if(by_cause, [&](const Statuses& alike) { return have_same_cause(alike.front(), machine); });
     if (same != by_cause.end())
@@ -170,11 +198,19 @@ Diagnosis diagnose(const GroupView& group, WallMillis now) {
   }
   for (const Statuses& alike : by_cause) add_finding(diagnosis, group, alike, machines);
   std::vector<Finding>& findings = diagnosis.findings;
-  if (exceeds_unhealthy_max(group, now)) findings.push_back(limit_finding(group, machines, now));
-  if (group.broken)
+  if (is_stuck_at_limit(group, machines, now)) {
+    findings.push_back(limit_finding(group, machines, now));
+    const std::vector<std::string> names = unhealthy_names(group, now);
+    diagnosis.problems.push_back(terminal::count_text(names.size(), "machine is", "machines are") +
+                                 " unhealthy, so the group is frozen: " + names_text(names));
+  }
+  if (group.broken) {
     findings.push_back({{}, explain(group, now), {advice_to_run(group, "group edit policy.json", "replace the policy")}});
+    diagnosis.problems.emplace_back("the group's policy cannot be read");
+  }
   const auto starting = std::ranges::find(machines, Outlook::starting, &MachineStatus::outlook);
   if (findings.empty() && starting != machines.end()) add_finding(diagnosis, group, {*starting}, machines);
+  CONCLAVE_ASSERT(diagnosis.problems.empty() != std::ranges::any_of(findings, &Finding::is_stuck));
   return diagnosis;
 }
 

@@ -27,6 +27,8 @@ struct Diagnosis {
   std::vector<Finding> findings;    ///< empty unless the rollout is stuck or waits for a health check
   std::set<std::string> explained;  ///< the ids of the machines in `findings`, whose cause a table need not repeat
   std::size_t omitted = 0;          ///< machines that did not fit into `findings`
+  /// A sentence for each kind of trouble, which names the machines. Empty exactly if no finding is stuck.
+  std::vector<std::string> problems;
 };
 
 [[nodiscard]] Diagnosis diagnose(const GroupView& group, WallMillis now);

@@ -20,7 +20,7 @@ Json seconds_or_null(WallMillis since, WallMillis now) {
   return since == 0 ? Json(nullptr) : Json(std::max<WallMillis>(0, now - since) / 1000);
 }
 
-Json waiter_json(const WaiterView& waiter, std::uint64_t turn, const Viewer& viewer) {
+Json waiter_json(const WaiterView& waiter, std::uint64_t turn, const std::string& awaited, const Viewer& viewer) {
   const Claim& claim = waiter.claim;
   return {{"turn", turn},
           {"machine", claim.machine},
@@ -29,8 +29,28 @@ Json waiter_json(const WaiterView& waiter, std::uint64_t turn, const Viewer& vie
           {"by", or_null(claim.by)},
           {"since", time_or_null(claim.at)},
           {"age_seconds", seconds_or_null(claim.at, viewer.now)},
+          {"needed_since", time_or_null(waiting_since(claim))},
+          {"awaits_trial_of", or_null(awaited)},
           {"priority", claim.priority},
           {"own", claim.machine == viewer.machine}};
+}
+
+Json trials_json(const std::vector<MachineStatus>& machines) {
+  Json trials = Json::array();
+  for (const MachineStatus& machine : machines)
+    if (machine.is_on_trial)
+      trials.push_back({{"machine", machine.id}, {"host", or_null(machine.host)}, {"ends", time_or_null(machine.trial_ends)}});
+  return trials;
+}
+
+Json repair_json(Repair repair) {
+  switch (repair) {
+    case Repair::none: break;
+    case Repair::queued: return "queued";
+    case Repair::under_way: return "under-way";
+    case Repair::verifying: return "verifying";
+  }
+  return nullptr;
 }
 
 Json window_json(const Policy& policy, const Viewer& viewer) {
@@ -52,6 +72,7 @@ Json json_of(const SlotView& slot, const GroupView& group, const Viewer& viewer)
           {"by", or_null(claim.by)},
           {"boot", or_null(claim.boot)},
           {"state", or_null(state_text(group, claim.machine))},
+          {"hold", !hold_of(group, slot).empty()},
           {"since", time_or_null(claim.at)},
           {"age_seconds", seconds_or_null(claim.at, viewer.now)},
           {"deadline", time_or_null(claim.deadline)},
@@ -66,7 +87,10 @@ Json json_of(const GroupView& group, const Viewer& viewer) {
   Json holders = Json::array();
   for (const SlotView& one : group.slots) holders.push_back(json_of(one, group, viewer));
   Json queue = Json::array();
-  for (const WaiterView& one : queue_order(group)) queue.push_back(waiter_json(one, queue.size() + 1, viewer));
+  const std::vector<MachineStatus> machines = machine_statuses(group, viewer.now);
+  std::map<std::string, std::string> awaited = awaited_trials(machines);
+  for (const WaiterView& one : queue_order(group))
+    queue.push_back(waiter_json(one, queue.size() + 1, awaited[one.claim.machine], viewer));
   return {{"group", group.name},
           {"exists", group.policy_revision.value() != 0},
           {"revision", group.revision.value()},
@@ -82,6 +106,7 @@ Json json_of(const GroupView& group, const Viewer& viewer) {
           {"state_text", explain(group, viewer.now)},
           {"window", window_json(group.policy, viewer)},
           {"policy", json_of(group.policy)},
+          {"trials", trials_json(machines)},
           {"holders", std::move(holders)},
           {"queue", std::move(queue)}};
 }
@@ -106,15 +131,20 @@ Json json_of(const MachineStatus& status, const GroupView& group, const Viewer& 
           {"state", state_text(group, machine.id)},
           {"since", time_or_null(presence.since)},
           {"healthy", machine.presence ? Json(presence.healthy) : Json(nullptr)},
-          {"failing", or_null(status.failure)},
+          {"failing", or_null(status.present_failure())},
           {"suspect", or_null(status.suspect)},
           {"regressed", status.has_regressed},
+          {"repair", repair_json(status.repair)},
           {"needs_person", presence.needs_person},
           {"boot", or_null(presence.boot)},
-          {"detail", or_null(presence.detail)},
+          {"detail", or_null(status.detail)},
           {"reboot_needed", status.needs_reboot},
           {"needed_since", time_or_null(status.needed_since)},
           {"blocked_by", or_null(status.cause_name)},
+          {"awaits_trial_of", or_null(status.awaited)},
+          {"on_trial", status.is_on_trial},
+          {"trial_ends", time_or_null(status.trial_ends)},
+          {"action", or_null(status.action)},
           {"reboot_wished", wish != group.wishes.end()},
           {"reboot_reason", wish != group.wishes.end() ? or_null(wish->wish.reason) : Json(nullptr)},
           {"lost_slot", machine.was_auto_released},

@@ -1,6 +1,7 @@
 #include "report/render.hpp"
 
 #include <algorithm>
+#include <map>
 
 #include "conclave/command_line/text.hpp"
 #include "report/diagnosis.hpp"
@@ -53,7 +54,7 @@ std::string holders_text(const GroupView& group, const Viewer& viewer, const Loo
   std::vector<std::vector<Cell>> rows;
   for (const SlotView& slot : group.slots) {
     const Claim& claim = slot.claim;
-    const std::string state = state_text(group, claim.machine);
+    const std::string state = hold_of(group, slot).empty() ? state_text(group, claim.machine) : "locked";
     rows.push_back({machine_cell(claim.machine, viewer), or_dash(claim.host),
                     or_dash(state, state == "away" ? Tone::warning : Tone::plain), due_cell(slot, viewer.now),
                     age_cell(claim.at, viewer.now), or_dash(claim.at == 0 ? "" : time_text(claim.at)),
@@ -62,81 +63,97 @@ std::string holders_text(const GroupView& group, const Viewer& viewer, const Loo
   return table(columns, rows, look);
 }
 
-std::string queue_text(const GroupView& group, const Viewer& viewer, const Look& look) {
+std::string queue_text(const GroupView& group, const std::vector<MachineStatus>& machines, const Viewer& viewer, const Look& look) {
+  const std::map<std::string, std::string> trials = awaited_trials(machines);
   const std::vector<WaiterView> queue = queue_order(group);
   const bool priorities = std::any_of(queue.begin(), queue.end(), [](const WaiterView& one) { return one.claim.priority != 0; });
   std::vector<Column> columns = {
       {"TURN", 1, 0, true}, {"MACHINE ID", 0, id_width_min}, {"HOST", 2, text_width_min}, {"WAITING", 1}};
   if (priorities) columns.push_back({"PRIORITY", 3, 0, true});
+  if (!trials.empty()) columns.push_back({"BLOCKED BY", 2, text_width_min});
   columns.push_back({"REASON", 4, text_width_min});
   std::vector<std::vector<Cell>> rows;
   for (const WaiterView& one : queue) {
     std::vector<Cell> row = {std::to_string(rows.size() + 1), machine_cell(one.claim.machine, viewer), or_dash(one.claim.host),
-                             age_cell(one.claim.at, viewer.now)};
+                             age_cell(waiting_since(one.claim), viewer.now)};
     if (priorities) row.emplace_back(std::to_string(one.claim.priority));
+    if (const auto trial = trials.find(one.claim.machine); !trials.empty())
+      row.push_back(or_dash(trial == trials.end() ? "" : "trial of " + trial->second));
     row.push_back(or_dash(one.claim.reason));
     rows.push_back(std::move(row));
   }
   return table(columns, rows, look);
 }
 
-std::vector<std::string> names_with(const std::vector<MachineStatus>& machines, bool MachineStatus::*flag) {
-  std::vector<std::string> names;
-  for (const MachineStatus& machine : machines)
-    if (machine.*flag) names.push_back(machine.name());
-  return names;
+std::string needed_title(const std::vector<MachineStatus>& machines) {
+  const auto has_action = [](const MachineStatus& machine) { return !machine.action.empty(); };
+  return std::ranges::any_of(machines, has_action) ? "REBOOT OR ACTION" : "REBOOT";
 }
 
 Cell needed_cell(const MachineStatus& machine, WallMillis now) {
+  if (!machine.action.empty()) return {machine.action + (machine.needs_reboot ? ", reboot" : ""), Tone::warning};
   if (!machine.needs_reboot) return or_dash({});
   return {machine.needed_since == 0 ? "needed" : "needed " + span_text(now - machine.needed_since), Tone::warning};
 }
 
 Cell blocked_cell(const MachineStatus& machine) { return or_dash(machine.cause_name, machine.needs_operator ? Tone::bad : Tone::warning); }
 
+/// What a machine that is being repaired is doing.
+std::string repair_text(const MachineStatus& machine) {
+  if (machine.repair == Repair::verifying) return "verifying";
+  if (machine.repair == Repair::queued) return machine.reverts ? "waiting to revert" : "waiting for its fix";
+  if (machine.action.empty()) return "rebooting with a fix";
+  return machine.reverts ? "reverting" : "applying a fix";
+}
+
+std::string trial_text(const MachineStatus& machine, WallMillis now) {
+  if (machine.trial_ends == 0) return "begins once its checks pass";
+  if (machine.trial_ends <= now) return "ends once its checks pass";
+  return "ends in " + span_text(machine.trial_ends - now) + " (" + time_text(machine.trial_ends) + ")";
+}
+
 Cell health_cell(const MachineStatus& machine) {
+  if (machine.repair != Repair::none) return {repair_text(machine), Tone::warning};
   if (machine.is_failing) return {machine.has_regressed ? "regressed" : "failing", Tone::bad};
   if (!machine.is_reporting) return or_dash({});
   return machine.is_healthy ? Cell("ok", Tone::good) : Cell("unhealthy", Tone::bad);
 }
 
 /// What the machine waits for and what fails on it, unless the diagnosis says so.
-std::string detail_text(const MachineStatus& machine, const Diagnosis& diagnosis) {
+std::string detail_text(const MachineStatus& machine, const Diagnosis& diagnosis, WallMillis now) {
   if (diagnosis.explained.contains(machine.id)) {
     // The reboot for a fix can have an obstacle of its own.
-    const bool has_more = machine.has_regressed && machine.needs_reboot && !machine.detail.empty();
+    const bool has_more = machine.has_regressed && (machine.needs_reboot || machine.needs_action) && !machine.detail.empty();
     return has_more ? machine.detail : "see below";
   }
-  std::string failure = machine.suspect.empty() ? machine.failure : "not yet a regression: " + machine.suspect;
+  std::string failure = machine.suspect.empty() ? machine.present_failure() : "not yet a regression: " + machine.suspect;
   if (machine.is_blocked_by({Cause::frozen})) return failure;
-  if (machine.detail.find(failure) != std::string::npos) return machine.detail;
-  return machine.detail + (machine.detail.empty() ? "" : "; ") + failure;
-}
-
-/// Empty unless daemons have stopped after a restore.
-std::string restore_text(const std::vector<MachineStatus>& machines) {
-  const auto count = static_cast<std::size_t>(std::ranges::count(machines, StatusCause(Cause::restore), &MachineStatus::cause));
-  if (count == 0) return {};
-  return count_text(count, "machine has", "machines have") +
-         " stopped after a restore of the cluster; check the policy and the slots, then run `locksmithctl resume`";
+  std::string text = machine.awaited.empty() ? machine.detail : "waiting for the trial of " + machine.awaited;
+  const auto add = [&](const std::string& more) { text += (text.empty() ? "" : "; ") + more; };
+  if (machine.is_on_trial && !machine.is_in_progress()) add("its trial " + trial_text(machine, now));
+  if (!text.contains(failure)) add(failure);
+  return text;
 }
 
 /// The queue, and then the machines that need a reboot and cannot queue yet, such as those whose window is closed.
 std::string waiting_text(const GroupView& group, const Diagnosis& diagnosis, const Viewer& viewer, const Look& look) {
   constexpr std::size_t rows_max = 20;
   std::vector<MachineStatus> machines = machine_statuses(group, viewer.now);
+  const std::string queue = group.waiters.empty() ? "" : queue_text(group, machines, viewer, look);
   std::erase_if(machines, [](const MachineStatus& machine) { return !machine.is_waiting() || machine.is_queued; });
-  const std::string queue = group.waiters.empty() ? "" : queue_text(group, viewer, look);
   if (machines.empty()) return queue.empty() ? "No machine is waiting.\n" : queue;
   std::ranges::stable_partition(machines, &MachineStatus::needs_operator);
   std::vector<std::vector<Cell>> rows;
   for (const MachineStatus& machine : machines)
     if (rows.size() < rows_max)
       rows.push_back({machine_cell(machine.id, viewer), or_dash(machine.host), needed_cell(machine, viewer.now), blocked_cell(machine),
-                      or_dash(detail_text(machine, diagnosis))});
+                      or_dash(detail_text(machine, diagnosis, viewer.now))});
   // The first title is not "MACHINE ID": scripts for locksmith 0.6 take what is listed under that for the holders.
-  const std::vector<Column> columns = {
-      {"NOT QUEUED", 0, id_width_min}, {"HOST", 1, text_width_min}, {"REBOOT", 2}, {"BLOCKED BY", 0}, {"DETAIL", 3, text_width_min}};
+  const std::vector<Column> columns = {{"NOT QUEUED", 0, id_width_min},
+                                       {"HOST", 1, text_width_min},
+                                       {needed_title(machines), 2},
+                                       {"BLOCKED BY", 0},
+                                       {"DETAIL", 3, text_width_min}};
   const std::size_t more = machines.size() - rows.size();
   return queue + (queue.empty() ? "" : "\n") + table(columns, rows, look) +
          (more == 0 ? "" : "and " + std::to_string(more) + " more; see locksmithctl machines\n");
@@ -153,11 +170,17 @@ std::string warnings_text(const GroupView& group, const Diagnosis& diagnosis, co
   if (!failing.empty() && diagnosis.findings.empty())
     out += line("Warning", "a service fails on " + names_text(failing) + "; see locksmithctl machines", Tone::warning, look);
   for (const MachineStatus& machine : machines) {
+    if (machine.repair != Repair::none) out += line("Repair", machine.name() + " is " + repair_text(machine), Tone::warning, look);
+    if (machine.is_on_trial) out += line("Trial", machine.name() + ", " + trial_text(machine, viewer.now), Tone::plain, look);
     if (!machine.holds_slot || machine.detail.empty()) continue;
-    if (machine.is_blocked() && !diagnosis.explained.contains(machine.id))
+    if (machine.is_held && machine.is_blocked_by({Cause::by_operator}))
+      out += line("Hold", machine.name() + " is " + machine.detail, Tone::plain, look);
+    else if (machine.is_blocked() && !diagnosis.explained.contains(machine.id))
       out += line("Warning", machine.name() + " is blocked by " + machine.cause_name + ": " + machine.detail, Tone::warning, look);
     else if (machine.stage == Stage::draining)
       out += line("Draining", machine.name() + ": " + machine.detail, Tone::plain, look);
+    else if (machine.stage == Stage::acting)
+      out += line("Acting", machine.name() + ": " + machine.detail, Tone::plain, look);
   }
   return out;
 }
@@ -172,7 +195,7 @@ std::string summary_text(const GroupView& group, const Diagnosis& diagnosis, con
   out += warnings_text(group, diagnosis, viewer, look);
   if (windows) out += line("Window", window_text(group.policy, viewer, open), open ? Tone::good : Tone::warning, look);
   if (state == GroupState::frozen || state == GroupState::broken)
-    out += line("State", std::string(name_of(state)), Tone::bad, look);
+    out += line("State", std::string(name_of(state)), diagnosis.problems.empty() ? Tone::warning : Tone::bad, look);
   else if (state != GroupState::open && state != GroupState::full)
     out += line("State", explain(group, viewer.now), state == GroupState::resting ? Tone::plain : Tone::bad, look);
   return out;
@@ -187,20 +210,18 @@ std::string state_of_group(const GroupView& group, const OffsetAt& zone, WallMil
 
 }  // namespace
 
-std::vector<std::string> problems_of(const GroupView& group, WallMillis now) {
-  std::vector<std::string> problems;
-  const auto add = [&](const std::vector<std::string>& names, const char* one, const char* many, const std::string& rest) {
-    if (!names.empty()) problems.push_back(count_text(names.size(), one, many) + rest + ": " + names_text(names));
-  };
-  if (group.broken) problems.emplace_back("the group's policy cannot be read");
-  const std::vector<MachineStatus> machines = machine_statuses(group, now);
-  add(names_with(machines, &MachineStatus::is_overdue), "holder is", "holders are", " overdue");
-  add(names_with(machines, &MachineStatus::needs_operator), "machine needs", "machines need", " an operator");
-  if (std::string restore = restore_text(machines); !restore.empty()) problems.push_back(std::move(restore));
-  add(names_with(machines, &MachineStatus::has_regressed), "machine has", "machines have", " regressed, so the group is frozen");
-  if (exceeds_unhealthy_max(group, now))
-    add(unhealthy_names(group, now), "machine is", "machines are", " unhealthy, so the group is frozen");
-  return problems;
+std::vector<std::string> problems_of(const GroupView& group, WallMillis now) { return diagnose(group, now).problems; }
+
+std::map<std::string, std::string> awaited_trials(const std::vector<MachineStatus>& machines) {
+  std::map<std::string, std::string> trials;
+  for (const MachineStatus& machine : machines)
+    if (!machine.awaited.empty()) trials.emplace(machine.id, machine.awaited);
+  return trials;
+}
+
+WallMillis waiting_since(const Claim& claim) {
+  // A daemon that has no time for its need gives 1.
+  return claim.needed_since > 1 ? claim.needed_since : claim.at;
 }
 
 std::uint64_t available(const GroupView& group) {
@@ -250,18 +271,19 @@ std::string groups_text(const std::vector<ZonedGroup>& groups, WallMillis now, c
 
 std::string machines_text(const GroupView& group, const Viewer& viewer, const Look& look) {
   if (group.machines.empty() && group.wishes.empty()) return "No machine is known in this group.\n";
+  const std::vector<MachineStatus> machines = machine_statuses(group, viewer.now);
   const std::vector<Column> columns = {{"MACHINE ID", 0, id_width_min},
                                        {"HOST", 1, text_width_min},
                                        {"STATE", 0},
                                        {"FOR", 3},
                                        {"HEALTH", 1},
-                                       {"REBOOT", 2},
+                                       {needed_title(machines), 2},
                                        {"BLOCKED BY", 2},
                                        {"BOOT", 5},
                                        {"DETAIL", 4, text_width_min}};
   std::vector<std::vector<Cell>> rows;
   const Diagnosis diagnosis = diagnose(group, viewer.now);
-  for (const MachineStatus& machine : machine_statuses(group, viewer.now)) {
+  for (const MachineStatus& machine : machines) {
     const MachineView* const known = machine_of(group, machine.id);
     const auto wish = std::ranges::find(group.wishes, machine.id, &WishView::machine);
     if (known == nullptr && wish == group.wishes.end()) continue;
@@ -274,7 +296,7 @@ std::string machines_text(const GroupView& group, const Viewer& viewer, const Lo
                                                 : or_dash(machine.stage_name);
     const Cell detail = known == nullptr           ? or_dash(wish->wish.reason)
                         : known->was_auto_released ? Cell("lost its slot: unreachable", Tone::warning)
-                                                   : or_dash(detail_text(machine, diagnosis));
+                                                   : or_dash(detail_text(machine, diagnosis, viewer.now));
     rows.push_back({machine_cell(machine.id, viewer), or_dash(machine.host), state, age_cell(presence.since, viewer.now), health,
                     needed_cell(machine, viewer.now), blocked_cell(machine), or_dash(presence.boot.substr(0, boot_shown)), detail});
   }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <map>
 #include <string>
 #include <utility>
 #include <vector>
@@ -35,8 +36,13 @@ using ZonedGroup = std::pair<GroupView, OffsetAt>;
 using Settings = std::vector<std::pair<std::string, std::string>>;
 [[nodiscard]] Settings settings_of(const Policy& policy);
 
-/// What fails `status --check`: one sentence for each problem, which names the machines.
+/// What fails `status --check`: one sentence for each problem. Empty exactly if status_text() calls nothing stuck.
 [[nodiscard]] std::vector<std::string> problems_of(const GroupView& group, WallMillis now);
+
+/// By the id of each machine that waits for a trial, the name of the machine that has it.
+[[nodiscard]] std::map<std::string, std::string> awaited_trials(const std::vector<MachineStatus>& machines);
+/// The time by which the queue is ordered.
+[[nodiscard]] WallMillis waiting_since(const Claim& claim);
 
 /// Slots that would be given at once if machines asked.
 [[nodiscard]] std::uint64_t available(const GroupView& group);

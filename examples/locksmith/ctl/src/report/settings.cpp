@@ -23,6 +23,7 @@ Settings settings_of(const Policy& policy) {
                     {"windows", windows_text(policy.windows)},
                     {"order", std::string(name_of(policy.order))},
                     {"unhealthy_max", policy.unhealthy_max ? amount_text(*policy.unhealthy_max) : "none"},
+                    {"trial", duration_text(policy.trial)},
                     {"deadline", or_none(policy.deadline)},
                     {"auto_release", policy.auto_release ? duration_text(policy.auto_release->after) : "none"}};
   if (policy.auto_release) settings.emplace_back("down_max", std::to_string(policy.auto_release->down_max));
