@@ -6,15 +6,16 @@ groups:
   - name: locksmith
     rules:
       # A holder that is overdue or needs an operator always has a cause, so this covers both.
+      # An operator's own slot has the cause `overdue` once it has outlasted the deadline.
       - alert: LocksmithRolloutStopped
-        expr: max by (group, machine, host, cause) (locksmith_machine_blocked) and on (group, machine) locksmith_machine_holds_slot == 1
+        expr: max by (group, machine, host, cause) (locksmith_machine_blocked{cause!~"operator|trial"}) and on (group, machine) locksmith_machine_holds_slot == 1
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: >-
             {{ $labels.host }} holds a reboot slot of group {{ $labels.group }} and cannot go on:
             {{ if eq $labels.cause "cluster" }}a conclave member is down or has not caught up
-            {{- else if eq $labels.cause "health" }}it is unhealthy after its reboot
+            {{- else if eq $labels.cause "health" }}it fails its health checks
             {{- else if eq $labels.cause "away" }}it has not come back
             {{- else }}{{ $labels.cause }}{{ end }}
           description: "The machine keeps its slot so that the next one does not fail too. Run locksmithctl --group {{ $labels.group }} machines for details."
@@ -24,7 +25,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.host }} cannot reboot without an operator: {{ $labels.cause }}"
+          summary: "{{ $labels.host }} cannot go on without an operator: {{ $labels.cause }}"
           description: "Run locksmithctl --group {{ $labels.group }} machines for details."
 
       - alert: LocksmithMachineRegressed
@@ -32,7 +33,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "Something that worked on {{ $labels.host }} before its reboot is missing or fails"
+          summary: "Something that worked on {{ $labels.host }} before its last reboot or action is missing or fails"
           description: "The update may be bad. Run locksmithctl --group {{ $labels.group }} status for the cause and the commands that lead on."
 
       # A shorter wait is normal while another machine of the service reboots.
@@ -41,7 +42,7 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.host }} cannot reboot, because a service would fall below its minimum"
+          summary: "{{ $labels.host }} cannot be drained, because a service would fall below its minimum"
           description: "Run locksmithctl --group {{ $labels.group }} machines to see the service, and repair its other instances."
 
       # A restore stops every machine, so this fires once for the group.

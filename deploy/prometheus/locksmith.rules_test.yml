@@ -48,7 +48,7 @@ tests:
         alertname: LocksmithRolloutStopped
         exp_alerts:
           - exp_labels: {"severity": "critical", "group": "web", "machine": "id-g1", "host": "g1", "cause": "health"}
-            exp_annotations: {"summary": "g1 holds a reboot slot of group web and cannot go on: it is unhealthy after its reboot", "description": "The machine keeps its slot so that the next one does not fail too. Run locksmithctl --group web machines for details."}
+            exp_annotations: {"summary": "g1 holds a reboot slot of group web and cannot go on: it fails its health checks", "description": "The machine keeps its slot so that the next one does not fail too. Run locksmithctl --group web machines for details."}
           - exp_labels: {"severity": "critical", "group": "web", "machine": "id-g2", "host": "g2", "cause": "away"}
             exp_annotations: {"summary": "g2 holds a reboot slot of group web and cannot go on: it has not come back", "description": "The machine keeps its slot so that the next one does not fail too. Run locksmithctl --group web machines for details."}
           - exp_labels: {"severity": "critical", "group": "web", "machine": "id-g3", "host": "g3", "cause": "undrain"}
@@ -59,6 +59,23 @@ tests:
       - eval_time: 20m
         alertname: LocksmithMachineUnhealthy
         exp_alerts: []
+  - name: a trial raises no alert, and neither does an operator's slot before its deadline
+    interval: 1m
+    input_series:
+      - {series: 'locksmith_machine_holds_slot{instance="a",group="web",machine="id-g1",host="g1"}', values: "1x40"}
+      - {series: 'locksmith_machine_blocked{instance="a",group="web",machine="id-g1",host="g1",cause="operator"}', values: "1x29 stale"}
+      - {series: 'locksmith_machine_blocked{instance="a",group="web",machine="id-g1",host="g1",cause="overdue"}', values: "_x30 1x10"}
+      - {series: 'locksmith_machine_holds_slot{instance="a",group="web",machine="id-g2",host="g2"}', values: "0x40"}
+      - {series: 'locksmith_machine_blocked{instance="a",group="web",machine="id-g2",host="g2",cause="trial"}', values: "1x40"}
+      - {series: 'locksmith_group_up{instance="a",group="web"}', values: "1x40"}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 29m, exp_samples: []}
+    alert_rule_test:
+      - eval_time: 36m
+        alertname: LocksmithRolloutStopped
+        exp_alerts:
+          - exp_labels: {"severity": "critical", "group": "web", "machine": "id-g1", "host": "g1", "cause": "overdue"}
+            exp_annotations: {"summary": "g1 holds a reboot slot of group web and cannot go on: overdue", "description": "The machine keeps its slot so that the next one does not fail too. Run locksmithctl --group web machines for details."}
   - name: a machine needs an operator
     interval: 1m
     input_series:
@@ -74,7 +91,7 @@ tests:
         alertname: LocksmithMachineNeedsOperator
         exp_alerts:
           - exp_labels: {"severity": "warning", "group": "web", "machine": "id-g1", "host": "g1", "cause": "drain"}
-            exp_annotations: {"summary": "g1 cannot reboot without an operator: drain", "description": "Run locksmithctl --group web machines for details."}
+            exp_annotations: {"summary": "g1 cannot go on without an operator: drain", "description": "Run locksmithctl --group web machines for details."}
   - name: a forgotten pause
     interval: 1m
     input_series:
@@ -186,7 +203,7 @@ tests:
         alertname: LocksmithMachineRegressed
         exp_alerts:
           - exp_labels: {"severity": "critical", "group": "web", "machine": "id-g1", "host": "g1"}
-            exp_annotations: {"summary": "Something that worked on g1 before its reboot is missing or fails", "description": "The update may be bad. Run locksmithctl --group web status for the cause and the commands that lead on."}
+            exp_annotations: {"summary": "Something that worked on g1 before its last reboot or action is missing or fails", "description": "The update may be bad. Run locksmithctl --group web status for the cause and the commands that lead on."}
       - eval_time: 2m
         alertname: LocksmithStoppedAfterRestore
         exp_alerts:
@@ -202,4 +219,4 @@ tests:
         alertname: LocksmithBlockedByService
         exp_alerts:
           - exp_labels: {"severity": "warning", "group": "web", "machine": "id-g2", "host": "g2"}
-            exp_annotations: {"summary": "g2 cannot reboot, because a service would fall below its minimum", "description": "Run locksmithctl --group web machines to see the service, and repair its other instances."}
+            exp_annotations: {"summary": "g2 cannot be drained, because a service would fall below its minimum", "description": "Run locksmithctl --group web machines to see the service, and repair its other instances."}

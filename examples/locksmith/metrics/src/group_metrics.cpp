@@ -10,15 +10,16 @@
 namespace conclave::locksmith::metrics {
 namespace {
 
-enum class Urgency : std::uint8_t { own, stops_rollout, in_trouble, active, idle };
+enum class Urgency : std::uint8_t { own, stops_rollout, in_trouble, on_trial, active, idle };
 
 Urgency urgency_of(const MachineStatus& machine, std::string_view own_machine) {
   if (machine.id == own_machine) return Urgency::own;
   if (machine.has_regressed) return Urgency::stops_rollout;
-  if (machine.holds_slot) return machine.is_blocked() ? Urgency::stops_rollout : Urgency::active;
+  if (machine.holds_slot) return machine.is_blocked_by({Cause::none, Cause::by_operator}) ? Urgency::active : Urgency::stops_rollout;
   if (machine.outlook == Outlook::stuck || machine.is_failing || (machine.has_daemon && !machine.is_healthy))
     return Urgency::in_trouble;
-  return machine.needs_reboot ? Urgency::active : Urgency::idle;
+  if (machine.is_on_trial) return Urgency::on_trial;
+  return machine.is_waiting() ? Urgency::active : Urgency::idle;
 }
 
 void add_machine(http::MetricsPage& page, const std::string& group, const MachineStatus& machine) {
@@ -33,16 +34,22 @@ void add_machine(http::MetricsPage& page, const std::string& group, const Machin
     page.gauge(name, help, 1, std::move(more));
   };
   info("locksmith_machine_stage", "1, with the stage of the machine's daemon", "stage", machine.stage_name);
-  info("locksmith_machine_blocked", "1 while the machine's reboot cannot go on, with the cause", "cause", machine.cause_name);
+  info("locksmith_machine_blocked", "1 while the machine cannot go on, with the cause", "cause", machine.cause_name);
+  info("locksmith_machine_awaits_trial", "1 while the machine waits for a trial, with the host that has it", "of", machine.awaited);
+  info("locksmith_machine_action", "1 while the machine waits for an action or goes through it", "action", machine.action);
   if (machine.has_daemon) flag("locksmith_machine_reporting", "1 if the machine's daemon is reporting", machine.is_reporting);
   if (machine.is_reporting) flag("locksmith_machine_healthy", "1 if the machine passes its health checks", machine.is_healthy);
   if (machine.has_daemon) {
     flag("locksmith_machine_failing", "1 if a service instance fails its checks, or the machine has regressed", machine.is_failing);
-    flag("locksmith_machine_regressed", "1 if the machine began to fail soon after its reboot", machine.has_regressed);
+    flag("locksmith_machine_regressed", "1 if the machine began to fail soon after a reboot or an action", machine.has_regressed);
+    flag("locksmith_machine_on_trial", "1 if the machine went first in a rollout, and has not passed its trial", machine.is_on_trial);
   }
   flag("locksmith_machine_holds_slot", "1 if the machine holds a slot", machine.holds_slot);
   flag("locksmith_machine_overdue", "1 if the machine holds a slot past its deadline", machine.is_overdue);
   flag("locksmith_machine_needs_operator", "1 if the machine is waiting for an operator", machine.needs_operator);
+  if (machine.trial_ends != 0)
+    page.gauge("locksmith_machine_trial_end_timestamp_seconds", "Time at which the machine's trial ends, if nothing fails",
+               static_cast<double>(machine.trial_ends) / 1000, labels);
   if (machine.needed_since != 0)
     page.gauge("locksmith_machine_reboot_needed_since_timestamp_seconds", "Time since which the machine needs a reboot",
                static_cast<double>(machine.needed_since) / 1000, labels);

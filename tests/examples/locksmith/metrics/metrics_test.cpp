@@ -112,6 +112,37 @@ TEST_CASE("a daemon's scrape says that the cluster is down, also while it has a 
   CHECK_FALSE(metrics::DaemonMetrics::open("127.0.0.1:" + std::to_string((*daemon)->port()), client, "large", "m7"));
 }
 
+TEST_CASE("the metrics name a trial with its end and its waiters, and count no action as a needed reboot") {
+  GroupView view = idle_group(3);
+  view.machines[0].presence.value().version = actions_version;
+  view.machines[0].trial = Trial{.run = 7, .began = 1000, .ends = 2'500'000};
+  Presence& waiting = view.machines[1].presence.value();
+  waiting.state = "queueing";
+  waiting.blocked_by = "queue";
+  waiting.needed_since = 1000;
+  waiting.action = "deploy 1.4";
+  Claim& claim = view.waiters.emplace_back().claim;
+  claim.machine = "1001";
+  claim.reason = waiting.action;
+  claim.run = 7;
+  claim.at = claim.changed_at = 1000;
+  http::MetricsPage page;
+  metrics::add_group_for(page, "web", view, "1002", scrape_time);
+  const std::string text = page.render();
+  INFO(text);
+  for (const std::string line : {
+           R"(locksmith_machine_on_trial{group="web",machine="1000",host="web-0"} 1)",
+           R"(locksmith_machine_on_trial{group="web",machine="1001",host="web-1"} 0)",
+           R"(locksmith_machine_trial_end_timestamp_seconds{group="web",machine="1000",host="web-0"} 2500)",
+           R"(locksmith_machine_blocked{group="web",machine="1001",host="web-1",cause="trial"} 1)",
+           R"(locksmith_machine_awaits_trial{group="web",machine="1001",host="web-1",of="web-0"} 1)",
+           R"(locksmith_machine_action{group="web",machine="1001",host="web-1",action="deploy 1.4"} 1)",
+           R"(locksmith_group_need_reboot{group="web"} 0)",
+       })
+    CHECK(has_text(text, line + "\n"));
+  CHECK_FALSE(has_text(text, "locksmith_machine_reboot_needed_since"));
+}
+
 TEST_CASE("a regressed machine is exported by its neighbours, and freezes the group") {
   GroupView view = idle_group(2);
   view.machines[1].presence->failing = "web is down";
