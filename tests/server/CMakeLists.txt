@@ -69,6 +69,7 @@ endforeach()
 foreach(part views fleet)
   conclave_script_test(dashboard_${part} monitoring/dashboard/${part}.py RELEASE ARGS "${conclaved}")
 endforeach()
+conclave_script_test(dashboard_rollout monitoring/dashboard/rollout.py ARGS "${bin}")
 # It bounds the member's processor time, which a sanitizer multiplies as it does memory.
 conclave_script_test(dashboard_scale monitoring/dashboard/scale.py RELEASE MEMORY ARGS "${conclaved}")
 conclave_script_test(deploy monitoring/deploy/check.py ARGS "${conclave_SOURCE_DIR}")

@@ -7,7 +7,7 @@ import { fleetNeeds, fleetSource } from "./fleet.js";
 import { moment, plural } from "./format.js";
 import { groupBy, memoized } from "./records.js";
 import { clashSection, endpoint, firstProblem, health, instanceFilter, instanceTable, outages, stateLabel } from "./registry.js";
-import { deadlineOf, explainedByRollouts, explainedIn, failureText, groupLink, historySection, rebootState, rolloutOf, rollouts, waitOf } from "./rollout.js";
+import { deadlineOf, explainedByRollouts, explainedIn, failureText, groupLink, historySection, rebootState, rolloutOf, rollouts, trialOf, waitOf } from "./rollout.js";
 import { schedulerLinks } from "./schedulers.js";
 import { active, alarm, caution, firstOf, good, joined, line, link, note, pagedTable, quiet, searchFor, section } from "./widgets.js";
 
@@ -46,7 +46,8 @@ function rebootCell({ reboots }, namesGroup) {
   return reboots.length > 0 && reboots.map((reboot) => [
     line(rebootState(reboot), namesGroup && quiet(" (", groupLink(reboot.group), ")")),
     !reboot.needsOperator && deadlineOf(reboot) && line(quiet("deadline ", deadlineOf(reboot))),
-    !reboot.inProgress && !reboot.needsReboot && reboot.rebootedAt && line(quiet("rebooted ", moment(reboot.rebootedAt))),
+    trialOf(reboot) && line(quiet("its trial ", trialOf(reboot))),
+    !reboot.inProgress && !reboot.needsReboot && !reboot.needsAction && reboot.rebootedAt && line(quiet("finished ", moment(reboot.rebootedAt))),
   ]);
 }
 
@@ -79,12 +80,13 @@ const waitCell = ({ reboots }, explained) => reboots.map((reboot) => line(waitOf
  */
 function rankOf({ reboots, instances, rivals, agents }) {
   return [
-    reboots.some(({ inProgress, regressed }) => inProgress || regressed) || [...instances, ...agents].some(({ state }) => state === "rebooting"),
+    reboots.some(({ inProgress, regressed, isOnTrial }) => inProgress || regressed || isOnTrial)
+      || [...instances, ...agents].some(({ state }) => state === "rebooting"),
     reboots.some(({ isDown, isFailing, needsOperator }) => isDown || isFailing || needsOperator)
       || [...instances, ...agents].some(({ state }) => ["unhealthy", "absent", "gone"].includes(state ?? "")),
     rivals.length > 0 || instances.some((instance) => instance.rivals.length > 0) || reboots.some(({ passesByItself }) => !passesByItself),
     reboots.some(({ turn }) => turn > 0),
-    reboots.some(({ needsReboot }) => needsReboot),
+    reboots.some(({ needsReboot, needsAction, isHeld }) => needsReboot || needsAction || isHeld),
     true,
   ].indexOf(true);
 }
@@ -126,7 +128,7 @@ function rebootDetails(reboot) {
   return [rolloutOf(reboot.group), fact("State", rebootState(reboot)), fact("Waits for", waitOf(reboot, explained)),
     fact("Failing", !explained.has(reboot) && failureText(reboot)), fact("Reason", reboot.reason),
     fact("Needed since", Number.isFinite(reboot.neededSince) && moment(reboot.neededSince)), fact("Deadline", deadlineOf(reboot)),
-    fact("Last reboot", reboot.rebootedAt && moment(reboot.rebootedAt))];
+    fact("Trial", trialOf(reboot)), fact("Last reboot or action", reboot.rebootedAt && moment(reboot.rebootedAt))];
 }
 
 /** @param {FleetMachine} machine @param {Parameters} parameters */

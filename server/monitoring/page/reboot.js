@@ -7,7 +7,8 @@ import { count, isTime, moment, plural } from "./format.js";
 import { compare } from "./ranges.js";
 import { groupsOf, nameOf, rebootSource } from "./reboot_state.js";
 import { numberOf, textOf } from "./records.js";
-import { deadlineOf, explainedIn, failureText, groupLink, historySection, hostLink, limitReason, obstacleOf, rebootState, rolloutOf, waitOf } from "./rollout.js";
+import { deadlineOf, explainedIn, failureText, groupLink, historySection, hostLink, limitReason, obstacleOf, rebootState, rolloutOf, trialOf, waitOf } from "./rollout.js";
+import { trialLength } from "./trial.js";
 import { alarm, caution, firstOf, joined, leaseLink, line, link, note, pagedTable, quiet, searchFor, section } from "./widgets.js";
 
 /** @import { Parameters } from "./app.js" */
@@ -23,9 +24,10 @@ const NOTHING_TO_DO = "No machine reboots or needs a reboot.";
 /** @param {Group} group */
 function ranked(group) {
   const waiting = [...group.queued, ...group.notQueued];
-  const reasons = [group.holders.length > 0, group.needOperator.length > 0 || group.broken || group.frozen, waiting.length > 0,
+  const reasons = [group.holders.length > 0, group.needOperator.length > 0 || group.broken || group.frozen, waiting.length + group.onTrial.length > 0,
     group.paused || group.unhealthy.length > 0 || !group.whole];
-  const machines = [...new Set([...group.holders, ...group.needOperator, ...waiting, ...group.unhealthy, ...group.all.filter(({ suspect }) => suspect)])];
+  const machines = [...new Set([...group.holders, ...group.needOperator, ...group.onTrial, ...waiting, ...group.unhealthy,
+    ...group.all.filter(({ suspect }) => suspect)])];
   return { ...group, waiting, machines, rank: reasons.includes(true) ? reasons.indexOf(true) : Infinity };
 }
 
@@ -33,7 +35,7 @@ function ranked(group) {
 const byUrgency = (a, b) => compare(a.rank, b.rank) || compare(a.name, b.name);
 
 /** @param {Machine} machine */
-const who = (machine) => [hostLink(machine), machine.reason && quiet(` (${machine.reason})`)];
+const who = (machine) => [hostLink(machine), machine.reason && !machine.isHeld && quiet(` (${machine.reason})`)];
 /** @param {Machine} machine */
 const neededSince = ({ neededSince: since }) => isTime(since) && quiet("needed since ", moment(since));
 
@@ -44,7 +46,7 @@ function policyOf(group) {
   const limit = policy.percent === undefined ? count(numberOf(policy.slots, 1)) : `${textOf(policy.percent)}% of ${plural(present, "machine")}`;
   return [line(`${count(holders.length)} in use, limit ${limit}`),
     policy.paused === true && line(caution("paused", policy.paused_by && ` by ${textOf(policy.paused_by)}`)),
-    frozen && line(alarm("frozen"))];
+    frozen && line((group.isStuck ? alarm : caution)("frozen"))];
 }
 
 /** @param {Machine} machine */
@@ -53,6 +55,13 @@ const ailmentOf = ({ isFailing, failure, presence }) => (isFailing ? ` is failin
 /** @param {Group} group */
 const ailments = (group) => [group.exceedsLimit && line(limitReason(group)),
   firstOf(group.unhealthy.filter(({ regressed }) => !regressed), MACHINES_SHOWN, (machine) => line(quiet(nameOf(machine), ailmentOf(machine))))];
+
+/**
+ * The machines that the group waits for, although they hold no slot.
+ * @param {Group} group
+ */
+const unslotted = ({ onTrial, repairs }) => firstOf([...new Set([...repairs, ...onTrial])].filter(({ slot }) => !slot), MACHINES_SHOWN,
+  (machine) => line(hostLink(machine), ": ", joined([rebootState(machine), !machine.regressed && trialOf(machine)])));
 
 /** @param {RankedGroup} group */
 function row(group) {
@@ -63,8 +72,8 @@ function row(group) {
   const entry = (machine, ...facts) => line(who(machine), line(joined(facts)), !machine.needsOperator && machine.cause !== "queue" && line(obstacleOf(machine)));
   /** @param {Machine} machine */
   const holder = (machine) => entry(machine, quiet("since ", moment(machine.slot?.fields.at_ms)), rebootState(machine));
-  return [name, [policyOf(group), ailments(group)], firstOf(group.holders, MACHINES_SHOWN, holder),
-    firstOf(group.waiting, MACHINES_SHOWN, (machine) => entry(machine, neededSince(machine))),
+  return [name, [policyOf(group), ailments(group), unslotted(group)], firstOf(group.holders, MACHINES_SHOWN, holder),
+    firstOf(group.waiting, MACHINES_SHOWN, (machine) => entry(machine, neededSince(machine), machine.reason !== machine.action && machine.action)),
     [firstOf(group.needOperator, MACHINES_SHOWN, (machine) => line(alarm(nameOf(machine)), ": ", machine.regressed ? machine.failure : obstacleOf(machine))),
       group.isStuck && line(link("reboot", { name: group.name }, "Show what to do"))]];
 }
@@ -79,7 +88,7 @@ function list(groups, parameters) {
   return [
     section("", pagedTable({
       id: "groups", items: matching.filter(({ rank }) => rank !== Infinity), row, empty,
-      columns: [["group", "text"], ["slots", "text"], ["has a slot", "text"], ["needs a reboot", "text"], ["needs an operator", "text"]],
+      columns: [["group", "text"], ["slots", "text"], ["has a slot", "text"], ["waits", "text"], ["needs an operator", "text"]],
     }, parameters)),
     idle.length > 0 && section("", el("details", { id: "idle" }, el("summary", {}, `${plural(idle.length, "idle group")}, where no machine reboots or waits`),
       el("p", {}, joined(firstOf(idle, IDLE_SHOWN, groupLink))))),
@@ -90,7 +99,7 @@ function list(groups, parameters) {
 function machineRow(machine, explained) {
   const since = [machine.slot?.fields.at_ms, machine.neededSince, machine.presence?.fields.since_ms].find(isTime);
   return [who(machine), rebootState(machine), waitOf(machine, explained) || (!explained.has(machine) && failureText(machine)),
-    [since && moment(since), deadlineOf(machine) && line(quiet("deadline ", deadlineOf(machine)))],
+    [since && moment(since), deadlineOf(machine) && line(quiet("deadline ", deadlineOf(machine))), trialOf(machine) && line(quiet("its trial ", trialOf(machine)))],
     leaseLink((machine.slot ?? machine.waiter ?? machine.presence)?.lease)];
 }
 
@@ -101,7 +110,8 @@ function one(groups, parameters) {
   if (!group.whole) return [section("", note("Only some of this group's keys could be read."))];
   const explained = explainedIn([group]);
   return [section("", rolloutOf(group)),
-    section("Slots", policyOf(group), note(link("key", { key: `/conclave/reboot/${group.name}` }, "Show the whole policy"))),
+    section("Slots", policyOf(group), !group.broken && line(`trial of the first machine: ${trialLength(group.policy) || "off"}`),
+      note(link("key", { key: `/conclave/reboot/${group.name}` }, "Show the whole policy"))),
     section("Machines", pagedTable({
       id: "places", items: group.machines, empty: NOTHING_TO_DO, row: (machine) => machineRow(machine, explained),
       columns: [["machine", "text"], ["state", "text"], ["waits for", "text"], ["since", "text"], ["lease", "text lease"]],

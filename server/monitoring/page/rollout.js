@@ -4,7 +4,7 @@
 import { encode, readable } from "./bytes.js";
 import { el } from "./dom.js";
 import { count, isTime, moment, ordinal, plural } from "./format.js";
-import { isAcceptedWithGroup } from "./machine_status.js";
+import { isAcceptedWithGroup, presentFailure } from "./machine_status.js";
 import { compare } from "./ranges.js";
 import { nameOf } from "./reboot_state.js";
 import { groupBy, textOf } from "./records.js";
@@ -24,7 +24,7 @@ const CAUSES = new Map(Object.entries({
   drain: "the drain failed", reboot: "the reboot does not start", health: "a health check fails", undrain: "the undrain fails",
   need: "the need for a reboot is unknown or persists", connection: "it cannot read the cluster", identity: "another machine uses its id",
   away: "its daemon is not reporting", overdue: "its deadline has passed", service: "a service cannot spare it",
-  restore: "stopped after a restore of the cluster",
+  restore: "stopped after a restore of the cluster", operator: "an operator keeps it up", trial: "a trial",
 }));
 const STAGES = new Map(Object.entries({
   queueing: "preparing", admitting: "preparing", warning: "warning its users", confirming: "about to reboot", checking: "checking health",
@@ -36,8 +36,8 @@ const REMEDIES = new Map(Object.entries({
   evict: ["evict --force", "free its slot, if it is not rebooting"], resume: ["resume", "go on, after you have checked pauses and slots"],
 }));
 const EVENTS = new Map(Object.entries({
-  took: "took a slot", released: "finished its reboot", returned: "returned its slot without a reboot", changed: "policy changed",
-  wished: "reboot requested", forgot: "removed from the group", accepted: "accepted as it is",
+  took: "took a slot", released: "finished", returned: "returned its slot unused", changed: "policy changed",
+  wished: "reboot requested", forgot: "removed from the group", accepted: "accepted as it is", cancelled: "reboot request withdrawn",
 }));
 
 /** @param {Group} group */
@@ -45,17 +45,46 @@ export const groupLink = ({ name }) => link("reboot", { name }, readable(name));
 /** @param {Machine} machine */
 export const hostLink = (machine) => link("machines", { name: encode(nameOf(machine)) }, nameOf(machine));
 
+/** @param {Machine} machine */
+function repairText({ repair, action, reverts }) {
+  if (repair === "verifying") return "verifying";
+  if (repair === "queued") return reverts ? "waiting to revert" : "waiting for its fix";
+  return !action ? "rebooting with a fix" : reverts ? "reverting" : "applying a fix";
+}
+
+/** @param {Machine} machine */
+function stageText({ stage, action }) {
+  if (stage === "acting") return `running ${action || "an action"}`;
+  if (!action) return STAGES.get(stage) ?? stage;
+  return stage === "confirming" ? `about to run ${action}` : `${STAGES.get(stage) ?? stage} (${action})`;
+}
+
+/**
+ * When the machine's trial ends; false if it has none.
+ * @param {Machine} machine
+ */
+export function trialOf({ isOnTrial, trialEnds }) {
+  if (!isOnTrial) return false;
+  if (!isTime(trialEnds)) return "begins once its checks pass";
+  return trialEnds <= Date.now() ? "ends once its checks pass" : ["ends ", moment(trialEnds)];
+}
+
 /**
  * The one state that matters most.
  * @param {Machine} machine
  */
-export function rebootState({ slot, stage, isRebooting, isGoingDown, inProgress, turn, needsReboot, presence, regressed, needsOperator, overdue, isDown }) {
+export function rebootState(machine) {
+  const { slot, stage, isRebooting, isGoingDown, inProgress, turn, needsReboot, presence, regressed, needsOperator, overdue, isDown } = machine;
+  if (machine.repair) return active(repairText(machine));
   if (regressed && !isRebooting && !isGoingDown) return alarm("regressed");
   if (needsOperator || overdue) return alarm(needsOperator ? "needs an operator" : "overdue");
   if (isRebooting) return active("rebooting");
-  if (inProgress) return active(slot && !presence ? "has a slot" : STAGES.get(stage) ?? stage);
+  if (inProgress) return active(slot && !presence ? "has a slot" : stageText(machine));
+  if (machine.isHeld) return "locked by an operator";
   if (isDown) return alarm(presence ? "unhealthy" : "not reporting");
-  if (turn > 0) return `waits, ${ordinal(turn)} in line`;
+  if (machine.isOnTrial) return active("on trial");
+  if (turn > 0) return `waits${machine.needsAction ? ` for ${machine.action}` : ""}, ${ordinal(turn)} in line`;
+  if (machine.needsAction) return `waits for ${machine.action}`;
   if (stage === "off") return needsReboot ? "needs a reboot, but reboots are off" : quiet("reboots are off");
   return needsReboot ? "needs a reboot" : quiet(presence ? "no reboot needed" : "no reboot requested");
 }
@@ -64,7 +93,8 @@ export function rebootState({ slot, stage, isRebooting, isGoingDown, inProgress,
  * The reason why the machine does not go on. Without a cause there may still be a sentence, such as that of a step of the drain.
  * @param {Machine} machine
  */
-export function obstacleOf({ cause, detail, stage, slot, passesByItself, needsOperator, isDown, reason, group }) {
+export function obstacleOf({ cause, detail, stage, slot, passesByItself, needsOperator, isDown, reason, group, awaited }) {
+  if (awaited) return quiet("the trial of ", hostLink(awaited));
   if (cause === "queue") {
     if (slot) return quiet(detail);
     if (group.holders.length > 0) return quiet("its turn, after ", joined(firstOf(group.holders, MACHINES_SHOWN, hostLink)));
@@ -72,12 +102,12 @@ export function obstacleOf({ cause, detail, stage, slot, passesByItself, needsOp
   }
   if (cause === "paused" || cause === "frozen") return quiet(CAUSES.get(cause));
   if (cause === "health" && passesByItself) return quiet("its health checks", detail && `: ${detail}`);
-  if (!cause || cause === "unknown") return (["waiting", "draining", "undoing"].includes(stage) || needsOperator || isDown) && detail !== reason && detail;
+  if (!cause || cause === "unknown") return (["waiting", "draining", "acting", "undoing"].includes(stage) || needsOperator || isDown) && detail !== reason && detail;
   return [(passesByItself ? quiet : caution)(CAUSES.get(cause) ?? cause), detail && `: ${detail}`];
 }
 
 /** @param {Machine} machine */
-export const failureText = ({ failure, suspect }) => (suspect ? `not yet a regression: ${suspect}` : failure);
+export const failureText = (machine) => (machine.suspect ? `not yet a regression: ${machine.suspect}` : presentFailure(machine));
 
 /** @param {Machine} machine */
 export const deadlineOf = ({ slot }) => isTime(slot?.fields.deadline_ms) && moment(slot.fields.deadline_ms);
@@ -132,7 +162,7 @@ function namelessText(machine) {
 /** @param {Machine} one @param {Machine} other */
 function haveSameCause(one, other) {
   if (one.regressed !== other.regressed || one.remedies.join() !== other.remedies.join()) return false;
-  if (!one.regressed && one.cause !== other.cause) return false;
+  if (!one.regressed && (one.cause !== other.cause || one.action !== other.action)) return false;
   return ownText(one) === ownText(other) || namelessText(one) === namelessText(other);
 }
 
@@ -163,7 +193,7 @@ export const explainedIn = (groups) => new Set(groups.flatMap(findingsOf).flat()
  * @param {Set<Machine>} explained
  */
 export const waitOf = (machine, explained) =>
-  (!explained.has(machine) || (machine.regressed && machine.needsReboot) ? obstacleOf(machine) : quiet("see above"));
+  (!explained.has(machine) || (machine.regressed && (machine.needsReboot || machine.needsAction)) ? obstacleOf(machine) : quiet("see above"));
 
 /**
  * Pairs of a command's words and its purpose.
@@ -197,7 +227,7 @@ function machineFinding(machines) {
   const [machine] = machines;
   const names = joined(firstOf(machines, MACHINES_SHOWN, hostLink));
   const detail = machines.every((other) => ownText(other) === ownText(machine)) ? ownText(machine) : namelessText(machine);
-  const cause = machine.regressed ? [el("b", {}, names, ` regressed after ${machines.length === 1 ? "its reboot" : "their reboots"}: `), el("br"), detail]
+  const cause = machine.regressed ? [el("b", {}, names, ` ${machines.length === 1 ? "has" : "have"} regressed: `), el("br"), detail]
     : [el("b", {}, names), ": ", obstacleOf({ ...machine, detail }) || "needs an operator"];
   return finding(machine.group, cause, remediesFor(machines));
 }
@@ -230,14 +260,19 @@ function advice(group) {
 function progress({ all, blockers }) {
   const stuck = new Set(blockers);
   /** @type {Map<string, Machine[]>} */
-  const byState = groupBy(all, (machine) => (stuck.has(machine) ? "stuck" : machine.inProgress ? "in progress" : machine.needsReboot ? "waiting"
-    : machine.isDown ? "unhealthy" : "done"));
+  const byState = groupBy(all, (machine) => (stuck.has(machine) ? "stuck" : machine.inProgress || machine.repair ? "in progress"
+    : machine.isOnTrial ? "on trial" : machine.needsReboot || machine.needsAction ? "waiting" : machine.isDown ? "unhealthy" : "done"));
   /** @param {string} state */
   const number = (state) => byState.get(state)?.length ?? 0;
   return [el("progress", { value: number("done"), max: all.length, "aria-label": "machines done" }),
     joined([`${count(number("done"))} of ${plural(all.length, "machine")} done`,
-      ...["stuck", "in progress", "waiting", "unhealthy"].map((state) => number(state) > 0 && `${count(number(state))} ${state}`)])];
+      ...["stuck", "in progress", "on trial", "waiting", "unhealthy"].map((state) => number(state) > 0 && `${count(number(state))} ${state}`)])];
 }
+
+/** @param {Group} group */
+const repairsAndTrials = ({ repairs, onTrial }) => [
+  firstOf(repairs, MACHINES_SHOWN, (machine) => el("p", {}, hostLink(machine), ` is ${repairText(machine)}. The group stays frozen until it has proved itself.`)),
+  firstOf(onTrial, MACHINES_SHOWN, (machine) => el("p", {}, "The trial of ", hostLink(machine), " ", trialOf(machine), "."))];
 
 /**
  * The state of a group's rollout, its progress, and the commands that lead on.
@@ -245,14 +280,16 @@ function progress({ all, blockers }) {
  */
 export function rolloutOf(group) {
   const pause = group.paused && caution("paused", group.policy.paused_by && ` by ${textOf(group.policy.paused_by)}`);
-  const motion = group.isMoving ? active("in progress") : group.hasWork ? "waiting" : "no machine needs a reboot";
+  const motion = group.isMoving || group.repairs.length > 0 ? active("in progress") : group.onTrial.length > 0 ? active("on trial")
+    : group.hasWork ? "waiting" : "no machine needs a reboot";
   return el("div", { class: "rollout" },
     el("p", {}, "Rollout in group ", groupLink(group), ": ", joined([group.isStuck && alarm("stuck"), pause, !group.isStuck && !pause && motion])),
-    group.hasWork && el("p", {}, progress(group)), group.isStuck ? whyStuck(group) : whyWaiting(group), advice(group));
+    group.hasWork && el("p", {}, progress(group)), repairsAndTrials(group), group.isStuck ? whyStuck(group) : whyWaiting(group), advice(group));
 }
 
 /** @param {Group[]} groups */
-const underWay = (groups) => groups.filter(({ whole, hasWork, isStuck }) => whole && (hasWork || isStuck)).sort((a, b) => Number(b.isStuck) - Number(a.isStuck));
+const underWay = (groups) => groups.filter(({ whole, hasWork, isStuck, frozen }) => whole && (hasWork || isStuck || frozen))
+  .sort((a, b) => Number(b.isStuck) - Number(a.isStuck));
 
 /** @param {Group[]} groups */
 export const explainedByRollouts = (groups) => explainedIn(underWay(groups).slice(0, ROLLOUTS_SHOWN));

@@ -67,7 +67,7 @@ def warnings(page, within="#view"):
 def check_rollout(page, picture):
     row_shows(page, "a", "drainingdeadline", "step 10-scheduler: waiting for jobs to end: backup", "web up", "draining, 1 jobbackup")
     row_shows(page, "b", "waits, 1st in line", "its turn, after a", "web up", "ready")
-    row_shows(page, "c", "no reboot neededrebooted ", "", "web up", "ready")
+    row_shows(page, "c", "no reboot neededfinished ", "", "web up", "ready")
     progress = ("1 of 3 machines done, 1 in progress, 1 waiting", "locksmithctl --group default pause")
     page.shows("#rollouts", *progress)
     assert warnings(page) == []
@@ -81,7 +81,7 @@ def check_rollout(page, picture):
     picture("machine")
     page.click("default")
     page.shows(".rollout", *progress)
-    page.lists("reboot-history", ["took a slot", "finished its reboot", "took a slot"], 2)
+    page.lists("reboot-history", ["took a slot", "finished", "took a slot"], 2)
     assert "deadline" in page.rows("places")[0][3], page.rows("places")
     picture("group")
 
@@ -129,17 +129,30 @@ def check_trouble(page, store, picture):
     page.go("#/")
     register(store, "b", state="draining")
     register(store, "c", weight=0)
-    page.shows("#fleet", "Service web is down", "a regressed after its reboot: a:web: status 500", "1 of 3 machines done")
+    page.shows("#fleet", "Service web is down", "a has regressed: a:web: status 500", "1 of 3 machines done")
     page.shows("#alarms", "1 service is down. 1 rollout is stuck.")
     assert CALM not in page.text("#alarms")
     picture("trouble")
     page.go("#/machines")
     add_claim(store, "default", "queue/p5/1-2", "a")
-    row_shows(page, "a", "regressed", "its turn")
+    row_shows(page, "a", "waiting for its fix", "its turn")
     row_shows(page, "b", "waits, 2nd in line", "the group is frozen")
     store.delete(f"{GROUP}//queue/p5/1-2")
     store.delete_prefix("/conclave/service/")
     page.shows("#outages", "Service web is down, or its agents are cut off: 3 absent")
+    fill(store)
+
+
+def check_actions(page, store):
+    page.go("#/machines")
+    report(store, "a", "acting", action="deploy 1.4", detail="unpacking")
+    report(store, "b", "queueing", action="deploy 1.4", blocked_by="queue")
+    add_claim(store, "default", "queue/p5/1-1", "b", run=7, reason="deploy 1.4")
+    report(store, "c", "waiting", action=NASTY, blocked_by="window")
+    row_shows(page, "a", "running deploy 1.4", "unpacking")
+    row_shows(page, "b", "waits for deploy 1.4, 1st in line", "its turn")
+    row_shows(page, "c", f"waits for {NASTY}", "outside")
+    assert "needs a reboot" not in page.text("#view") and warnings(page) == [], page.text("#view")
     fill(store)
 
 
@@ -275,6 +288,7 @@ def main(conclaved, directory=None):
         check_rollout(page, picture)
         check_ordinary_waits(page, store)
         check_trouble(page, store, picture)
+        check_actions(page, store)
         check_schedules(page, store)
         check_roles(page, store)
         check_stored_text(page, store)
