@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Takes fleet.png and fleet-stuck.png for the documentation: the demo while its second machine reboots, and after its bad update.
+"""Takes fleet.png and fleet-stuck.png for the documentation: the demo while its second machine reboots, and after one has regressed.
 
     fleet_picture.py BIN_DIRECTORY DIRECTORY
 """
@@ -31,7 +31,9 @@ def main(programs, directory):
             page.open(url)
             wait_for("the second reboot", lambda: page.run(FREEZE, ["1 of 3 machines done", "web rebooting", "its turn"]), TIMEOUT)
             take_picture(page, directory, "fleet", WIDTH)
-            wait_for("the bad update", lambda: "The bad update stopped" in demo.log(), 2 * TIMEOUT)
+            ended = wait_for("the end of the story", lambda: re.search(r"(?s)pretend machines in (\S+).*The bad deploy stopped at m(\d)", demo.log()), 3 * TIMEOUT)
+            # The deploy has reverted itself. The other machines are still on probation after their reboots.
+            pathlib.Path(ended[1], f"m{int(ended[2]) % 3 + 1}", "sick").touch()
             page.open(url.replace("#", "?stuck#"))
             wait_for("the stuck rollout", lambda: page.run(FREEZE, ["regressed", "web unhealthy"]), TIMEOUT)
             take_picture(page, directory, "fleet-stuck", WIDTH)
