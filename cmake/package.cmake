@@ -85,6 +85,7 @@ conclave_debian(locksmith conclave-locksmith "coordination service: reboot manag
   UNITS locksmithd.service locksmith-fleetlock.service
   SETTINGS examples/locksmith/deploy/locksmithd.default=/etc/default/locksmithd
     examples/locksmith/fleetlock/deploy/fleetlock.toml=/etc/conclave/fleetlock.toml)
+file(APPEND "${conclave_BINARY_DIR}/debian/conclave-locksmith/conffiles" "/etc/needrestart/restart.d/locksmithd.service\n")  # package_files.cmake adds it
 conclave_debian(scheduler conclave-scheduler "coordination service: job scheduler"
   DEPENDS "systemd | systemd-standalone-sysusers" tzdata
   UNITS conclave-scheduler.service conclave-scheduler-agent.service conclave-scheduler-api.service USERS conclave-scheduler.conf

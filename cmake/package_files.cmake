@@ -9,6 +9,10 @@ foreach(folder clients/cpp clients/c recipes)
   file(COPY "${tree}/${folder}/examples/" DESTINATION "${development}/examples/${name}" NO_SOURCE_PERMISSIONS)
 endforeach()
 
+# No install rule has this file, because the archive would get it too, and its programs use no library that needrestart could find changed.
+file(INSTALL "${tree}/examples/locksmith/deploy/needrestart-hook" DESTINATION "${CPACK_TEMPORARY_DIRECTORY}/locksmith/etc/needrestart/restart.d"
+  TYPE PROGRAM RENAME locksmithd.service)
+
 # Debian's libstdc++ is older than the compiler's. Each package has its own copy, so that none depends on another.
 file(REAL_PATH "${CPACK_CONCLAVE_LIBSTDCXX}" libstdcxx)
 file(GLOB components RELATIVE "${CPACK_TEMPORARY_DIRECTORY}" "${CPACK_TEMPORARY_DIRECTORY}/*")

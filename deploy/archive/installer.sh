@@ -99,7 +99,7 @@ stage() {
   problems=$(sha256sum --check --strict --quiet "$archive/SHA256SUMS" 2>&1) ||
     refuse "$archive was changed or is incomplete (${problems%%$'\n'*}); unpack the archive again"
   chmod -R u=rwX,go=rX .
-  chmod 755 bin/* libexec/*/* lib/locksmith/steps.d/* share/conclave/steps/*
+  chmod 755 bin/* libexec/*/* lib/locksmith/steps.d/* share/conclave/{steps,actions}/*
 }
 
 # name_keys UNIT: for a systemd that cannot load a directory of credentials. With their defaults, the files of a bundle are optional.
@@ -113,7 +113,7 @@ name_keys() {
 
 relocate() {
   local unit
-  sed -i -E "s#/usr/((bin|libexec|share)/(conclave|locksmith))#$PREFIX/\\1#g" lib/systemd/system/* etc/*/* share/conclave/steps/*
+  sed -i -E "s#/usr/((bin|libexec|share)/(conclave|locksmith))#$PREFIX/\\1#g" lib/systemd/system/* etc/*/* share/conclave/{steps,actions}/*
   # Hooks and checks call the programs by name. Steps do too, and locksmithctl runs them outside of any unit.
   sed -i "/^\\[Service\\]/a Environment=PATH=$PREFIX/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin" lib/systemd/system/*
   sed -i "1a PATH=$PREFIX/bin:\$PATH" lib/locksmith/steps.d/*
@@ -127,7 +127,7 @@ relocate() {
 # knows of that link.
 label() {
   [ -z "$root" ] && [ -e /sys/fs/selinux/enforce ] || return 0
-  chcon -R -t bin_t bin libexec lib/locksmith share/conclave/steps || [ "$(</sys/fs/selinux/enforce)" = 0 ] ||
+  chcon -R -t bin_t bin libexec lib/locksmith share/conclave/{steps,actions} || [ "$(</sys/fs/selinux/enforce)" = 0 ] ||
     refuse "cannot give the programs the SELinux type bin_t, which systemd needs to run them"
 }
 

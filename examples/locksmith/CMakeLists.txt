@@ -13,3 +13,5 @@ install(FILES deploy/locksmithd.service fleetlock/deploy/locksmith-fleetlock.ser
 install(FILES deploy/locksmithd.default fleetlock/deploy/fleetlock.toml DESTINATION ${CMAKE_INSTALL_DATADIR}/conclave)
 install(FILES deploy/policy.json DESTINATION ${CMAKE_INSTALL_DATADIR}/conclave RENAME locksmith-policy.json)
 install(PROGRAMS deploy/steps/30-kubernetes deploy/steps/50-ceph DESTINATION ${CMAKE_INSTALL_DATADIR}/conclave/steps)
+install(PROGRAMS deploy/actions/apt-upgrade deploy/actions/restart DESTINATION ${CMAKE_INSTALL_DATADIR}/conclave/actions)
+install(PROGRAMS deploy/after-action DESTINATION libexec/conclave-locksmith)

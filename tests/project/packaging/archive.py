@@ -92,7 +92,8 @@ class Contents(Unpacked):
         for pattern in ("lib/systemd/system/locksmithd.service", "etc/conclave/conclaved.toml", "share/bash-completion/completions/conclavectl",
                         "share/zsh/*/_conclavectl", "share/**/conclave.rules.yml", "share/man/man1/conclavectl.1"):
             self.assertTrue(list(self.top.glob(pattern)), pattern)
-        self.assertTrue(os.access(self.top / "lib/locksmith/steps.d/10-scheduler", os.X_OK))
+        for script in ("lib/locksmith/steps.d/10-scheduler", "share/conclave/actions/restart"):
+            self.assertTrue(os.access(self.top / script, os.X_OK), script)
 
     def test_each_library_has_its_version_and_licence(self):
         documents = self.top / "share/doc/conclave"

@@ -35,6 +35,9 @@ done
 for hook in $(grep -h -o '/usr/libexec/[^ ]*' "$scratch"/contents/usr/lib/systemd/system/*.service | sort -u); do
   [ -x "$scratch/contents$hook" ] || fail "a unit runs $hook, which no package has"
 done
+for script in usr/share/conclave/actions/{apt-upgrade,restart} usr/libexec/conclave-locksmith/after-action etc/needrestart/restart.d/locksmithd.service; do
+  [ -x "$scratch/contents/$script" ] || fail "conclave-locksmith lacks $script"
+done
 shared=$(find "$scratch/contents" -name libconclave.so)
 [ -e "$shared" ] || fail "no package has libconclave.so"
 for program in "$scratch"/contents/usr/bin/* "$shared"; do

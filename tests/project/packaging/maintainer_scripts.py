@@ -24,6 +24,7 @@ class MaintainerScripts(unittest.TestCase):
         for tool in ("systemctl", "deb-systemd-invoke", "systemd-sysusers"):
             self.write(f"tools/{tool}", f'#!/bin/sh\necho {tool} "$@" >>"$DPKG_ROOT/calls"\n').chmod(0o755)
         self.write("calls", "")
+        self.write("usr/libexec/conclave-locksmith/after-action", (TREE / "examples/locksmith/deploy/after-action").read_text()).chmod(0o755)
 
     def write(self, name, text):
         path = self.root / name
