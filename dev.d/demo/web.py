@@ -1,11 +1,15 @@
-"""web.py PORT: the web service of a pretend machine, run in that machine's directory.
+"""web.py PORT START_SECONDS: the web service of a pretend machine, run in that machine's directory.
 
-It reads the file `version` once, so an update needs a reboot. /health fails while the file `sick` exists. A version whose name ends
-in "bad" looks healthy until it has served some requests, like a program with a leak: only a check under traffic can find it out.
+It reads the file `version` once, so an update needs a reboot, or a restart by SIGHUP. /health fails while the file `sick` exists. A
+version whose name ends in "bad" looks healthy until it has served some requests, like a program with a leak: only a check under traffic
+can find it out.
 """
 import http.server
+import os
 import pathlib
+import signal
 import sys
+import time
 
 BAD_AFTER_REQUESTS = 10
 
@@ -35,4 +39,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 if __name__ == "__main__":
     Handler.version = pathlib.Path("version").read_text(encoding="utf-8").strip()
+    signal.signal(signal.SIGHUP, lambda *_: os.execv(sys.executable, sys.orig_argv))
+    pathlib.Path("web.pid").write_text(f"{os.getpid()}\n", encoding="utf-8")
+    time.sleep(float(sys.argv[2]))
     http.server.ThreadingHTTPServer(("127.0.0.1", int(sys.argv[1])), Handler).serve_forever()

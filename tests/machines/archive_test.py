@@ -114,6 +114,7 @@ class Archive(ProductionPage):
         boots = {guest.boot_id() for guest in self.guests}
         writes = Load(lambda number: self.call("conclavectl", "put", f"shop/load/{number}", number), 10)
         self.addCleanup(writes.stop)
+        self.set_short_trial()
         self.begin_rollout()
         slow_wait("all machines return", lambda: self.recorder.texts("event").count("return") == 3, 3 * BOOT_SECONDS, details=lambda: self.locksmith("machines"))
         self.await_release()

@@ -124,6 +124,7 @@ class Rollout(RolloutTest):
         self.assertEqual(self.guest.attempt("pgrep -fx 'sleep 3000'").code, 1, "the step was killed")
 
     def test_a_bad_update_stops_at_the_first_machine(self):
+        self.set_short_trial()
         self.on_all(lambda guest: guest.write({UPDATE_UNIT: UPDATE}))
         self.on_all(lambda guest: guest.run("systemctl enable --no-reload bad-update"))
         self.need_reboot(self.guest)
@@ -237,7 +238,7 @@ class MixedReleases(RolloutTest):
         self.await_release()
         self.crash(first)
         self.locksmith("resume")
-        self.await_machine(new, detail="waiting for a fresh report from g1, which has rebooted recently")
+        self.await_machine(new, blocked_by="trial")  # the default one, because g3 could not read a policy with another
         self.check_frozen("stopped reporting")
         self.await_event(new, "failure")
 

@@ -81,6 +81,7 @@ class Fleet(WebFleet):
 
 class RollingReboot(Fleet):
     def test_story_1_all_reboot_one_at_a_time(self):
+        self.set_short_trial()
         self.on_all(lambda guest: guest.run("touch /run/reboot-required"))
         for guest in self.guests:
             self.await_event(guest, "return")
@@ -115,6 +116,7 @@ class BrokenMember(Fleet):
     def test_story_2_the_rollout_stops_at_a_member_that_cannot_start(self):
         broken, *others = self.guests
         self.start_prometheus()
+        self.set_short_trial()
         broken.run(f"""echo 'bakup-to = "/mnt/x"' >>{MEMBER_SETTINGS}; touch /run/reboot-required""")
         self.await_event(broken, "drain")
         for guest in others:

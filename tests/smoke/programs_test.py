@@ -72,6 +72,7 @@ class Backup(TestCase):
 
 class Locksmith(Story):
     def test_machines_reboot_one_at_a_time(self):
+        self.locksmithctl("group", "set", "trial=1s")
         first, second = (Machine(self, name).start_daemon() for name in ("m1", "m2"))
         first.touch("need")
         first.await_reboot_request()

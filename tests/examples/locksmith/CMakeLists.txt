@@ -5,8 +5,8 @@ conclave_test(locksmith_metrics metrics LAYERS locksmith_metrics LIBS conclave_t
 conclave_test(locksmith_daemon daemon TIMEOUT 600 LAYERS locksmith_daemon RUNS conclaved locksmithd)
 conclave_test(locksmith_report ctl UNIT FILES golden_test.cpp LAYERS locksmithctl)
 conclave_test_program(locksmithctl_as ctl/as_user/main.cpp LIBS conclave_locksmithctl)
-conclave_test(locksmith_ctl ctl LAYERS locksmithctl LIBS ${SYSTEMD} RUNS conclaved conclavectl locksmithctl locksmithctl_as)
-target_sources(locksmith_ctl_test PRIVATE daemon/fake_logind.cpp)
+conclave_test(locksmith_ctl ctl LAYERS locksmithctl LIBS ${SYSTEMD} RUNS conclaved conclavectl locksmithctl locksmithctl_as locksmithd)
+target_sources(locksmith_ctl_test PRIVATE daemon/fake_logind.cpp daemon/machine.cpp)
 target_include_directories(locksmith_ctl_test PRIVATE daemon)
 conclave_test(locksmith_fleetlock fleetlock LAYERS locksmith_fleetlock LIBS conclave_test_http nlohmann_json::nlohmann_json
   RUNS conclaved locksmith-fleetlock)
@@ -18,4 +18,7 @@ conclave_script_test(locksmith_interruptions fleet/interruptions.py ARGS "${bin}
 conclave_script_test(locksmith_updates fleet/updates.py ARGS "${bin}")
 conclave_script_test(locksmith_noise fleet/noise.py RELEASE ARGS "${bin}")
 conclave_script_test(locksmith_stories fleet/stories.py ARGS "${bin}")
+conclave_script_test(locksmith_turns fleet/turns.py ARGS "${bin}")
+conclave_script_test(locksmith_deploys fleet/deploys.py RELEASE ARGS "${bin}")
+conclave_script_test(locksmith_actions recipes/actions.py ARGS "${bin}")
 conclave_script_test(locksmith_fleetlock_members fleet/fleetlock_members.py ARGS "${bin}")

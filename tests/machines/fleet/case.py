@@ -135,6 +135,10 @@ class MachineTest(TestCase):
     def locksmith(self, command: str) -> Any:
         return json.loads(self.call("locksmithctl", "--environment-file", "/dev/null", "--group", "fleet", "-o", "json", command))
 
+    def set_short_trial(self) -> None:
+        """Only if every daemon is of this tree, because 0.6.0 cannot read a policy that has a trial."""
+        self.call("locksmithctl", "--environment-file", "/dev/null", "--group", "fleet", "group", "set", "trial=20s")
+
     def await_machine(self, guest: Guest, **fields: object) -> None:
         """Waits until the guest's row in `locksmithctl machines` has these fields."""
         def rows() -> list[dict[str, object]]:

@@ -55,6 +55,7 @@ class WebFleet(MachineTest):
             for prefix in prefixes:
                 self.call("conclavectl", "role", "grant", user, "readwrite", "--prefix", prefix)
             self.call("conclavectl", "user", "grant", user, user)
+        self.call("conclavectl", "role", "grant", "locksmithd", "read", "--prefix", "/conclave/action/")
         self.call("conclavectl", "auth", "enable")
 
     def start_programs(self, guest: Guest) -> None:

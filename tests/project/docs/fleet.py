@@ -178,6 +178,7 @@ def check_logins(own):
         f"conclavectl del {scheduler}job/none": {"scheduler", "agent@scheduler"},
         f"conclavectl del {scheduler}drain/none": {"scheduler", "agent@scheduler"},
         "locksmithctl pause && locksmithctl resume": {"locksmith"},
+        "conclavectl del /conclave/action/none": set(),
         "conclavectl del /conclave/service/pay//none": {"discovery"},
         "conclave-discovery ls": {"discovery", "balancer"},
         "conclave-discovery maintenance start n1 && conclave-discovery maintenance end n1": set(),

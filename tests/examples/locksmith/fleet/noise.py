@@ -21,6 +21,7 @@ TIMING = ["--health-interval=300ms", "--health-hold=1800ms", "--check-interval=2
 class NoisyFleet(FleetTest):
     def setUp(self):
         super().setUp()
+        self.locksmithctl("group", "set", "trial=3s")
         self.hosts = [Host(self, number) for number in (1, 2)]
         self.machines = self.hosts + [Machine(self, f"m{number}") for number in range(3, SIZE + 1)]
         for host in self.hosts:

@@ -9,6 +9,8 @@ TREE = pathlib.Path(__file__).resolve().parents[4]
 
 
 class ServiceHost(Machine):
+    drain_time = "200ms"
+
     def __init__(self, test, number, *flags):
         # Each round of checks starts programs.
         super().__init__(test, f"m{number}", "--health-interval=500ms", "--check-interval=1s", *flags)
@@ -20,7 +22,7 @@ class ServiceHost(Machine):
 
     def boot(self):
         self.agent = self.spawn("discovery", "conclave-discovery", "--endpoints", self.test.endpoints, "agent", "--host", self.name,
-                                "--address", self.address, "--services", self.services, "--drain-time", "200ms", "--leave-after", 0)
+                                "--address", self.address, "--services", self.services, "--drain-time", self.drain_time, "--leave-after", 0)
         return self.start_daemon()
 
     def go_down(self):

@@ -13,8 +13,9 @@ class Machine:
     def __init__(self, test, name, *flags, group="web"):
         self.test, self.name, self.flags, self.group = test, name, list(flags), group
         self.folder = test.folder / name
-        self.steps = self.folder / "steps.d"
+        self.steps, self.actions = self.folder / "steps.d", self.folder / "actions.d"
         self.steps.mkdir(parents=True)
+        self.actions.mkdir()
         self.boots = 1
         self.metrics_port, = free_ports(1)
         self.environment = {"PATH": f"{test.programs}:{os.environ['PATH']}", "DBUS_SYSTEM_BUS_ADDRESS": f"unix:path={self.folder}/no-bus",
@@ -27,7 +28,7 @@ class Machine:
 
     def start_daemon(self):
         files = {"machine-id-file": "id", "boot-id-file": "boot", "state-dir": "state", "show-file": "state.json", "sentinel-file": "need",
-                 "steps-dir": "steps.d"}
+                 "steps-dir": "steps.d", "actions-dir": "actions.d"}
         settings = {**QUICK, **{flag: self.folder / file for flag, file in files.items()}, "endpoints": self.test.endpoints, "group": self.group,
                     "host": self.name, "metrics": f"127.0.0.1:{self.metrics_port}", "reboot-command": 'touch "$HERE/reboot"',
                     "notify-command": f'echo "$LOCKSMITH_HOST $LOCKSMITH_EVENT" >>"{self.test.folder}/events"'}
@@ -82,6 +83,8 @@ class FleetTest(TestCase):
         self.cluster.await_ready()
         self.others = self.own(Group())
         self.endpoints = self.cluster.endpoints()
+        # The default trial takes 15 minutes. Not every test has locksmithctl.
+        self.cluster.ctl("put", "/conclave/reboot/web", json.dumps({"version": 1, "slots": 1, "trial": "0s"}))
 
     def call(self, program, *words, code=0):
         done = subprocess.run([self.cluster.program(program), "--endpoints", self.endpoints, "--timeout", "30s", *map(str, words)],
