@@ -13,7 +13,7 @@ conclave_warnings(conclave_simulation)
 conclave_optimise(conclave_simulation -O2)
 # Several batches, because it is built last and by both processors. Those folders share one that change together.
 set_target_properties(conclave_simulation PROPERTIES UNITY_BUILD_MODE GROUP)
-foreach(folders "core|raft|engine|members" "recipes|scheduler|locksmith" "site|founding|disasters" "zones|leases" "rollout" "campaign")
+foreach(folders "core|raft|engine|members" "recipes|scheduler" "locksmith" "site|founding|disasters" "zones|leases" "rollout" "campaign")
   set(batch ${simulation_sources} ${later_sources})
   list(FILTER batch INCLUDE REGEX "/(${folders})/[^/]+$")
   string(REPLACE "|" "_" group ${folders})

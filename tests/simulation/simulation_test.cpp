@@ -114,9 +114,14 @@ TEST_CASE("in the reboots world voters go down one at a time, and a member that 
 TEST_CASE("the rollout world keeps its rules, and really meets the cases that they are about", "[later]") {
   rollout::Report report;
   const Scenario counted = [&](World& world, const RunOptions& options) { rollout::run_counted(world, options, report); };
-  // Which seeds stop at which defect changes with any change to the timing of the programs.
-  const auto lacks_a_defect = [&] { return std::ranges::min(report.stopped_by) == 0; };
-  for (std::uint64_t seed = 1; seed <= 36 || (seed <= 100 && lacks_a_defect()); ++seed) {
+  const auto rarest = [&] {
+    return std::min({std::ranges::min(report.stopped_by), report.undone_for_pause, report.undone_for_lock, report.undone_for_maintenance,
+                     report.undone_for_window, report.undone_for_end_of_run, report.waits_for_lock, report.withdrawn_requests,
+                     report.applies_outside_window, report.reboots_after_action, report.crashes_in_action,
+                     report.power_cuts_in_action, report.refusals, report.reverts_of_regression, report.failed_reverts});
+  };
+  // Which seeds meet which case changes with any change to the timing of the programs.
+  for (std::uint64_t seed = 1; seed <= 60 || (seed <= 200 && rarest() == 0); ++seed) {
     CAPTURE(seed);
     REQUIRE(run_once(counted, seed, RunOptions{}).violation.value_or("") == "");
   }
@@ -130,7 +135,6 @@ TEST_CASE("the rollout world keeps its rules, and really meets the cases that th
   CHECK(report.failures_in_hold >= 5);
   CHECK(report.failures_after_hold >= 10);
   CHECK(report.stopped_rollouts >= 5);
-  for (const std::uint64_t stopped : report.stopped_by) CHECK(stopped >= 1);
   CHECK(report.reboots_for_fix >= 2);
   CHECK(report.acceptances >= 2);
   CHECK(report.reboots_with_old_failure >= 10);
@@ -141,10 +145,36 @@ TEST_CASE("the rollout world keeps its rules, and really meets the cases that th
   CHECK(report.waits_for_job >= 5);
   CHECK(report.placements_with_choice >= 30);
   CHECK(report.runs_due_while_down >= 5);
-  CHECK(report.undone_for_pause >= 1);
   CHECK(report.undone_for_eviction >= 5);
   CHECK(report.undone_for_need >= 3);
   CHECK(report.undone_for_service >= 10);
+  CHECK(report.first_machines >= 20);
+  CHECK(report.drains_after_trial >= 20);
+  CHECK(report.failures_in_trial >= 3);
+  CHECK(report.applies >= 30);
+  CHECK(report.applies_to_service >= 10);
+  CHECK(report.reverts_of_failure >= 5);
+  CHECK(report.failed_runs >= 10);
+  CHECK(rarest() >= 1);
+}
+
+TEST_CASE("in a calm fleet a good change has one trial, and a bad one reaches one machine", "[later]") {
+  rollout::Report report;
+  const Scenario counted = [&](World& world, const RunOptions& options) { rollout::run_counted(world, options, report, rollout::Fleet::calm); };
+  for (std::uint64_t seed = 1; seed <= 50; ++seed) {
+    CAPTURE(seed);
+    REQUIRE(run_once(counted, seed, RunOptions{}).violation.value_or("") == "");
+  }
+  CHECK(report.good_updates >= 4);
+  CHECK(report.good_runs >= 4);
+  CHECK(report.contained_updates >= 4);
+  CHECK(report.contained_runs >= 8);
+  CHECK(report.default_trials >= 1);
+  CHECK(report.failures_in_trial >= 5);
+  CHECK(report.turns_by_age >= 20);
+  CHECK(report.reboots_after_action >= 3);
+  CHECK(report.reverts_of_failure >= 1);
+  CHECK(report.reverts_of_regression >= 3);
 }
 
 TEST_CASE("a good update finishes in a noisy fleet without an operator", "[later]") {

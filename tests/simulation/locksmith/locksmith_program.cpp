@@ -70,7 +70,7 @@ LocksmithProgram::LocksmithProgram(EngineWorld& shared, SimClient& client, std::
   if (const MemberId next(common_->machines.size() + 1); common_->runs_members && shared_.nodes.contains(next)) {
     machine_.member = next;
     machine_.group = group_names[prng_.below(group_names.size())];
-    machine_.need_new_kernel();
+    machine_.need_new_kernel(shared_.world.now());
   }
   common_->machines[machine_.id] = &machine_;
   client_.on_crash = [this] {
@@ -89,6 +89,7 @@ void LocksmithProgram::begin_life() {
   if (!machine_.disk.empty()) journal = *decode_journal(machine_.disk);
   life->agent->start(std::move(journal));
   if (life != life_) return;
+  if (lives_.size() == 1) turn_trial_off(life);
   misfortunes(life);
   operate(life);
   if (proving_from_) open_groups(life);
@@ -170,7 +171,7 @@ Detached LocksmithProgram::misfortunes(LifePtr life) {
     if (prng_.chance(1, 10)) client_.pause(prng_.between(milliseconds(10), prng_.chance(1, 2) ? seconds(6) : seconds(1)));
     if (prng_.chance(1, 3)) {
       if (prng_.chance(4, 5))
-        machine_.need_new_kernel();
+        machine_.need_new_kernel(shared_.world.now());
       else if (!machine_.going_down)
         machine_.needs = 0;
     }
@@ -193,9 +194,21 @@ Policy LocksmithProgram::some_policy(Policy policy) {
   policy.unhealthy_max.reset();
   if (prng_.chance(1, 4)) policy.unhealthy_max = Amount{Amount::Kind::absolute, 1};
   policy.deadline = milliseconds(2000);
+  policy.trial = milliseconds(0);
   policy.auto_release.reset();
   if (!common_->runs_members && prng_.chance(1, 5)) policy.auto_release = AutoRelease{milliseconds(5000), 1};
   return policy;
+}
+
+/// The default trial would outlast the world, and the machines' fast clocks do not suit a short one. The world `rollout` has trials.
+Detached LocksmithProgram::turn_trial_off(LifePtr life) {
+  const auto edit = [](Policy policy) {
+    policy.trial = milliseconds(0);
+    return Result<Policy>(std::move(policy));
+  };
+  Call call;
+  call.deadline = life->store.now() + seconds(5);
+  (void)co_await life->group.change(edit, Entry{}, call);
 }
 
 Detached LocksmithProgram::operate(LifePtr life) {
@@ -231,7 +244,7 @@ void LocksmithProgram::prove_life() {
   proving_from_ = machine_.reboots;
   machine_.honest = machine_.well = true;
   machine_.gate_closed = false;
-  machine_.need_new_kernel();
+  machine_.need_new_kernel(shared_.world.now());
   if (life_) open_groups(life_);
 }
 
@@ -244,6 +257,7 @@ Detached LocksmithProgram::open_groups(LifePtr life) {
       call.deadline = life->store.now() + seconds(5);
       Policy open;
       open.slots.number = 2;
+      open.trial = milliseconds(0);
       Result<Policy> changed = co_await group.change([open](const Policy&) { return Result<Policy>(open); }, Entry{}, call);
       is_open = changed.has_value();
     }

@@ -39,6 +39,7 @@ class LocksmithProgram final : public Program {
   [[nodiscard]] bool has_slot(bool anywhere = false) const;
   [[nodiscard]] bool goes_on(const LifePtr& life) const { return !stopped_ && life == life_; }
   recipes::core::Detached misfortunes(LifePtr life);
+  recipes::core::Detached turn_trial_off(LifePtr life);
   recipes::core::Detached operate(LifePtr life);
   recipes::core::Detached open_groups(LifePtr life);
   recipes::core::Detached retry_lost_reboots(LifePtr life);

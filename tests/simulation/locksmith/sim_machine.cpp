@@ -61,7 +61,12 @@ Result<void> SimHost::save_safeguards(const Safeguards& safeguards) {
 
 void SimHost::check_need(std::function<void(Need)> done) {
   later(milliseconds(200), [this, done = std::move(done)] {
-    done({machine_.needs > 0, "kernel " + std::to_string(machine_.needs), 0, {}});
+    if (machine_.needs == 0) return done({});
+    done({.needed = true,
+          .reason = "kernel " + std::to_string(machine_.needs),
+          .wish = {},
+          .since = machine_.needed_since,
+          .changed_at = machine_.changed_at});
   });
 }
 
@@ -69,7 +74,7 @@ void SimHost::check_shutdown(bool, std::function<void(bool goes_down)> done) {
   later(milliseconds(50), [this, done = std::move(done)] { done(machine_.going_down && !machine_.shutdown_is_hidden); });
 }
 
-void SimHost::check_machine(std::function<void(MachineChecks)> done) {
+void SimHost::check_machine(fleet::Purpose, bool, std::function<void(MachineChecks)> done) {
   later(milliseconds(50), [this, done = std::move(done)] { done({.gate = machine_.gate_closed ? "closed" : ""}); });
 }
 

@@ -21,6 +21,8 @@ struct SimMachine {
   bool drained = false;     ///< pre-reboot hooks were run to the end and not undone
   std::uint64_t needs = 0;  ///< the kernel that it needs a reboot for; zero: none
   std::uint64_t kernels = 0;
+  locksmith::WallMillis needed_since = 0;  ///< these two by the store's clock, which orders the queue
+  locksmith::WallMillis changed_at = 0;
   std::set<std::string> rebooted_for;  ///< reasons
   bool well = true;
   bool going_down = false;  ///< a reboot was accepted and comes
@@ -40,7 +42,11 @@ struct SimMachine {
   MemberId member{};  ///< of the cluster, that runs on this machine; zero: none
   std::optional<Instant> member_down_since;
   bool member_is_awaited = false;  ///< it has not started since the machine went down
-  void need_new_kernel() { needs = ++kernels; }
+  void need_new_kernel(Instant now) {
+    changed_at = now.time_since_epoch() / milliseconds(1);
+    if (needs == 0) needed_since = changed_at;
+    needs = ++kernels;
+  }
   [[nodiscard]] std::string boot_id() const { return "boot-" + std::to_string(boot); }
 };
 
@@ -78,16 +84,19 @@ class SimHost final : public locksmith::fleet::Host {
   Result<void> save_safeguards(const locksmith::Safeguards& safeguards) override;
   void check_need(std::function<void(locksmith::Need)> done) override;
   void check_shutdown(bool or_scheduled, std::function<void(bool goes_down)> done) override;
-  void check_machine(std::function<void(locksmith::MachineChecks)> done) override;
+  void check_machine(locksmith::fleet::Purpose purpose, bool is_draining, std::function<void(locksmith::MachineChecks)> done) override;
   void check_members(std::vector<std::string> claimed, std::function<void(locksmith::MemberChecks)> done) override;
   void notify(const locksmith::todo::Notify&) override {}
   void run_hooks(locksmith::fleet::HookCall call, std::function<void(locksmith::fleet::Done)> done) override;
-  // These machines have no services, and their drains are short. The world `rollout` has both.
+  // These machines have no services and no actions, and their drains are short. The world `rollout` covers all three.
   void stop_drain() override {}
   [[nodiscard]] std::string drain_progress() const override { return {}; }
-  void check_services(locksmith::fleet::ServiceCheck, std::function<void(locksmith::fleet::Done)> done) override {
+  void check_services(locksmith::fleet::ServiceCheck, locksmith::fleet::Purpose,
+                      std::function<void(locksmith::fleet::Done)> done) override {
     later(milliseconds(50), [done = std::move(done)] { done({}); });
   }
+  void check_action(locksmith::Action, std::function<void(locksmith::fleet::Done)>) override { refuse_action(); }
+  void run_action(locksmith::Action, std::function<void(locksmith::fleet::Done)>) override { refuse_action(); }
   void warn_users(std::function<void(bool)> done) override;
   void reboot(std::function<void(locksmith::fleet::NoReboot)> failed) override;
   void check_health(locksmith::fleet::HealthScope scope, std::function<void(locksmith::Checks)> done) override;
@@ -98,6 +107,7 @@ class SimHost final : public locksmith::fleet::Host {
  private:
   /// A little later, unless the daemon is dead by then.
   void later(Duration most, std::function<void()> work);
+  void refuse_action() const { throw Violation("machine " + machine_.id + " has an action that nobody has started"); }
   void check_saved(const locksmith::Journal& journal) const;
   void check_cluster_can_spare_member() const;
   [[nodiscard]] std::string problem_of(MemberId member) const;

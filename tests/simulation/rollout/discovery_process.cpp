@@ -13,6 +13,7 @@ constexpr Duration check_interval = seconds(5);
 constexpr Duration guard_timeout = seconds(5);
 
 constexpr std::uint16_t database_port = 5432;
+constexpr const char* maintenance_reason = "new disk";
 }  // namespace
 
 DiscoveryProcess::DiscoveryProcess(recipes::core::HubPtr hub, World& world, MachineState& machine)
@@ -66,6 +67,7 @@ void DiscoveryProcess::refresh() {
   if (!has_started_) return;
   discovery::LocalMachine local{.wants_claim = machine_.discovery_file.wants_claim()};
   for (Served& served : served_) {
+    follow_drain(served);
     publish(served);
     const Instance& instance = *served.instance;
     const bool can_serve = served.health.report().is_healthy != false && !machine_.is_in_maintenance;
@@ -80,12 +82,20 @@ void DiscoveryProcess::refresh() {
   discovery::RebootGuard::update(guard_, std::move(local));
 }
 
+void DiscoveryProcess::follow_drain(Served& served) {
+  const bool is_drained = machine_.discovery_file.drains(served.instance->service.name);
+  if (!std::exchange(served.is_drained, is_drained) || is_drained) return;
+  served.health.forget_results();
+  next_check_ = world_.now();
+}
+
 void DiscoveryProcess::publish(Served& served) {
   using namespace recipes::core;
   const std::optional<bool> is_healthy = served.health.report().is_healthy;
   if (!is_healthy.has_value()) return;
-  discovery::Maintenance maintenance{.for_reboot = machine_.discovery_file.reason};
-  if (machine_.is_in_maintenance) maintenance.by_operator = "new disk";
+  discovery::Maintenance maintenance;
+  if (served.is_drained) maintenance.for_reboot = machine_.discovery_file.reason;
+  if (machine_.is_in_maintenance) maintenance.by_operator = maintenance_reason;
   const bool drain = maintenance.is_active();
   ServiceRecord record;
   if (!served.instance->role.empty()) record.port = database_port;
@@ -111,10 +121,11 @@ void DiscoveryProcess::publish(Served& served) {
   if (is_new) served.registration->start();
 }
 
-DiscoveryProcess::Answer DiscoveryProcess::ask(Question question) {
+DiscoveryProcess::Answer DiscoveryProcess::ask(Question question, const std::string& service) {
   if (!has_started_) return nullptr;
   auto answer = std::make_shared<Answer::element_type>();
-  spawn(question(guard_, {hub_->store().now() + guard_timeout}), [answer](const auto& result) { answer->emplace(result); });
+  spawn(question(guard_, service, {hub_->store().now() + guard_timeout}),
+        [answer](const auto& result) { answer->emplace(result); });
   return answer;
 }
 
@@ -132,7 +143,10 @@ discovery::AgentStatus DiscoveryProcess::status() const {
   }
   status.counted = counted_;
   status.is_in_maintenance = machine_.is_in_maintenance;
-  if (machine_.is_in_maintenance) status.drained = counted_;
+  status.drained_service = machine_.discovery_file.service;
+  if (!machine_.is_in_maintenance) return status;
+  status.maintenance_reason = maintenance_reason;
+  status.drained = counted_;
   return status;
 }
 

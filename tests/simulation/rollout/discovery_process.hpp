@@ -18,7 +18,7 @@ class DiscoveryProcess {
  public:
   /// Empty until the guard has answered.
   using Answer = std::shared_ptr<std::optional<Result<discovery::Refusal>>>;
-  using Question = decltype(&discovery::RebootGuard::check);
+  using Question = decltype(&discovery::RebootGuard::check_service);
 
   DiscoveryProcess(recipes::core::HubPtr hub, World& world, MachineState& machine);
 
@@ -26,7 +26,7 @@ class DiscoveryProcess {
   /// Applies the step's file and the results of the checks.
   void refresh();
   /// Null before the agent has reached the cluster.
-  [[nodiscard]] Answer ask(Question question);
+  [[nodiscard]] Answer ask(Question question, const std::string& service);
   [[nodiscard]] discovery::AgentStatus status() const;
 
  private:
@@ -36,9 +36,12 @@ class DiscoveryProcess {
     discovery::InstanceHealth health;
     std::shared_ptr<recipes::core::Registration> registration{};
     recipes::core::ServiceRecord wanted{};
+    bool is_drained = false;  ///< by the step
   };
   /// Serves the instances whose files exist.
   void read_files();
+  /// What ran during a drain may have been replaced, so the end of one asks for new results.
+  void follow_drain(Served& served);
   void publish(Served& served);
   [[nodiscard]] std::string endpoint_of(const Instance& instance) const;
 

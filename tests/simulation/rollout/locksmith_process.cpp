@@ -2,15 +2,17 @@
 
 #include <utility>
 
+#include "rollout/deploy.hpp"
+
 namespace conclave::sim::rollout {
 
 LocksmithProcess::LocksmithProcess(const recipes::core::HubPtr& hub, Steps& steps, Oracle& oracle)
     : steps_(steps), machine_(steps.machine), oracle_(oracle), prng_(hub->store().random()) {
   locksmith::fleet::AgentOptions options;
   options.machine.machine = options.machine.host = machine_.name;
-  options.machine.boot = machine_.name + "-boot-" + std::to_string(machine_.boot);
+  options.machine.boot = machine_.boot_id();
   options.safeguards = machine_.safeguards;
-  if (machine_.is_busy) options.life.failure_pause = seconds(60);
+  options.life.failure_pause = machine_.is_busy ? seconds(60) : machine_.failure_pause;
   const locksmith::fleet::Group group(hub, {seconds(10), machine_.name}, machine_.group);
   agent_ = std::make_shared<locksmith::fleet::Agent>(group, *this, std::move(options));
   agent_->start(machine_.journal.empty() ? std::nullopt : std::optional(locksmith::decode_journal(machine_.journal).value()));
@@ -30,11 +32,19 @@ void LocksmithProcess::soon(std::function<void()> work) {
   run([] { return Done{}; }, [work = std::move(work)](const Done&) { work(); });
 }
 
-locksmith::WallMillis LocksmithProcess::wall() const { return steps_.world.now().time_since_epoch() / milliseconds(1); }
+locksmith::WallMillis LocksmithProcess::wall() const { return wall_of(steps_.world.now()); }
 
 Result<void> LocksmithProcess::save(const std::string& journal) {
-  if (locksmith::decode_journal(journal).value().stage == locksmith::Stage::releasing)
-    oracle_.regressions().check_release(machine_);
+  using locksmith::Stage;
+  const Stage stage = locksmith::decode_journal(journal).value().stage;
+  if (stage == Stage::releasing) oracle_.check_release(machine_);
+  if (stage == Stage::idle) machine_.has_acted = machine_.has_acted_now = false;
+  if (stage == Stage::draining) {
+    machine_.drains_for = agent_->life().need().action;
+    const bool is_first_drain =
+        machine_.journal.empty() || locksmith::decode_journal(machine_.journal).value().stage == Stage::idle;
+    oracle_.trials().check_drain(machine_, is_first_drain);
+  }
   machine_.journal = journal;
   return {};
 }
@@ -45,19 +55,28 @@ Result<void> LocksmithProcess::save_safeguards(const locksmith::Safeguards& safe
 }
 
 void LocksmithProcess::check_need(std::function<void(locksmith::Need)> done) {
-  soon([this, done = std::move(done)] {
-    done(machine_.pending ? locksmith::Need{true, "update " + std::to_string(machine_.pending->version), 0, {}}
-                          : locksmith::Need{});
-  });
+  soon([this, done = std::move(done)] { done(need()); });
+}
+
+/// As the daemon reads a sentinel file: the need keeps its first time within a boot, and each update renews it.
+locksmith::Need LocksmithProcess::need() {
+  const bool is_new = std::exchange(machine_.needed_in_boot, machine_.pending ? machine_.boot : 0) != machine_.boot;
+  machine_.seen_pending_at = machine_.pending ? machine_.pending_at : Instant{};
+  if (!machine_.pending) return {};
+  if (is_new) machine_.needed_since = machine_.pending_at;
+  return {.needed = true,
+          .reason = "update " + std::to_string(machine_.pending->version),
+          .wish = {},
+          .since = wall_of(machine_.needed_since),
+          .changed_at = wall_of(machine_.pending_at)};
 }
 
 void LocksmithProcess::check_shutdown(bool, std::function<void(bool)> done) {
   soon([this, done = std::move(done)] { done(machine_.is_shutting_down); });
 }
 
-void LocksmithProcess::check_machine(std::function<void(locksmith::MachineChecks)> done) {
-  run(steps_.gate(),
-      [done = std::move(done)](const Done& gate) { done({.service = gate.detail, .service_awaits_reboot = gate.awaits_reboot}); });
+void LocksmithProcess::check_machine(locksmith::fleet::Purpose purpose, bool, std::function<void(locksmith::MachineChecks)> done) {
+  run(steps_.gate(purpose.service), [done = std::move(done)](const Done& gate) { done({.service = gate.obstacle}); });
 }
 
 /// The cluster runs elsewhere. The world `reboots` covers machines that run its members.
@@ -67,11 +86,19 @@ void LocksmithProcess::check_members(std::vector<std::string>, std::function<voi
 
 void LocksmithProcess::run_hooks(locksmith::fleet::HookCall call, std::function<void(Done)> done) {
   machine_.has_passed_under_traffic = false;
-  if (!call.before) return run(steps_.undrain(call.will_retry), std::move(done));
+  if (!call.before) {
+    return run(steps_.undrain(call.will_retry, call.purpose.service), [this, done = std::move(done)](const Done& undrained) {
+      machine_.drains_for.reset();
+      machine_.drained_service.reset();
+      done(undrained);
+    });
+  }
+  const std::string service = machine_.drains_for ? machine_.drains_for->service : "";
+  machine_.drained_service = machine_.drained_service.value_or(service) == service ? service : "";
   oracle_.regressions().check_drain(machine_);
   is_drain_killed_ = false;
   const Instant deadline = steps_.world.now() + seconds(machine_.is_busy ? 40 : 600);  // hook-timeout
-  const auto bounded = [this, deadline, drain = steps_.drain(call.on_probation)]() -> Exit {
+  const auto bounded = [this, deadline, drain = steps_.drain(call.on_probation, call.purpose.service)]() -> Exit {
     if (is_drain_killed_) return Done{false, "killed"};
     machine_.drain_ended = steps_.world.now();
     if (steps_.world.now() < deadline) return drain();
@@ -81,14 +108,37 @@ void LocksmithProcess::run_hooks(locksmith::fleet::HookCall call, std::function<
   run(bounded, std::move(done));
 }
 
-void LocksmithProcess::check_services(locksmith::fleet::ServiceCheck what, std::function<void(Done)> done) {
+void LocksmithProcess::check_services(locksmith::fleet::ServiceCheck what, locksmith::fleet::Purpose purpose,
+                                      std::function<void(Done)> done) {
   using locksmith::fleet::ServiceCheck;
   switch (what) {
-    case ServiceCheck::gate: return run(steps_.gate(), std::move(done));
+    case ServiceCheck::gate: return run(steps_.gate(purpose.service), std::move(done));
     case ServiceCheck::check: return run(steps_.check(), std::move(done));
     case ServiceCheck::accept: return run(steps_.accept(), std::move(done));
-    case ServiceCheck::undrain: return run(steps_.undrain(false), std::move(done));
+    case ServiceCheck::undrain: return run(steps_.undrain(false, purpose.service), std::move(done));
   }
+}
+
+void LocksmithProcess::check_action(locksmith::Action action, std::function<void(Done)> done) {
+  if (action.service.empty()) return soon([done = std::move(done)] { done({}); });
+  run(steps_.serves(action.service), [this, action, done = std::move(done)](const Done& serves) {
+    if (!serves.ok && !serves.obstacle) oracle_.actions().note_refusal(action);
+    done(serves);
+  });
+}
+
+void LocksmithProcess::run_action(locksmith::Action action, std::function<void(Done)> done) {
+  note(steps_.world, machine_.name, "calls " + title_of(action));
+  oracle_.check_action(machine_, action);
+  machine_.drains_for.reset();
+  machine_.drained_in_boot = 0;
+  machine_.is_acting = machine_.has_acted = machine_.has_ever_acted = true;
+  machine_.has_acted_now = machine_.has_acted_now || oracle_.stored().urgent_runs.contains(action.run);
+  run(call_deploy(steps_.world, machine_, action), [this, action, done = std::move(done)](const Done& exit) {
+    machine_.is_acting = false;
+    oracle_.actions().note_exit(machine_, action, exit.ok);
+    done(exit);
+  });
 }
 
 void LocksmithProcess::warn_users(std::function<void(bool)> done) {

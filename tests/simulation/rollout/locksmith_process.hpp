@@ -29,12 +29,16 @@ class LocksmithProcess final : public locksmith::fleet::Host {
   Result<void> save_safeguards(const locksmith::Safeguards& safeguards) override;
   void check_need(std::function<void(locksmith::Need)> done) override;
   void check_shutdown(bool or_scheduled, std::function<void(bool)> done) override;
-  void check_machine(std::function<void(locksmith::MachineChecks)> done) override;
+  void check_machine(locksmith::fleet::Purpose purpose, bool is_draining,
+                     std::function<void(locksmith::MachineChecks)> done) override;
   void check_members(std::vector<std::string> claimed, std::function<void(locksmith::MemberChecks)> done) override;
   void run_hooks(locksmith::fleet::HookCall call, std::function<void(Done)> done) override;
   void stop_drain() override { is_drain_killed_ = true; }
   [[nodiscard]] std::string drain_progress() const override { return steps_.last_line; }
-  void check_services(locksmith::fleet::ServiceCheck what, std::function<void(Done)> done) override;
+  void check_services(locksmith::fleet::ServiceCheck what, locksmith::fleet::Purpose purpose,
+                      std::function<void(Done)> done) override;
+  void check_action(locksmith::Action action, std::function<void(Done)> done) override;
+  void run_action(locksmith::Action action, std::function<void(Done)> done) override;
   void warn_users(std::function<void(bool)> done) override;
   void reboot(std::function<void(locksmith::fleet::NoReboot)> failed) override;
   void check_health(locksmith::fleet::HealthScope scope, std::function<void(locksmith::Checks)> done) override;
@@ -50,6 +54,7 @@ class LocksmithProcess final : public locksmith::fleet::Host {
   };
   void run(Command command, std::function<void(Done)> done) { children_.push_back({std::move(command), std::move(done)}); }
   void soon(std::function<void()> work);
+  [[nodiscard]] locksmith::Need need();
 
   Steps& steps_;
   MachineState& machine_;

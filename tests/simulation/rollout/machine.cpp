@@ -53,11 +53,7 @@ void Machine::break_when_due() {
   kill_everything();
 }
 
-void Machine::end_defect() {
-  if (state_.broken && kills_a_program(*state_.broken)) state_.disturb_until(std::max(start_at_, shared_.world.now()));
-  state_.broken.reset();
-  state_.died_at_rest = state_.is_accepted = false;
-}
+void Machine::end_defect() { state_.end_defect(std::max(start_at_, shared_.world.now())); }
 
 void Machine::repair() {
   note(shared_.world, "operator", "repairs " + state_.name);
@@ -92,7 +88,7 @@ void Machine::signal_locksmith() {
 void Machine::kill_locksmith() {
   if (auto* const process = locksmith_.running()) process->stop();
   locksmith_.kill();
-  state_.has_passed_under_traffic = false;
+  state_.has_passed_under_traffic = state_.is_acting = false;
 }
 
 void Machine::shut_down() {
@@ -130,9 +126,10 @@ void Machine::boot() {
   ++state_.boot;
 }
 
-void Machine::crash_a_program() {
+void Machine::crash_a_program(bool only_locksmith) {
   if (!state_.is_up) return;
-  const std::uint64_t program = prng_.below(4);
+  const std::uint64_t program = only_locksmith ? 2 : prng_.below(4);
+  if (program >= 2 && state_.is_acting) ++report_.crashes_in_action;
   note(shared_.world, state_.name,
        program == 0   ? "discovery crashes"
        : program == 1 ? "the scheduler crashes"
@@ -148,6 +145,7 @@ void Machine::crash_a_program() {
 void Machine::cut_power() {
   if (!state_.is_up || state_.is_shutting_down) return;
   note(shared_.world, state_.name, "loses power");
+  if (state_.is_acting) ++report_.power_cuts_in_action;
   // The rules promise nothing about an update that arrives without a drain.
   if (state_.pending && !state_.discovery_file.reason) state_.pending->defect.reset();
   power_off();

@@ -23,7 +23,7 @@ class Machine {
   void retire();
 
   // Faults.
-  void crash_a_program();
+  void crash_a_program(bool only_locksmith = false);
   void cut_power();
   /// Cuts all of its programs, or only one, off from the cluster.
   void partition(Duration span);

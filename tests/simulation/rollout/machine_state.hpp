@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bitset>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -45,6 +46,15 @@ struct Update {
   std::optional<Duration> breaks_after{};  ///< this much traffic; nothing: at the boot
 };
 
+/// What the action `deploy` does with one argument.
+struct Deploy {
+  Update update{};
+  Duration takes = seconds(5);
+  bool fails = false;
+  bool revert_fails = false;
+  bool needs_reboot = false;  ///< the update is installed, but runs only after a reboot
+};
+
 /// The facts about a machine that outlive its processes.
 struct MachineState {
   std::string name;
@@ -54,8 +64,11 @@ struct MachineState {
   bool is_busy = false;     ///< it gets overlapping jobs that outlast its hook timeout
   bool may_retire = false;  ///< the services can do without it
   Update running{};
-  std::optional<Update> pending{};  ///< the machine needs a reboot for it
+  std::optional<Update> pending{};          ///< the machine needs a reboot for it
+  Instant pending_at{};                     ///< when that was installed
+  std::map<std::string, Deploy> deploys{};  ///< by argument
   std::uint64_t boot = 1;
+  bool is_acting = false;
   bool is_up = true;
   bool is_shutting_down = false;
   std::vector<std::string> running_jobs{};
@@ -67,11 +80,14 @@ struct MachineState {
   bool has_steady_timing = false;  ///< no slow boots and no users to warn, so that two rollouts can be compared
   bool has_flaky_probe = false;    ///< its health command fails on 1 % of its runs
   std::string health_command = "probe";
+  Duration failure_pause = std::chrono::minutes(10);
 
   // Its files.
   std::string journal{};
   locksmith::Safeguards safeguards{};
   locksmith::fleet::Shown status{};
+  std::uint64_t needed_in_boot = 0;  ///< in which the daemon first saw the need; zero: it has seen none
+  Instant needed_since{};
   discovery::RebootState discovery_file{};
   std::set<discovery::InstanceName> regressed_instances{};
   bool drains_jobs = false;
@@ -82,8 +98,16 @@ struct MachineState {
   // Its history, for the oracle.
   std::vector<locksmith::todo::Notify> notices{};
   std::set<std::string> failing_checks{};
-  std::bitset<120> new_failures{};  ///< for each recent run of all checks: one of them began to fail
-  std::uint64_t drained_in_boot = 0;
+  std::bitset<120> new_failures{};                ///< for each recent run of all checks: one of them began to fail
+  Instant seen_pending_at{};                      ///< of the update that the daemon saw last
+  std::optional<locksmith::Action> drains_for{};  ///< until that action is called, or the drain is undone
+  std::optional<std::string> drained_service{};   ///< all that the drains since the last undrain were for; empty: the whole machine
+  bool has_ever_acted = false;
+  bool has_acted = false;             ///< since it was last at rest
+  bool has_acted_now = false;         ///< in a run with `--now`
+  std::uint64_t accept_commands = 0;  ///< whether they have succeeded or not
+  Instant overruled_at{};             ///< by `evict` or `accept`
+  std::uint64_t drained_in_boot = 0;  ///< zero once an action has used the drain
   Instant drain_began{};
   Instant drain_ended{};
   Instant claim_began{};
@@ -99,11 +123,16 @@ struct MachineState {
   Instant settled_at{};  ///< see settle_time
 
   [[nodiscard]] bool is_drained() const { return drains_jobs || discovery_file.wants_claim(); }
-  /// The latest drain has not led to a reboot, so it can still be undone.
+  /// The latest drain has not led to a reboot or an action, so it can still be undone.
   [[nodiscard]] bool is_before_reboot() const { return is_up && !is_shutting_down && drained_in_boot == boot; }
   [[nodiscard]] bool is_at_rest() const {
     using locksmith::Stage;
     return is_up && (status.stage == Stage::idle || status.stage == Stage::waiting || status.stage == Stage::queueing);
+  }
+  [[nodiscard]] std::string boot_id() const { return name + "-boot-" + std::to_string(boot); }
+  [[nodiscard]] bool shows_need_of_reboot() const { return status.need.needed && !status.need.action; }
+  [[nodiscard]] bool is_to_drain(const Instance& instance) const {
+    return drained_service.value_or("").empty() || drained_service == instance.service.name;
   }
   /// Only an operator ends this regression.
   [[nodiscard]] bool is_blamed_for_crashes() const {
@@ -121,9 +150,21 @@ struct MachineState {
     return broken == defect && &instance == &instances.front();
   }
   void disturb_until(Instant end) { settled_at = std::max(settled_at, end + settle_time); }
+  void install(const Update& update, Instant now) {
+    pending = update;
+    pending_at = now;
+  }
+  /// A program that the defect has killed starts again at `restart`.
+  void end_defect(Instant restart) {
+    if (broken && kills_a_program(*broken)) disturb_until(restart);
+    broken.reset();
+    died_at_rest = is_accepted = false;
+  }
 };
 
 [[nodiscard]] inline std::string host_of(const discovery::InstanceName& name) { return name.id.substr(0, name.id.find(':')); }
+
+[[nodiscard]] inline locksmith::WallMillis wall_of(Instant time) { return time.time_since_epoch() / milliseconds(1); }
 
 /// Adds a line to the trace. Its label lets `grep` pick the story of a rollout from the output of `--tail`.
 inline void note(World& world, const std::string& subject, const std::string& text) {

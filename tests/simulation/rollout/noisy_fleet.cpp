@@ -34,6 +34,7 @@ class NoisyFleet {
     for (MachineState& state : states_) machines_.emplace_back(shared, state, oracle_, report);
     commands_.start(oracle_.jobs(), report);
     if (states_.size() > 10) policy_.slots.number = 2;
+    policy_.trial = std::chrono::minutes(prng_.below(3));
   }
 
   void run() {
@@ -55,7 +56,7 @@ class NoisyFleet {
   Duration roll_out(bool with_noise) {
     ++version_;
     for (Machine& machine : machines_) {
-      if (!machine.state().is_retired) machine.state().pending = Update{version_};
+      if (!machine.state().is_retired) machine.state().install(Update{version_}, world_.now());
       machine.signal_locksmith();
     }
     const auto is_done = [](const MachineState& state) { return state.is_retired || (!state.pending && state.is_at_rest()); };

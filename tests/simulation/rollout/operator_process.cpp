@@ -36,7 +36,17 @@ void OperatorProcess::set_paused(const std::string& group, bool is_paused) {
   spawn(group_named(group).change(edit, entry, call()), ignore_result);
 }
 
-void OperatorProcess::evict(const MachineState& machine) {
+void OperatorProcess::set_window_end(const std::string& group, std::optional<Instant> end) {
+  const auto edit = [end](locksmith::Policy policy) {
+    policy.windows.clear();
+    if (end) policy.windows.push_back({{}, 0, std::chrono::ceil<seconds>(end->time_since_epoch())});
+    return policy;
+  };
+  spawn(group_named(group).change(edit, {}, call()), ignore_result);
+}
+
+void OperatorProcess::evict(MachineState& machine) {
+  machine.overruled_at = Instant(milliseconds(hub_->store().wall_millis()));
   locksmith::fleet::ReleaseRequest request;
   request.machine = machine.name;
   request.deed = locksmith::Deed::evicted;
@@ -46,6 +56,8 @@ void OperatorProcess::evict(const MachineState& machine) {
 void OperatorProcess::accept(MachineState& machine) {
   // The request may take effect although the command fails.
   machine.worked_before.clear();
+  machine.overruled_at = Instant(milliseconds(hub_->store().wall_millis()));
+  ++machine.accept_commands;
   spawn(group_named(machine.group).accept(machine.name, "operator", call()), [this, &machine](const Result<bool>& accepted) {
     if (!accepted.value_or(false) || !machine.broken) return;
     machine.is_accepted = true;
@@ -53,8 +65,43 @@ void OperatorProcess::accept(MachineState& machine) {
   });
 }
 
-void OperatorProcess::request_reboot(const MachineState& machine) {
-  spawn(group_named(machine.group).wish(machine.name, locksmith::Wish{}, call()), ignore_result);
+void OperatorProcess::request_reboot(const MachineState& machine, bool now) {
+  locksmith::Wish wish;
+  wish.ignores_windows = now;
+  spawn(group_named(machine.group).wish(machine.name, std::move(wish), call()), ignore_result);
+}
+
+void OperatorProcess::cancel_request(const MachineState& machine) {
+  spawn(group_named(machine.group).cancel_wish(machine.name, "operator", call()), [this](const Result<bool>& cancelled) {
+    if (cancelled.value_or(false)) ++report_.withdrawn_requests;
+  });
+}
+
+void OperatorProcess::lock(const MachineState& machine) {
+  const locksmith::Claim claim{.machine = machine.name,
+                               .boot = machine.boot_id(),
+                               .host = machine.name,
+                               .reason = "disk swap",
+                               .by = "locksmithctl",
+                               .by_hand = true};
+  spawn(group_named(machine.group).take(claim, true, nullptr, call()), ignore_result);
+}
+
+void OperatorProcess::unlock(const MachineState& machine) {
+  locksmith::fleet::ReleaseRequest request;
+  request.machine = machine.name;
+  request.deed = locksmith::Deed::unlocked;
+  spawn(group_named(machine.group).release(std::move(request), call()), ignore_result);
+}
+
+void OperatorProcess::start_run(const std::string& group, locksmith::Run run) {
+  run.action.name = "deploy";
+  run.by = "operator";
+  spawn(group_named(group).start_run(std::move(run), call()), ignore_result);
+}
+
+void OperatorProcess::cancel_run(const std::string& group) {
+  spawn(group_named(group).cancel_run("operator", call()), ignore_result);
 }
 
 void OperatorProcess::forget(const MachineState& machine) {

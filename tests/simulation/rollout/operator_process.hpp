@@ -17,9 +17,17 @@ class OperatorProcess {
 
   void set_policy(const std::string& group, const locksmith::Policy& policy);
   void set_paused(const std::string& group, bool is_paused);
-  void evict(const MachineState& machine);
+  /// Nothing opens the window for good.
+  void set_window_end(const std::string& group, std::optional<Instant> end);
+  void evict(MachineState& machine);
   void accept(MachineState& machine);
-  void request_reboot(const MachineState& machine);
+  void request_reboot(const MachineState& machine, bool now = false);
+  void cancel_request(const MachineState& machine);
+  void lock(const MachineState& machine);
+  void unlock(const MachineState& machine);
+  /// Runs the action `deploy`.
+  void start_run(const std::string& group, locksmith::Run run);
+  void cancel_run(const std::string& group);
   void forget(const MachineState& machine);
   /// With a `host`, only that machine can run the job.
   void submit_job(seconds length, const std::string& host = {});

@@ -9,6 +9,9 @@ namespace {
 
 bool mentions(const std::string& text, const std::string& part) { return text.find(part) != std::string::npos; }
 
+/// After a failed attempt, a machine names that failure until it may try again.
+bool is_backing_off(locksmith::Cause cause) { return cause == locksmith::Cause::drain || cause == locksmith::Cause::need; }
+
 }  // namespace
 
 Oracle::Oracle(EngineWorld& shared, const std::vector<MachineState>& machines, Report& report)
@@ -17,7 +20,9 @@ Oracle::Oracle(EngineWorld& shared, const std::vector<MachineState>& machines, R
       report_(report),
       keys_(scheduler_keys()),
       jobs_(keys_),
-      regressions_(shared.world, machines, stored_, report) {
+      regressions_(shared.world, machines, stored_, report),
+      trials_(shared.world, machines, stored_, regressions_, report),
+      actions_(shared.world, machines, stored_, regressions_, report) {
   for (const MachineState& machine : machines) observed_.emplace(machine.name, Observed());
 }
 
@@ -32,12 +37,40 @@ void Oracle::tick() {
     watch_services(machine, observed);
     regressions_.watch(machine);
     watch_jobs(machine, observed);
-    watch_obstacle(machine, "its group is paused", stored_.paused.contains(machine.group), report_.undone_for_pause);
-    watch_obstacle(machine, "it has no slot", !stored_.slot_holders.contains(machine.name), report_.undone_for_eviction);
-    watch_obstacle(machine, "it needs no reboot", !machine.pending && !stored_.requested.contains(machine.name),
-                   report_.undone_for_need);
-    watch_obstacle(machine, "a service needs it", observed.needed_by_service.length > Duration::zero(), report_.undone_for_service);
+    watch_other_services(machine, observed);
+    watch_obstacles(machine, observed);
+    trials_.watch(machine);
+    actions_.watch(machine);
   }
+  actions_.watch_failures();
+}
+
+void Oracle::watch_obstacles(const MachineState& machine, const Observed& observed) {
+  const std::optional<locksmith::Action>& action = machine.drains_for;
+  const bool is_urgent = action ? action->reverts || stored_.urgent_runs.contains(action->run)
+                                : machine.has_acted_now || stored_.requested_now.contains(machine.name);
+  const bool is_needed = action || machine.pending || stored_.requested.contains(machine.name);
+  watch_obstacle(machine, "its group is paused", stored_.paused.contains(machine.group), report_.undone_for_pause);
+  watch_obstacle(machine, "it has no slot", !stored_.slot_holders.contains(machine.name), report_.undone_for_eviction);
+  watch_obstacle(machine, "it needs no reboot", !is_needed, report_.undone_for_need);
+  watch_obstacle(machine, "a service needs it", observed.needed_by_service.length > Duration::zero(), report_.undone_for_service);
+  watch_obstacle(machine, "an operator has locked it", stored_.is_held(machine), report_.undone_for_lock);
+  watch_obstacle(machine, "it is in maintenance", machine.is_in_maintenance, report_.undone_for_maintenance);
+  watch_obstacle(machine, "its window is closed", !is_urgent && stored_.is_window_closed(machine.group, now()),
+                 report_.undone_for_window);
+  watch_obstacle(machine, "its run has ended", action && !action->reverts && !stored_.is_open(machine.group, action->run),
+                 report_.undone_for_end_of_run);
+}
+
+/// The drain of one service leaves the other services their traffic, and the scheduler its jobs.
+void Oracle::watch_other_services(const MachineState& machine, Observed& observed) {
+  const auto is_drained_in_vain = [&](const Instance& instance) {
+    return !machine.is_to_drain(instance) && stored_.has_state(machine.name_of(instance), recipes::core::ServiceState::draining);
+  };
+  const bool is_partial = !machine.drained_service.value_or("").empty();
+  const bool drains_more = is_partial && (machine.drains_jobs || std::ranges::any_of(machine.instances, is_drained_in_vain));
+  require(observed.drains_too_much.update(drains_more && is_settled(machine)) <= reaction_max,
+          [&] { return machine.name + " drains more than the service " + machine.drained_service.value_or(""); });
 }
 
 void Oracle::apply(const test::WatchedEvent& event) {
@@ -86,16 +119,21 @@ void Oracle::watch_services(const MachineState& machine, Observed& observed) {
   bool is_needed = false;
   bool is_named = false;
   for (const Instance& instance : machine.instances) {
-    if (!instance.passes || machine.is_in_maintenance || !is_short(machine, instance)) continue;
+    if (!instance.passes || machine.is_in_maintenance || !machine.is_to_drain(instance) || !is_short(machine, instance)) continue;
     is_needed = is_needed || !may_have_shrunk(instance.service.name);
     is_named = is_named || mentions(stored_.details[machine.name], "service " + instance.service.name);
   }
   observed.needed_by_service.update(is_needed);
   const locksmith::Cause cause = machine.status.blocked_by;
-  const bool waits = machine.pending && machine.is_at_rest() && is_settled(machine);
-  const bool has_other_reason = stored_.paused.contains(machine.group) || cause == locksmith::Cause::frozen;
+  const bool waits = machine.pending && !machine.status.need.action && machine.is_at_rest() && is_settled(machine);
+  const bool has_other_reason = stored_.paused.contains(machine.group) || cause == locksmith::Cause::frozen ||
+                                stored_.is_held(machine) || stored_.is_window_closed(machine.group, now());
   require(observed.service_unnamed.update(waits && is_needed && !is_named && !has_other_reason) <= idle_reaction_max,
           [&] { return machine.name + " does not name the service that needs it: " + machine.status.detail; });
+  const bool is_held = machine.status.need.needed && machine.is_at_rest() && is_settled(machine) && stored_.is_held(machine);
+  require(observed.hold_unnamed.update(is_held && cause != locksmith::Cause::by_operator && !is_backing_off(cause)) <= reaction_max,
+          [&] { return machine.name + " does not say that an operator has locked it: " + machine.status.detail; });
+  if (observed.held.update(is_held) == reaction_max) ++report_.waits_for_lock;
   if (observed.service_named.update(waits && is_named) == tick_interval) ++report_.waits_for_service;
   const bool is_in_vain = waits && !is_needed && cause == locksmith::Cause::service && are_all_settled() && dropped_.empty();
   require(observed.blocked_in_vain.update(is_in_vain) <= detection_max + reaction_max,
@@ -105,7 +143,7 @@ void Oracle::watch_services(const MachineState& machine, Observed& observed) {
 /// While a machine waits for a job, it serves and names the job.
 void Oracle::watch_jobs(const MachineState& machine, Observed& observed) {
   const std::vector<std::string>& jobs = machine.running_jobs;
-  require(jobs.empty() || !machine.discovery_file.reason,
+  require(jobs.empty() || !machine.discovery_file.reason || !machine.discovery_file.service.empty(),
           [&] { return machine.name + " takes no traffic while job " + jobs.front() + " runs"; });
   // After a restart of its daemon the drain goes on, but the machine must be admitted again, and names what prevents that.
   const bool is_not_admitted =
@@ -116,9 +154,9 @@ void Oracle::watch_jobs(const MachineState& machine, Observed& observed) {
           [&] { return machine.name + " does not say that it waits for job " + jobs.front(); });
   if (observed.waiting_for_job.update(waits) == reaction_max) ++report_.waits_for_job;
   const bool takes_jobs = machine.is_up && !machine.drains_jobs && !machine.postpones_reboot && are_all_settled();
-  observed.needs_reboot.update(takes_jobs && machine.pending && machine.status.need.needed);
+  observed.needs_reboot.update(takes_jobs && machine.pending && machine.shows_need_of_reboot());
   const bool is_healthy = machine.status.healthy && !machine.status.regressed;
-  observed.needs_none.update(takes_jobs && is_healthy && !machine.pending && !machine.status.need.needed);
+  observed.needs_none.update(takes_jobs && is_healthy && !machine.pending && !machine.shows_need_of_reboot());
 }
 
 /// New jobs prefer healthy machines that need no reboot.
@@ -148,7 +186,7 @@ void Oracle::check_job(const std::string& job, const test::WatchedEvent& event) 
   require(record.phase != scheduler::Phase::dead, [&] { return "the scheduled run " + job + " is given up: " + record.reason; });
 }
 
-/// A drain that cannot lead to a reboot is undone within seconds, on the machine and in the cluster.
+/// A drain that cannot lead to a reboot or an action is undone within seconds, on the machine and in the cluster.
 void Oracle::watch_obstacle(const MachineState& machine, std::string_view what, bool is_present, std::uint64_t& undone) {
   Obstacle& obstacle = observed_.at(machine.name).obstacles[what];
   obstacle.present.update(is_present);
@@ -159,21 +197,47 @@ void Oracle::watch_obstacle(const MachineState& machine, std::string_view what, 
           [&] { return machine.name + " stays drained although " + std::string(what); });
 }
 
+void Oracle::check_is_cleared(const MachineState& machine, const std::string& deed) const {
+  const std::string although = machine.name + " " + deed + " although ";
+  for (const auto& obstacle : observed_.at(machine.name).obstacles)
+    require(obstacle.second.present.length <= staleness_max, [&] { return although + std::string(obstacle.first); });
+  const std::string service = machine.drains_for ? machine.drains_for->service : "";
+  for (const Instance& instance : machine.instances)
+    require((!service.empty() && service != instance.service.name) || !stored_.takes_traffic(machine.name_of(instance)),
+            [&] { return although + instance.service.name + " sends it traffic"; });
+  require(!service.empty() || machine.running_jobs.empty(),
+          [&] { return although + "job " + machine.running_jobs.front() + " runs"; });
+}
+
+void Oracle::check_action(const MachineState& machine, const locksmith::Action& action) {
+  const std::string calls = machine.name + " calls " + title_of(action);
+  require(machine.discovery_file.drains(action.service), [&] { return calls + " without a drain"; });
+  // The revert of a failed `apply` belongs to that call, and has its slot and its drain.
+  if (!action.reverts || !actions_.has_apply_failed(machine, action.run)) {
+    require(machine.drains_for == action, [&] { return calls + ", but has drained for something else"; });
+    check_is_cleared(machine, "acts");
+    regressions_.check_action(machine);
+  }
+  actions_.check_call(machine, action);
+  if (!action.reverts) trials_.note_change(machine, action.run);
+}
+
+void Oracle::check_release(const MachineState& machine) {
+  regressions_.check_release(machine);
+  trials_.note_release(machine);
+}
+
 void Oracle::check_reboot(const MachineState& machine) {
   ++report_.reboots;
-  const std::string reboots = machine.name + " reboots although ";
-  const Observed& observed = observed_.at(machine.name);
-  for (const auto& obstacle : observed.obstacles)
-    require(obstacle.second.present.length <= staleness_max, [&] { return reboots + std::string(obstacle.first); });
+  require(!machine.drains_for, [&] { return machine.name + " reboots, but has drained for an action"; });
+  check_is_cleared(machine, "reboots");
   for (const Instance& instance : machine.instances) {
-    require(!stored_.takes_traffic(machine.name_of(instance)),
-            [&] { return reboots + instance.service.name + " sends it traffic"; });
     if (machine.should_serve(instance) && !instance.passes && is_short(machine, instance)) ++report_.sick_reboots;
     if (instance.service.name == neglected_service) ++report_.reboots_with_old_failure;
   }
-  require(machine.running_jobs.empty(), [&] { return reboots + "job " + machine.running_jobs.front() + " runs"; });
   if (machine.role == "primary") ++report_.reboots_of_primary;
   regressions_.check_reboot(machine);
+  actions_.note_reboot(machine);
 }
 
 std::string Oracle::unfinished() const {
@@ -185,7 +249,9 @@ std::string Oracle::unfinished() const {
     };
     const bool is_done =
         !machine.pending && machine.is_at_rest() && !machine.is_drained() && !machine.status.regressed && !machine.postpones_reboot;
-    const bool has_keys = stored_.shows_drain(machine) || stored_.slot_holders.contains(machine.name);
+    const bool has_keys =
+        stored_.shows_drain(machine) || stored_.slot_holders.contains(machine.name) || stored_.requested.contains(machine.name);
+    text += actions_.unfinished(machine);
     if (is_done && !has_keys && std::ranges::all_of(machine.instances, serves)) continue;
     text += "\n  " + machine.name + " is " + std::string(name_of(machine.status.stage)) + ": " + machine.status.detail;
   }

@@ -6,9 +6,11 @@
 #include <vector>
 
 #include "engine/engine_world.hpp"
+#include "rollout/action_oracle.hpp"
 #include "rollout/regression_oracle.hpp"
 #include "rollout/report.hpp"
 #include "rollout/stored_fleet.hpp"
+#include "rollout/trial_oracle.hpp"
 #include "scheduler/scheduler_oracle.hpp"
 
 namespace conclave::sim::rollout {
@@ -26,14 +28,20 @@ class Oracle {
   void tick();
   /// locksmithd asks for the reboot now.
   void check_reboot(const MachineState& machine);
+  /// It calls the action now.
+  void check_action(const MachineState& machine, const locksmith::Action& action);
+  void check_release(const MachineState& machine);
 
   /// What keeps the fleet from being updated, serving and idle; empty if nothing does.
   [[nodiscard]] std::string unfinished() const;
   [[nodiscard]] SchedulerOracle& jobs() { return jobs_; }
   [[nodiscard]] RegressionOracle& regressions() { return regressions_; }
+  [[nodiscard]] TrialOracle& trials() { return trials_; }
+  [[nodiscard]] ActionOracle& actions() { return actions_; }
+  [[nodiscard]] const StoredFleet& stored() const { return stored_; }
 
  private:
-  /// A reason for which a drain cannot lead to a reboot.
+  /// A reason for which a drain cannot lead to a reboot or an action.
   struct Obstacle {
     Streak present;
     Streak ignored;
@@ -43,6 +51,7 @@ class Oracle {
     std::map<std::string_view, Obstacle> obstacles;
     Streak needed_by_service, service_named, service_unnamed, blocked_in_vain;
     Streak waiting_for_job, job_unnamed, needs_reboot, needs_none;
+    Streak drains_too_much, held, hold_unnamed;
   };
 
   void apply(const test::WatchedEvent& event);
@@ -51,6 +60,10 @@ class Oracle {
   void check_job(const std::string& job, const test::WatchedEvent& event);
   void watch_services(const MachineState& machine, Observed& observed);
   void watch_jobs(const MachineState& machine, Observed& observed);
+  void watch_other_services(const MachineState& machine, Observed& observed);
+  void watch_obstacles(const MachineState& machine, const Observed& observed);
+  /// What a reboot and an action both require. `deed` is "reboots" or "acts".
+  void check_is_cleared(const MachineState& machine, const std::string& deed) const;
   void watch_obstacle(const MachineState& machine, std::string_view what, bool is_present, std::uint64_t& undone);
 
   /// Whether the other instances of its service are too few.
@@ -69,6 +82,8 @@ class Oracle {
   SchedulerOracle jobs_;
   StoredFleet stored_;
   RegressionOracle regressions_;
+  TrialOracle trials_;
+  ActionOracle actions_;
   std::size_t batches_seen_ = 0;
   std::map<std::string, Observed> observed_;
   std::map<discovery::InstanceName, Instant> lost_at_;      ///< when it last stopped taking traffic without a drain

@@ -65,7 +65,7 @@ void RegressionOracle::watch_blame(const MachineState& machine, Observed& observ
       (is_in_crash_loop || machine.is_in_maintenance || now < machine.changes_role_until) && observed.may_be_regressed;
   const bool fails = (machine.broken && !machine.is_accepted) || now < machine.settled_at || machine.is_blamed_for_crashes() ||
                      prolongs_failure || std::ranges::any_of(machine.instances, is_sick);
-  if (fails && machine.boot > 1) observed.may_be_regressed = true;
+  if (fails && (machine.boot > 1 || machine.has_ever_acted)) observed.may_be_regressed = true;
   const bool rests = machine.is_at_rest() || machine.died_at_rest;
   if (observed.well_at_rest.update(rests && !fails) > hold_under_traffic + 2 * reaction_max) observed.may_be_regressed = false;
 
@@ -82,8 +82,10 @@ void RegressionOracle::watch_blame(const MachineState& machine, Observed& observ
 
 const MachineState* RegressionOracle::stopper_of(const MachineState& machine, Instant asked_at) const {
   const Observed& own = observed_.at(machine.name);
-  // Its fix may need a reboot. Beside another regressed machine, only an operator can tell that the reboot brings a fix.
-  if ((own.may_be_regressed && stored_.requested.contains(machine.name)) || own.slot_boot != machine.boot) return nullptr;
+  // Its fix may need a revert or a reboot. Beside another regressed machine, only an operator can tell that the reboot brings a
+  // fix.
+  const bool may_get_fix = stored_.requested.contains(machine.name) || (machine.drains_for && machine.drains_for->reverts);
+  if ((own.may_be_regressed && may_get_fix) || own.slot_boot != machine.boot || machine.has_acted) return nullptr;
   for (const MachineState& other : machines_) {
     if (&other == &machine || other.group != machine.group || !has_regressed(other)) continue;
     const Observed& observed = observed_.at(other.name);

@@ -21,7 +21,14 @@ class RegressionOracle {
   void watch(const MachineState& machine);
   void check_drain(const MachineState& machine);
   void check_reboot(const MachineState& machine);
+  void check_action(const MachineState& machine) const { check_not_stopped(machine, machine.drain_ended, "acts"); }
   void check_release(const MachineState& machine) const;
+
+  /// For how long something has visibly been broken that worked before the drain.
+  [[nodiscard]] Duration regressed_for(const MachineState& machine) const { return observed_.at(machine.name).regressed.length; }
+  /// Its daemon has had the time to be sure of that.
+  [[nodiscard]] bool must_be_regressed(const MachineState& machine) const { return observed_.at(machine.name).has_reported; }
+  [[nodiscard]] bool may_be_regressed(const MachineState& machine) const { return observed_.at(machine.name).may_be_regressed; }
 
  private:
   struct Observed {

@@ -45,6 +45,36 @@ struct Report {
   std::uint64_t undone_for_eviction = 0;
   std::uint64_t undone_for_need = 0;
   std::uint64_t undone_for_service = 0;
+  std::uint64_t undone_for_lock = 0;
+  std::uint64_t undone_for_maintenance = 0;
+  std::uint64_t undone_for_window = 0;
+  std::uint64_t undone_for_end_of_run = 0;
+  std::uint64_t waits_for_lock = 0;  ///< of a locked machine that needs a reboot or an action
+  std::uint64_t withdrawn_requests = 0;
+
+  std::uint64_t first_machines = 0;      ///< that drained for an untried change
+  std::uint64_t drains_after_trial = 0;  ///< for a change that another machine had tried
+  std::uint64_t failures_in_trial = 0;
+
+  std::uint64_t applies = 0;
+  std::uint64_t applies_to_service = 0;
+  std::uint64_t applies_outside_window = 0;
+  std::uint64_t reboots_after_action = 0;  ///< in the same slot
+  std::uint64_t crashes_in_action = 0;     ///< of the daemon
+  std::uint64_t power_cuts_in_action = 0;
+  std::uint64_t refusals = 0;
+  std::uint64_t reverts_of_failure = 0;  ///< of an `apply` that has failed or was interrupted
+  std::uint64_t reverts_of_regression = 0;
+  std::uint64_t failed_reverts = 0;
+  std::uint64_t failed_runs = 0;
+
+  // What calm fleets have gone through.
+  std::uint64_t good_updates = 0;
+  std::uint64_t good_runs = 0;
+  std::uint64_t contained_updates = 0;  ///< bad ones that reached one machine
+  std::uint64_t contained_runs = 0;
+  std::uint64_t default_trials = 0;
+  std::uint64_t turns_by_age = 0;  ///< of a machine whose need was older than that of another free one
 };
 
 }  // namespace conclave::sim::rollout

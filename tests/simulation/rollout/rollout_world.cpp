@@ -1,6 +1,7 @@
 #include "rollout/rollout_world.hpp"
 
 #include "engine/engine_cluster.hpp"
+#include "rollout/calm_fleet.hpp"
 #include "rollout/incidents.hpp"
 #include "rollout/noisy_fleet.hpp"
 
@@ -86,7 +87,7 @@ void run_fleet(EngineWorld& shared, Nemesis& nemesis, Duration duration, Report&
   }
   Unit<OperatorProcess> commands(shared);
   commands.start(oracle.jobs(), report);
-  Incidents incidents(shared, machines, *commands.running(), nemesis);
+  Incidents incidents(shared, machines, *commands.running(), oracle.stored(), nemesis);
   const auto run_for = [&](Duration span, bool with_faults) {
     for (const Instant end = world.now() + span; world.now() < end;) {
       world.run_until(world.now() + tick_interval);
@@ -101,7 +102,9 @@ void run_fleet(EngineWorld& shared, Nemesis& nemesis, Duration duration, Report&
   run_for(duration, true);
   run_for(incident_span_max, false);
   incidents.end();
-  for (const Instant deadline = world.now() + recovery_max; !oracle.unfinished().empty(); run_for(seconds(1), false))
+  // A run and the last update have a trial each, and the repair of a first machine begins one again.
+  const Instant deadline = world.now() + recovery_max + 4 * incidents.trial();
+  for (; !oracle.unfinished().empty(); run_for(seconds(1), false))
     require(world.now() < deadline, [&] { return "liveness: the rollout does not finish after the faults" + oracle.unfinished(); });
   oracle.jobs().judge(shared.store.reference());
 }
@@ -121,12 +124,14 @@ void run_counted(World& world, const RunOptions& options, Report& report, Fleet 
   Nemesis nemesis(world, network, cluster, swarm);
   cluster.start();
   if (fleet == Fleet::noisy) return run_noisy_fleet(cluster.shared(), report);
+  if (fleet == Fleet::calm) return run_calm_fleet(cluster.shared(), report);
   run_fleet(cluster.shared(), nemesis, options.duration * duration_factor, report);
 }
 
 void run_world(World& world, const RunOptions& options) {
   Report report;
-  run_counted(world, options, report, world.stream(8996).chance(1, 8) ? Fleet::noisy : Fleet::faulty);
+  const std::uint64_t eighth = world.stream(8996).below(8);
+  run_counted(world, options, report, eighth == 0 ? Fleet::noisy : eighth <= 2 ? Fleet::calm : Fleet::faulty);
 }
 
 }  // namespace conclave::sim::rollout

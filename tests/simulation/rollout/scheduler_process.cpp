@@ -28,7 +28,7 @@ void SchedulerProcess::refresh() {
   agent_->set_reboot_postponed(machine_.postpones_reboot);
   agent_->drain_for_reboot(machine_.drains_jobs);
   agent_->set_unhealthy(!machine_.status.healthy || machine_.status.regressed);
-  agent_->set_needs_reboot(machine_.status.need.needed);
+  agent_->set_needs_reboot(machine_.shows_need_of_reboot());
 }
 
 void SchedulerProcess::shut_down() {

@@ -1,5 +1,7 @@
 #include "rollout/steps.hpp"
 
+#include <utility>
+
 namespace conclave::sim::rollout {
 
 using locksmith::fleet::Done;
@@ -10,6 +12,11 @@ namespace {
 constexpr Duration poll_timeout = seconds(4);
 
 Done fail_if(const std::optional<std::string>& problem) { return {!problem, problem.value_or("")}; }
+
+Done objection(locksmith::Cause cause, const std::string& text, bool awaits_reboot = false) {
+  return {
+      .ok = false, .detail = text, .obstacle = locksmith::Obstacle{.cause = cause, .detail = text, .awaits_reboot = awaits_reboot}};
+}
 
 locksmith::Check step_result(std::string name, std::string problem, bool is_certain) {
   using Outcome = locksmith::Check::Outcome;
@@ -27,8 +34,8 @@ Command in_sequence(std::vector<Command> commands) {
   };
 }
 
-Command Steps::gate() {
-  return [this, asking = ask(discovery::RebootGuard::check, poll_timeout)] {
+Command Steps::gate(const std::string& service) {
+  return [this, asking = ask(discovery::RebootGuard::check_service, service, poll_timeout)] {
     Exit exit = asking();
     if (exit) machine.is_gate_closed = !exit->ok;
     return exit;
@@ -43,18 +50,19 @@ void Steps::note_what_works(Defect defect, bool works) {
     machine.worked_before.erase(defect);
 }
 
-Command Steps::drain(bool on_probation) {
+Command Steps::drain(bool on_probation, const std::string& service) {
   last_line.clear();
-  machine.scheduler_worked = scheduler_agent().works() || (on_probation && machine.scheduler_worked);
-  note_what_works(Defect::dead_scheduler_agent, scheduler_agent().works());
+  if (service.empty()) machine.scheduler_worked = scheduler_agent().works() || (on_probation && machine.scheduler_worked);
+  note_what_works(Defect::dead_scheduler_agent, scheduler_agent().works() && machine.scheduler_worked);
   note_what_works(Defect::failing_health_command, true);
   note_what_works(Defect::dead_machine, true);
-  return in_sequence({[this] { return drain_jobs(); }, drain_instances(on_probation)});
+  machine.drained_in_boot = machine.boot;
+  if (!service.empty()) return drain_instances(on_probation, service);
+  return in_sequence({[this] { return drain_jobs(); }, drain_instances(on_probation, service)});
 }
 
 Exit Steps::drain_jobs() {
-  if (!machine.is_drained()) machine.drain_began = world.now();
-  machine.drained_in_boot = machine.boot;
+  if (!machine.drains_jobs) machine.drain_began = world.now();
   machine.drains_jobs = true;
   SchedulerProcess* const agent = scheduler_unit.running();
   if (agent == nullptr) return wait_for(scheduler::drain_wait_text(machine.running_jobs));
@@ -64,7 +72,7 @@ Exit Steps::drain_jobs() {
   return wait_for(scheduler::drain_wait_text(std::move(jobs)));
 }
 
-Command Steps::drain_instances(bool on_probation) {
+Command Steps::drain_instances(bool on_probation, const std::string& service) {
   const auto before = std::make_shared<discovery::AgentStatus>();
   const auto await_checks = [this, before, on_probation] {
     *before = agent_status();
@@ -76,22 +84,25 @@ Command Steps::drain_instances(bool on_probation) {
     }
     return wait_for(awaited_before_drain(*before).value_or(""));
   };
-  const auto begin = [this, before, on_probation] {
-    write(begin_drain(machine.discovery_file, *before, "update", on_probation));
+  const auto begin = [this, before, on_probation, service] {
+    write(begin_drain(machine.discovery_file, *before, "update", on_probation, service));
     return Done{};
   };
-  const auto await_records = [this] { return wait_for(awaited_for_drain(agent_status()).value_or("")); };
+  const auto await_records = [this] {
+    return wait_for(awaited_for_drain(agent_status(), machine.discovery_file.service).value_or(""));
+  };
   const auto await_clients = [this, before, until = std::optional<Instant>()]() mutable {
     if (!until) until = world.now() + before->drain_time;
     return wait_for(world.now() < *until ? "waiting for --drain-time" : "");
   };
-  return in_sequence({await_checks, claim(), begin, await_records, await_clients, gate()});
+  return in_sequence({await_checks, claim(service), begin, await_records, await_clients, gate(service)});
 }
 
-Command Steps::claim() {
-  return [this, asking = ask(discovery::RebootGuard::claim, std::nullopt)] {
+Command Steps::claim(const std::string& service) {
+  return [this, service, has_begun = false, asking = ask(discovery::RebootGuard::claim_service, service, std::nullopt)]() mutable {
     discovery::RebootState state = machine.discovery_file;
-    if (!state.wants_claim()) machine.claim_began = world.now();
+    const bool widens = !std::exchange(has_begun, true) && !state.service.empty() && state.service != service;
+    if (!state.wants_claim() || widens) machine.claim_began = world.now();
     state.is_claiming = true;
     write(state);
     Exit exit = asking();
@@ -103,7 +114,7 @@ Command Steps::claim() {
   };
 }
 
-Command Steps::undrain(bool will_retry) {
+Command Steps::undrain(bool will_retry, const std::string& service) {
   const auto instances = [this] {
     if (machine.discovery_file.reason) machine.serving_since = world.now();
     write(end_drain(machine.discovery_file));
@@ -114,7 +125,16 @@ Command Steps::undrain(bool will_retry) {
     machine.drains_jobs = false;
     return Done{};
   };
-  return in_sequence({instances, jobs});
+  return service.empty() ? in_sequence({instances, jobs}) : instances;
+}
+
+Command Steps::serves(const std::string& service) {
+  return [this, service, deadline = world.now() + poll_timeout]() -> Exit {
+    const discovery::AgentStatus status = agent_status();
+    if (status.has_started) return fail_if(lack_of_service(status, service));
+    if (world.now() < deadline) return std::nullopt;
+    return objection(locksmith::Cause::service, "cannot tell which services this machine has");
+  };
 }
 
 Command Steps::check() {
@@ -155,20 +175,23 @@ scheduler::LocalAgent Steps::scheduler_agent() const {
   return {agent != nullptr, agent != nullptr && agent->is_registered(), machine.scheduler_saw_drain, machine.is_retired};
 }
 
-Command Steps::ask(DiscoveryProcess::Question question, std::optional<Duration> timeout) {
-  return [this, question, timeout, began = std::optional<Instant>(), answer = DiscoveryProcess::Answer()]() mutable -> Exit {
-    if (!began) began = world.now();
-    if (answer && !answer->has_value()) return std::nullopt;
-    if (answer && (*answer)->has_value()) {
-      const discovery::Refusal& refusal = (*answer)->value();
-      return refusal ? Done{false, refusal->text, true, false, refusal->is_planned} : Done{};
-    }
-    if (timeout && world.now() - *began >= *timeout)
-      return Done{false, "cannot tell whether the services can spare this machine", true};
-    DiscoveryProcess* const agent = discovery_unit.running();
-    answer = agent == nullptr ? nullptr : agent->ask(question);
-    return std::nullopt;
-  };
+Command Steps::ask(DiscoveryProcess::Question question, const std::string& service, std::optional<Duration> timeout) {
+  return
+      [this, question, service, timeout, began = std::optional<Instant>(), answer = DiscoveryProcess::Answer()]() mutable -> Exit {
+        if (!began) began = world.now();
+        if (answer && !answer->has_value()) return std::nullopt;
+        if (const discovery::AgentStatus status = answer ? agent_status() : discovery::AgentStatus();
+            status.has_started && (*answer)->has_value()) {
+          if (const auto maintenance = maintenance_objection(status)) return objection(locksmith::Cause::by_operator, *maintenance);
+          const discovery::Refusal& refusal = (*answer)->value();
+          return refusal ? objection(locksmith::Cause::service, refusal->text, refusal->is_planned) : Done{};
+        }
+        if (timeout && world.now() - *began >= *timeout)
+          return objection(locksmith::Cause::service, "cannot tell whether the services can spare this machine");
+        DiscoveryProcess* const agent = discovery_unit.running();
+        answer = agent == nullptr ? nullptr : agent->ask(question, service_to_drain(machine.discovery_file, service));
+        return std::nullopt;
+      };
 }
 
 Exit Steps::wait_for(std::string awaited) {

@@ -31,9 +31,11 @@ struct Steps {
   Report& report;
   std::string last_line{};  ///< of the drain
 
-  [[nodiscard]] Command gate();
-  [[nodiscard]] Command drain(bool on_probation);
-  [[nodiscard]] Command undrain(bool will_retry);
+  // With a `service`, these three call only discovery's step, and only for that service.
+  [[nodiscard]] Command gate(const std::string& service);
+  [[nodiscard]] Command drain(bool on_probation, const std::string& service);
+  [[nodiscard]] Command undrain(bool will_retry, const std::string& service);
+  [[nodiscard]] Command serves(const std::string& service);
   [[nodiscard]] Command accept();
   [[nodiscard]] Command check();
   [[nodiscard]] locksmith::Check discovery_health();
@@ -41,10 +43,10 @@ struct Steps {
 
  private:
   [[nodiscard]] Exit drain_jobs();
-  [[nodiscard]] Command drain_instances(bool on_probation);
-  [[nodiscard]] Command claim();
+  [[nodiscard]] Command drain_instances(bool on_probation, const std::string& service);
+  [[nodiscard]] Command claim(const std::string& service);
   /// Retries after errors. With a `timeout`, the lack of an answer ends as a refusal.
-  [[nodiscard]] Command ask(DiscoveryProcess::Question question, std::optional<Duration> timeout);
+  [[nodiscard]] Command ask(DiscoveryProcess::Question question, const std::string& service, std::optional<Duration> timeout);
   [[nodiscard]] Exit wait_for(std::string awaited);
   [[nodiscard]] discovery::AgentStatus agent_status() const;
   [[nodiscard]] scheduler::LocalAgent scheduler_agent() const;

@@ -6,6 +6,8 @@ namespace conclave::sim::rollout {
 
 /// The documented default of `health-hold`.
 inline constexpr Duration hold_under_traffic = seconds(30);
+/// The documented default of `trial`.
+inline constexpr Duration default_trial = std::chrono::minutes(15);
 /// An instance is unhealthy after two checks, 5 s apart.
 inline constexpr Duration detection_max = seconds(12);
 /// "Within seconds": the slowest poll is 5 s, and the steps take a few ticks.
@@ -14,6 +16,9 @@ inline constexpr Duration reaction_max = seconds(10);
 inline constexpr Duration staleness_max = seconds(18);
 /// A machine at rest runs its gate once a minute.
 inline constexpr Duration idle_reaction_max = seconds(60) + reaction_max;
+
+/// Mostly short, so that seeds stay cheap.
+[[nodiscard]] inline Duration draw_trial(Prng& prng) { return prng.chance(1, 16) ? default_trial : seconds(prng.between(60, 180)); }
 
 /// For how long a condition has held at every tick.
 struct Streak {
