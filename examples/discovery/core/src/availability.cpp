@@ -14,6 +14,7 @@ namespace {
 using recipes::core::ServiceRecord;
 
 constexpr std::size_t causes_listed_max = 3;
+constexpr const char* in_rollout = "is drained for a rollout";
 
 /// The instances of one service, as the machine that asks sees them. The roles of one server count as one instance.
 struct Tally {
@@ -34,18 +35,28 @@ struct Requirement {
   std::string source{};  ///< the setting that asks for them; empty for the default
 };
 
-bool is_in_reboot(const ServiceRecord& record, const Census& census) {
-  return maintenance_in(record).for_reboot || (census.claims.contains(machine_of(record)) && !mutants::ignore_drain_claims);
+using Claims = std::set<std::string>;
+
+/// The machines whose claims cover `service`.
+Claims claims_on(const std::string& service, const Census& census) {
+  Claims claims = census.claims;
+  for (const auto& [machine, claimed] : census.claimed_service)
+    if (!drain_covers(claimed, service)) claims.erase(machine);
+  return claims;
+}
+
+bool is_in_reboot(const ServiceRecord& record, const Claims& claims) {
+  return maintenance_in(record).for_reboot || (claims.contains(machine_of(record)) && !mutants::ignore_drain_claims);
 }
 
 /// Ignores the checks, which fail during any reboot.
-bool serves_after_reboot(const ServiceRecord& record, const Census& census) {
-  return is_in_reboot(record, census) && !maintenance_in(record).by_operator && !record.address.empty() && record.weight > 0;
+bool serves_after_reboot(const ServiceRecord& record, const Claims& claims) {
+  return is_in_reboot(record, claims) && !maintenance_in(record).by_operator && !record.address.empty() && record.weight > 0;
 }
 
 /// Empty if the instance takes traffic.
-std::string why_not_serving(const ServiceRecord& record, const Census& census) {
-  if (is_in_reboot(record, census)) return "is rebooting";
+std::string why_not_serving(const ServiceRecord& record, const Claims& claims) {
+  if (is_in_reboot(record, claims)) return in_rollout;
   if (maintenance_in(record).by_operator) return "is in maintenance";
   if (record.state != recipes::core::ServiceState::up) return "is " + std::string(name_of(record.state));
   if (record.address.empty()) return "has no address";
@@ -79,8 +90,9 @@ std::set<std::string> one_role_of_each_server(const Instances& records) {
 
 Tally count_instances(const std::string& machine, const RosterEntry& own, const std::string& name, const Census& census) {
   const ServiceCensus& service = census.services.at(name);
+  const Claims claims = claims_on(name, census);
   Tally tally;
-  tally.present = census.claims;
+  tally.present = claims;
   for (const std::string& id : own.ids)
     if (!service.records.contains(id)) tally.local.insert(id);
   for (const std::string& id : one_role_of_each_server(service.records)) {
@@ -88,16 +100,16 @@ Tally count_instances(const std::string& machine, const RosterEntry& own, const 
     tally.present.insert(machine_of(record));
     if (machine_of(record) == machine)
       tally.local.insert(id);
-    else if (const std::string cause = why_not_serving(record, census); !cause.empty())
+    else if (const std::string cause = why_not_serving(record, claims); !cause.empty())
       tally.causes.push_back(std::string(id).append(" ").append(cause));
     else
       tally.serving.push_back(id);
-    if (machine_of(record) != machine && serves_after_reboot(record, census)) ++tally.returning;
+    if (machine_of(record) != machine && serves_after_reboot(record, claims)) ++tally.returning;
   }
   for (const auto& [id, host] : absent_instances(service)) {
     if (host == machine || tally.local.contains(id) || mutants::forget_absent_instances) continue;
-    const bool is_rebooting = census.claims.contains(host);
-    tally.causes.push_back(id + (is_rebooting ? " is rebooting" : " is absent"));
+    const bool is_rebooting = claims.contains(host);
+    tally.causes.push_back(id + " " + (is_rebooting ? in_rollout : "is absent"));
     if (is_rebooting)
       ++tally.returning;
     else
@@ -164,8 +176,9 @@ std::set<InstanceName> absent_from_shares(const Census& census) {
   std::set<InstanceName> absent;
   for (const auto& [name, service] : census.services) {
     if (std::ranges::none_of(service.roster, sets_share)) continue;
+    const Claims claims = claims_on(name, census);
     for (const auto& [id, host] : absent_instances(service))
-      if (!census.claims.contains(host)) absent.insert({name, id});
+      if (!claims.contains(host)) absent.insert({name, id});
   }
   return absent;
 }

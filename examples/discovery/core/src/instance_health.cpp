@@ -19,6 +19,14 @@ void InstanceHealth::set_checks(const std::vector<Thresholds>& checks) {
   if (checks.empty()) report_healthy();
 }
 
+void InstanceHealth::forget_results() {
+  report_ = {.last_failure = report_.last_failure};
+  std::vector<Thresholds> checks;
+  checks.reserve(states_.size());
+  for (const CheckState& state : states_) checks.push_back(state.thresholds());
+  set_checks(checks);
+}
+
 void InstanceHealth::note(std::size_t number, const std::string& failure, Instant now, const std::string& time) {
   states_[number].note(failure.empty());
   if (!failure.empty() || states_[number].health() != Health::failing) failures_[number] = failure;

@@ -36,7 +36,7 @@ std::string describe(const Maintenance& maintenance) {
   std::string text;
   if (maintenance.by_operator) text = maintenance.by_operator->empty() ? "no reason given" : *maintenance.by_operator;
   if (!maintenance.for_reboot) return text;
-  text += text.empty() ? "reboot" : "; reboot";
+  text += text.empty() ? "rollout" : "; rollout";
   return maintenance.for_reboot->empty() ? text : text + ": " + *maintenance.for_reboot;
 }
 

@@ -11,6 +11,8 @@ namespace {
 
 constexpr const char* agent_not_started = "the discovery agent has not reached the cluster yet";
 constexpr std::size_t regressions_listed_max = 3;
+/// locksmithd keeps the last 400 bytes of a step's output, and the line must not lose its start.
+constexpr std::size_t role_failures_bytes_max = 280;
 
 std::string instance_title(const InstanceName& name) { return "instance " + name.id + " of " + name.service; }
 
@@ -45,6 +47,22 @@ std::string regressions_text(const std::vector<std::string>& regressions) {
   return listed == regressions.size() ? text : text + "; and " + std::to_string(regressions.size() - listed) + " more";
 }
 
+std::string cut_to(const std::string& text, std::size_t bytes) {
+  if (text.size() <= bytes) return text;
+  while (bytes > 0 && (static_cast<unsigned char>(text[bytes]) & 0xC0U) == 0x80U) --bytes;  // not within a UTF-8 sequence
+  return text.substr(0, bytes) + "...";
+}
+
+/// The failing checks of all roles, because the one that the operator needs may be that of any role.
+std::string failures_of_server(const InstanceStatus& instance, const AgentStatus& status) {
+  std::vector<std::string> failures;
+  for (const InstanceStatus* const role : roles_of(instance, status))
+    if (!role->failing.empty() && !std::ranges::contains(failures, role->failing)) failures.push_back(role->failing);
+  for (std::string& failure : failures)
+    failure = cut_to(failure, role_failures_bytes_max / std::min(failures.size(), regressions_listed_max));
+  return regressions_text(failures);
+}
+
 /// Like health_of_server(), it names no id or address, so that one cause reads the same on all machines.
 HealthAnswer health_of_missing(const std::string& service, const std::set<InstanceName>& counted, const AgentStatus& status) {
   if (mutants::ignore_vanished_instance) return {};
@@ -67,13 +85,31 @@ HealthAnswer health_of_server(const InstanceStatus& instance, const AgentStatus&
   if (std::ranges::any_of(roles, [](const InstanceStatus* role) { return role->has_passed && role->is_published; })) return {};
   const std::string title = "an instance of " + instance.name.service;
   if (std::ranges::any_of(roles, &InstanceStatus::has_passed)) return {title + " is not registered yet"};
-  const std::string passed = title + " passed its checks before the reboot, but ";
+  const std::string passed = title + " passed its checks before the drain, but ";
   if (std::ranges::any_of(roles, [](const InstanceStatus* role) { return role->is_healthy != false; }))
     return {passed + "they have no clear result yet"};
-  return {passed + (roles.size() == 1 ? "fails now: " : "fails now in every role: ") + roles.front()->failing, true};
+  return {passed + (roles.size() == 1 ? "fails now: " : "fails now in every role: ") + failures_of_server(instance, status), true};
 }
 
 }  // namespace
+
+std::optional<std::string> maintenance_objection(const AgentStatus& status) {
+  if (!status.is_in_maintenance) return std::nullopt;
+  return "in maintenance: " + describe(Maintenance{.by_operator = status.maintenance_reason});
+}
+
+std::string service_to_drain(const RebootState& state, const std::string& service) {
+  return state.reason && state.service != service ? std::string() : service;
+}
+
+std::optional<std::string> lack_of_service(const AgentStatus& status, const std::string& service) {
+  CONCLAVE_ASSERT(status.has_started);
+  if (std::ranges::any_of(status.instances, [&](const InstanceStatus& instance) { return instance.name.service == service; }))
+    return std::nullopt;
+  std::vector<std::string> lines{"this machine has no instance of " + service};
+  for (const auto& [file, error] : status.invalid_files) lines.push_back(file + " is invalid: " + error);
+  return regressions_text(lines);
+}
 
 std::optional<std::string> awaited_before_drain(const AgentStatus& status) {
   if (!status.has_started) return agent_not_started;
@@ -82,11 +118,13 @@ std::optional<std::string> awaited_before_drain(const AgentStatus& status) {
   return std::nullopt;
 }
 
-std::optional<std::string> awaited_for_drain(const AgentStatus& status) {
+std::optional<std::string> awaited_for_drain(const AgentStatus& status, const std::string& service) {
   if (!status.has_started) return agent_not_started;
-  if (!status.drains_for_reboot) return "the discovery agent has not begun to drain; see its log";
+  if (!status.drains_for_reboot || !drain_covers(status.drained_service, service))
+    return "the discovery agent has not begun to drain; see its log";
   for (const InstanceStatus& instance : status.instances)
-    if (!instance.is_published) return "the cluster does not have " + instance_title(instance.name) + " as draining yet";
+    if (drain_covers(service, instance.name.service) && !instance.is_published)
+      return "the cluster does not have " + instance_title(instance.name) + " as draining yet";
   return std::nullopt;
 }
 
@@ -121,7 +159,7 @@ std::set<InstanceName> counted_instances(const std::set<InstanceName>& record, c
 HealthAnswer assess_health(const RebootState& state, const AgentStatus& status, std::set<InstanceName> regressed) {
   if (!state.expects_agent()) return {.is_in_maintenance = status.is_in_maintenance};
   if (!status.has_started) return {agent_not_started, false, std::move(regressed)};
-  if (status.drains_for_reboot) return {"the instances are still drained for the reboot", false, std::move(regressed)};
+  if (status.drains_for_reboot) return {"the instances are still drained", false, std::move(regressed)};
   HealthAnswer answer;
   std::vector<std::string> regressions;
   const std::set<InstanceName> counted = counted_instances(state.passing, status, regressed);
@@ -160,7 +198,7 @@ bool server_is_healthy(const InstanceStatus& instance, const AgentStatus& status
 std::optional<std::string> failing_instance(const AgentStatus& status) {
   for (const InstanceStatus& instance : status.instances)
     if (instance.is_healthy == false && !instance.is_drained_by_operator && !server_is_healthy(instance, status))
-      return instance_title(instance.name) + " fails its checks: " + instance.failing;
+      return instance_title(instance.name) + " fails its checks: " + failures_of_server(instance, status);
   return std::nullopt;
 }
 
@@ -168,12 +206,14 @@ std::optional<std::string> lost_by_reboot(const AgentStatus& status) {
   for (const InstanceStatus& instance : status.instances) {
     const auto invalid = status.invalid_files.find(instance.file);
     if (invalid != status.invalid_files.end() && server_is_healthy(instance, status))
-      return instance_title(instance.name) + " would not come back, because " + instance.file + " is invalid: " + invalid->second;
+      return instance_title(instance.name) + " would not come back from a reboot, because " + instance.file +
+             " is invalid: " + invalid->second;
   }
   return std::nullopt;
 }
 
-RebootState begin_drain(RebootState state, const AgentStatus& status, std::string reason, bool on_probation) {
+RebootState begin_drain(RebootState state, const AgentStatus& status, std::string reason, bool on_probation,
+                        const std::string& service) {
   CONCLAVE_ASSERT(!awaited_before_drain(status));
   if (!state.reason) {
     state.passing = on_probation ? counted_instances(state.passing, status) : std::set<InstanceName>();
@@ -181,6 +221,7 @@ RebootState begin_drain(RebootState state, const AgentStatus& status, std::strin
       if (server_is_healthy(instance, status)) state.passing.insert(instance.name);
   }
   state.had_agent = true;
+  state.service = service_to_drain(state, service);
   state.reason = std::move(reason);
   state.is_claiming = false;
   return state;
@@ -188,6 +229,7 @@ RebootState begin_drain(RebootState state, const AgentStatus& status, std::strin
 
 RebootState end_drain(RebootState state) {
   state.reason.reset();
+  state.service.clear();
   state.is_claiming = false;
   return state;
 }

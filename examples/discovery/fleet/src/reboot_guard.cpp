@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "conclave/base/assert.hpp"
+#include "conclave/discovery_core/maintenance.hpp"
 #include "conclave/recipes_core/wakener.hpp"
 #include "listing.hpp"
 #include "mutants.hpp"
@@ -37,7 +38,11 @@ Task<Result<StoredCensus>> read_census(Store& store, RosterEntries services, Rev
   const auto claims = co_await list_prefix(store, std::string(claims_prefix), at, call);
   if (!claims) co_return fail(claims.error());
   StoredCensus stored{claims->revision};
-  for (const KeyValue& row : claims->rows) stored.census.claims.insert(row.key);
+  for (const KeyValue& row : claims->rows) {
+    stored.census.claims.insert(row.key);
+    if (std::string service = service_in_claim(row.value); !service.empty())
+      stored.census.claimed_service[row.key] = std::move(service);
+  }
   for (const auto& own : services) {
     const InstanceName directory{own.first, ""};
     const auto records = co_await list_prefix(store, key_of(directory), stored.revision, call);
@@ -54,6 +59,10 @@ Task<Result<StoredCensus>> read_census(Store& store, RosterEntries services, Rev
   co_return stored;
 }
 
+Compare claims_unchanged_since(Keys claims, Revision revision) {
+  return {std::move(claims), Compare::Target::mod, Compare::Relation::less, revision.next().value(), {}};
+}
+
 std::vector<Compare> conditions_of(const Assessment& assessment, const StoredCensus& stored) {
   std::vector<Compare> conditions;
   conditions.reserve(assessment.relied_records.size() + assessment.relied_machines.size());
@@ -63,13 +72,8 @@ std::vector<Compare> conditions_of(const Assessment& assessment, const StoredCen
                                                         : Compare::mod_revision_is(key_of(name), found->second));
   }
   for (const std::string& machine : assessment.relied_machines)
-    conditions.push_back(
-        {Keys::one(claim_key(machine)), Compare::Target::mod, Compare::Relation::less, stored.revision.next().value(), {}});
+    conditions.push_back(claims_unchanged_since(Keys::one(claim_key(machine)), stored.revision));
   return conditions;
-}
-
-Compare no_claim_since(Revision revision) {
-  return {Keys::prefix(std::string(claims_prefix)), Compare::Target::mod, Compare::Relation::less, revision.next().value(), {}};
 }
 
 }  // namespace
@@ -91,53 +95,65 @@ void RebootGuard::update(const Ptr& self, LocalMachine local) {
     self->wake();
 }
 
-Task<Result<RebootGuard::Finding>> RebootGuard::assess(Ptr self, Revision at, Call call) {
-  const std::vector<LocalInstance> instances = self->local_.instances;
+Task<Result<RebootGuard::Finding>> RebootGuard::assess(Ptr self, std::string service, Revision at, Call call) {
+  const std::vector<LocalInstance> all = self->local_.instances;
+  std::vector<LocalInstance> instances = all;
+  std::erase_if(instances, [&service](const LocalInstance& instance) { return !drain_covers(service, instance.name.service); });
   auto stored = co_await read_census(self->store_, roster_of(instances), at, call);
   if (!stored) co_return fail(stored.error());
-  self->time_absences(stored->census);
+  self->time_absences(stored->census, service);
   const Assessment assessment = assess_reboot(self->machine_, instances, stored->census);
   const std::size_t records = stored->modified.size();
   const Duration reuse = static_cast<int>(records) * (assessment.refusal ? refusal_reuse_per_record : consent_reuse_per_record);
-  const bool is_reusable = records > records_always_read_max && instances == self->local_.instances;
+  const bool is_reusable = records > records_always_read_max && all == self->local_.instances;
   self->last_answer_ = assessment.refusal;
+  self->last_answer_service_ = service;
   self->reuse_until_ = is_reusable ? self->store_.now() + reuse : Instant::min();
   co_return Finding{assessment.refusal, stored->revision, conditions_of(assessment, *stored)};
 }
 
-Task<Result<Refusal>> RebootGuard::check(Ptr self, Call call) {
+Task<Result<Refusal>> RebootGuard::check(Ptr self, Call call) { return check_service(std::move(self), {}, std::move(call)); }
+
+Task<Result<Refusal>> RebootGuard::claim(Ptr self, Call call) { return claim_service(std::move(self), {}, std::move(call)); }
+
+Task<Result<Refusal>> RebootGuard::check_service(Ptr self, std::string service, Call call) {
   CONCLAVE_ASSERT(self->has_started_);
   if (self->local_.instances.empty()) co_return Refusal();
-  if (!self->local_.wants_claim && self->store_.now() < self->reuse_until_) co_return self->last_answer_;
-  const auto finding = co_await assess(self, {}, call);
+  if (!self->local_.wants_claim && service == self->last_answer_service_ && self->store_.now() < self->reuse_until_)
+    co_return self->last_answer_;
+  const auto finding = co_await assess(self, service, {}, call);
   if (!finding) co_return fail(finding.error());
   co_return finding->refusal;
 }
 
-Task<Result<Refusal>> RebootGuard::claim(Ptr self, Call call) {
+Task<Result<Refusal>> RebootGuard::claim_service(Ptr self, std::string service, Call call) {
   CONCLAVE_ASSERT(self->has_started_);
+  self->claimed_service_ = service;
   Store& store = self->store_;
   // The roster must have the instances before their records go.
   const auto enrolled = co_await update_roster(store, self->roster_update(), call);
   if (!enrolled) co_return fail(enrolled.error());
   for (std::uint64_t backoff = claim_backoff_millis_min;; backoff = std::min(2 * backoff, claim_backoff_millis_max)) {
-    auto finding = co_await assess(self, {}, call);
+    auto finding = co_await assess(self, service, {}, call);
     if (!finding) co_return fail(finding.error());
     if (finding->refusal) co_return finding->refusal;
     if (!self->local_.wants_claim) co_return fail(Errc::cancelled, "the drain was undone meanwhile");
+    if (self->claimed_service_ != service) co_return fail(Errc::cancelled, "another drain began meanwhile");
     const bool fits = finding->conditions.size() <= claim_compares_max;
     Txn txn;
     txn.compares = std::move(finding->conditions);
-    if (!fits) txn.compares.assign(1, no_claim_since(finding->revision));
+    if (!fits) txn.compares.assign(1, claims_unchanged_since(Keys::prefix(std::string(claims_prefix)), finding->revision));
+    // If this write is delayed, it must not replace the claim of a later drain of the whole machine.
+    if (!service.empty()) txn.when(claims_unchanged_since(Keys::one(claim_key(self->machine_)), finding->revision));
     if (mutants::claim_without_compare) txn.compares.clear();
     // Also if the key exists: the new revision defeats a delayed removal of an earlier claim.
-    txn.then(PutOp{claim_key(self->machine_), "{}"});
+    txn.then(PutOp{claim_key(self->machine_), claim_value(service)});
     const auto written = co_await core::execute(store, Write{std::move(txn)}, call);
     if (!written) co_return fail(written.error());
     if (core::txn_succeeded(*written) == true) {
       if (fits) co_return Refusal();
       // The records were too many to compare, so the answer comes from the store as it was at the transaction's revision.
-      const auto confirmed = co_await assess(self, written->header.revision, call);
+      const auto confirmed = co_await assess(self, service, written->header.revision, call);
       if (!confirmed) co_return fail(confirmed.error());
       co_return confirmed->refusal;
     }
@@ -150,9 +166,10 @@ RosterUpdate RebootGuard::roster_update() const {
   return {machine_, roster_of(local_.instances), local_.has_invalid_files, local_.missing};
 }
 
-void RebootGuard::time_absences(Census& census) {
+void RebootGuard::time_absences(Census& census, const std::string& service) {
   const std::set<InstanceName> absent = absent_from_shares(census);
-  std::erase_if(absent_since_, [&absent](const auto& known) { return !absent.contains(known.first); });
+  std::erase_if(absent_since_,
+                [&](const auto& known) { return drain_covers(service, known.first.service) && !absent.contains(known.first); });
   const Instant now = store_.now();
   for (const InstanceName& name : absent)
     if (now - absent_since_.try_emplace(name, now).first->second >= absence_counted_for) census.long_absent.insert(name);

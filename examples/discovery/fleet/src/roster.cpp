@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "conclave/base/lenient_json.hpp"
 #include "conclave/json/parse.hpp"
 #include "listing.hpp"
 
@@ -49,9 +50,38 @@ std::vector<Txn> roster_writes(const std::string& machine, const RosterEntries& 
   return writes;
 }
 
+/// Each service of `machine` that runs on exactly one other machine, as "SERVICE on MACHINE".
+Task<Result<std::string>> services_left_on_one_machine(Store& store, std::string machine, Call call) {
+  const auto own = co_await list_prefix(store, key_of({machine, ""}, roster_index_prefix), {}, call);
+  if (!own) co_return fail(own.error());
+  std::string text;
+  for (const KeyValue& service : own->rows) {
+    const InstanceName directory{service.key, ""};
+    const auto roster = co_await list_prefix(store, key_of(directory, roster_prefix), own->revision, call);
+    if (!roster) co_return fail(roster.error());
+    const auto records = co_await list_prefix(store, key_of(directory), own->revision, call);
+    if (!records) co_return fail(records.error());
+    std::set<std::string> others;
+    for (const KeyValue& row : roster->rows) others.insert(row.key);
+    for (const KeyValue& row : records->rows)
+      if (const auto record = recipes::core::service_from_json(row.value)) others.insert(machine_of(*record));
+    others.erase(machine);
+    if (others.size() == 1) text += (text.empty() ? "" : ", ") + service.key + " on " + *others.begin();
+  }
+  co_return text;
+}
+
 }  // namespace
 
 std::string claim_key(std::string_view machine) { return std::string(claims_prefix).append(machine); }
+
+std::string claim_value(const std::string& service) {
+  return service.empty() ? "{}" : lenient::text_of(nlohmann::json{{"service", service}});
+}
+
+std::string service_in_claim(std::string_view value) {
+  return lenient::get<std::string>(parse_json<nlohmann::json>(value, nullptr, false), "service");
+}
 
 RosterEntry roster_entry_from(std::string_view json) {
   const auto object = parse_json<nlohmann::json>(json, nullptr, false);
@@ -95,9 +125,19 @@ Task<Result<std::size_t>> forget_machine(Store& store, std::string machine, Call
   co_return *removed;
 }
 
-Task<Result<std::string>> forget_if_known(Store& store, std::string machine, Call call) {
+Task<Result<std::string>> forget_and_report(Store& store, std::string machine, Call call) {
+  const auto left = co_await services_left_on_one_machine(store, machine, call);
+  if (!left) co_return fail(left.error());
   const auto forgotten = co_await forget_machine(store, machine, call);
-  if (forgotten) co_return "forgot the service instances of " + machine;
+  if (!forgotten) co_return fail(forgotten.error());
+  std::string line = "forgot the service instances of " + machine;
+  if (!left->empty()) line += "; left on one machine, which may reboot unless the service sets min_available: " + *left;
+  co_return line;
+}
+
+Task<Result<std::string>> forget_if_known(Store& store, std::string machine, Call call) {
+  const auto forgotten = co_await forget_and_report(store, machine, call);
+  if (forgotten) co_return *forgotten;
   if (forgotten.error().code == Errc::key_not_found) co_return "no service has an instance on " + machine;
   co_return fail(forgotten.error());
 }

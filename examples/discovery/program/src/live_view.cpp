@@ -44,6 +44,11 @@ void LiveView::ready(std::function<void(const Result<void>&)> done) {
   view_.ready([&io = io_, done = std::move(done)](const Result<void>& read) { asio::post(io, [done, read] { done(read); }); });
 }
 
+void LiveView::sync(std::chrono::milliseconds timeout, std::function<void(const Result<Revision>&)> done) {
+  view_.sync([&io = io_, done = std::move(done)](const Result<Revision>& read) { asio::post(io, [done, read] { done(read); }); },
+             {timeout, {}});
+}
+
 bool LiveView::is_stale() const {
   const auto since = age();
   return is_refused_ || !since || *since > view_stale_after;

@@ -41,6 +41,8 @@ class LiveView {
 
   /// Calls `done` after the first step, or when the cluster refuses the first read.
   void ready(std::function<void(const Result<void>&)> done);
+  /// Calls `done` once `on_change` has been told of all that the cluster had at the time of this call.
+  void sync(std::chrono::milliseconds timeout, std::function<void(const Result<Revision>&)> done);
   /// The time since the cluster last confirmed the view; nothing before the first step.
   [[nodiscard]] std::optional<std::chrono::milliseconds> age() const { return view_.age(); }
   [[nodiscard]] bool is_stale() const;

@@ -1,4 +1,6 @@
 #include "command_line.hpp"
+#include "conclave/command_line/output.hpp"
+#include "conclave/command_line/text.hpp"
 #include "conclave/discovery_fleet/roster.hpp"
 #include "conclave/recipes/own/run.hpp"
 
@@ -9,10 +11,12 @@ int run_forget(const GlobalFlags& flags, const std::string& machine) {
   auto client = connect(flags, "conclave-discovery");
   if (!client) return report(client.error());
   const auto loop = client->loop();
-  const auto forget = [&](Call call) { return forget_machine(*loop, machine, std::move(call)); };
-  const auto forgotten = recipes::blocking<std::size_t>(
-      *loop, [&](auto done) { recipes::run<std::size_t>(loop, {flags.connection.timeout, {}}, forget, std::move(done)); });
-  return forgotten ? exit_ok : report(forgotten.error());
+  const auto forget = [&](Call call) { return forget_and_report(*loop, machine, std::move(call)); };
+  const auto forgotten = recipes::blocking<std::string>(
+      *loop, [&](auto done) { recipes::run<std::string>(loop, {flags.connection.timeout, {}}, forget, std::move(done)); });
+  if (!forgotten) return report(forgotten.error());
+  command_line::write_output(terminal::clean(*forgotten) + "\n");
+  return exit_ok;
 }
 
 }  // namespace

@@ -35,6 +35,15 @@ struct Overview {
   std::map<std::string, Maintenance> maintenance;              ///< by machine; all are active
   std::map<std::string, std::set<std::string>>
       absent{};  ///< by machine: the services whose roster has an instance without a record
+  std::set<InstanceName> drain_requests{};
+
+  /// The requests whose instances have no record. They apply again when those return.
+  [[nodiscard]] std::vector<InstanceName> unmatched_drain_requests() const {
+    std::vector<InstanceName> unmatched;
+    for (const InstanceName& name : drain_requests)
+      if (!services.contains(name.service) || !services.at(name.service).contains(name.id)) unmatched.push_back(name);
+    return unmatched;
+  }
 };
 
 class OverviewReader {
@@ -44,7 +53,7 @@ class OverviewReader {
                   {.on_change = [this](const recipes::ViewStep&) { is_refused_ = false; },
                    .on_error = [this](const Error&) { is_refused_ = true; }}),
         clashes_(client, std::string(clashes_prefix)),
-        requests_(client, std::string(maintenance_prefix)),
+        requests_(client, std::string(drains_prefix)),
         roster_(client, std::string(roster_prefix)) {}
 
   [[nodiscard]] bool is_refused() const { return is_refused_; }
@@ -52,7 +61,7 @@ class OverviewReader {
   /// A role that may read only the services gets a warning instead of the clashes.
   [[nodiscard]] Result<void> ready(milliseconds timeout) {
     if (auto read = services_.ready({timeout, {}}); !read) return read;
-    // Without the right to read the requests, only machines that have no instances are missing from the maintenance.
+    // Without the right to read the requests, only those for machines and instances without a record are missing.
     if (auto read = requests_.ready({timeout, {}}); !read && read.error().code != Errc::permission_denied) return read;
     if (auto read = roster_.ready({timeout, {}}); !read && read.error().code != Errc::permission_denied) return read;
     auto read = clashes_.ready({timeout, {}});
@@ -90,9 +99,11 @@ class OverviewReader {
         if (const Maintenance found = maintenance_in(record); found.is_active()) overview.maintenance[machine_of(record)] = found;
     const auto requests = keys_if_readable(requests_);
     if (!requests) return;
-    for (const auto& [key, kv] : *requests)
+    for (const auto& [key, kv] : *requests) {
       if (const auto machine = machine_of_maintenance_key(key))
         overview.maintenance[*machine].by_operator = reason_in_request(kv.value);
+      if (const auto name = instance_name(key, drains_prefix)) overview.drain_requests.insert(*name);
+    }
   }
 
   void add_absent_to(Overview& overview, const recipes::ViewSnapshot::Keys& instances) const {
@@ -109,7 +120,7 @@ class OverviewReader {
   std::atomic<bool> is_refused_ = false;
   recipes::CachedView services_;
   recipes::CachedView clashes_;
-  recipes::CachedView requests_;  ///< for maintenance
+  recipes::CachedView requests_;  ///< for drains and maintenance
   recipes::CachedView roster_;
 };
 
@@ -191,6 +202,12 @@ std::string absence_line(const std::string& machine, const std::set<std::string>
   return "machine " + clean(machine) + " is absent from: " + joined(std::vector(services.begin(), services.end()));
 }
 
+std::string unmatched_request_line(const InstanceName& name) {
+  return clean("instance " + name.id + " of " + name.service +
+               " is not registered, and stays drained if it returns; to end that, run `conclave-discovery undrain " + name.service +
+               " " + name.id + "`");
+}
+
 int list(const GlobalFlags& flags) {
   const auto overview = read_overview(flags);
   if (!overview) return report(overview.error());
@@ -221,7 +238,12 @@ int list(const GlobalFlags& flags) {
     absent.push_back({{"machine", machine}, {"services", services}});
     if (!flags.json) std::printf("%s%s\n", absent.size() == 1 ? "\n" : "", absence_line(machine, services).c_str());
   }
-  if (flags.json) print_json({{"services", all}, {"maintenance", machines}, {"absent", absent}});
+  json requests = json::array();
+  for (const InstanceName& name : overview->unmatched_drain_requests()) {
+    requests.push_back({{"service", name.service}, {"id", name.id}});
+    if (!flags.json) std::printf("%s%s\n", requests.size() == 1 ? "\n" : "", unmatched_request_line(name).c_str());
+  }
+  if (flags.json) print_json({{"services", all}, {"maintenance", machines}, {"absent", absent}, {"unmatched_drains", requests}});
   return exit_ok;
 }
 
@@ -329,6 +351,8 @@ int show(const GlobalFlags& flags, const std::string& service) {
     if (const std::string clash = clash_of(*overview, {service, id}, record); !clash.empty()) std::printf("  %s\n", clash.c_str());
     if (const Maintenance maintenance = maintenance_in(record); maintenance.is_active())
       std::printf("  %s\n", maintenance_line(machine_of(record), maintenance).c_str());
+    if (overview->drain_requests.contains({service, id}))
+      std::printf("  drained with `conclave-discovery drain`, until `undrain`\n");
     if (overview->restarting.contains({service, id}))
       std::printf("  its agent is restarting: the instance is not checked, and expires unless the agent returns\n");
   }

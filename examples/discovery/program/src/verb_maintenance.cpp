@@ -84,7 +84,7 @@ Result<void> end_maintenance(Client& client, const recipes::CachedView& view, co
                                              "' are still draining; check that its agent runs and may read " +
                                              std::string(drains_prefix));
   if (std::ranges::any_of(machines[machine], [](const auto& record) { return maintenance_in(record).for_reboot.has_value(); }))
-    log_line("'" + machine + "' stays drained until its reboot is over");
+    log_line("'" + machine + "' stays drained until its reboot or action is over");
   return {};
 }
 

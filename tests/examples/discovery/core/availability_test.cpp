@@ -54,9 +54,23 @@ TEST_CASE("the last instance that takes traffic may not reboot, whatever keeps t
   fleet.web().records.erase("b");
   CHECK(fleet.answer() == refusal + "is absent; if b is gone for good, run `conclave-discovery forget b`");
   fleet.census.claims.insert("b");
-  CHECK(fleet.answer() == refusal + "is rebooting");
+  CHECK(fleet.answer() == refusal + "is drained for a rollout");
   fleet.add("b", "b");
-  CHECK(fleet.answer() == refusal + "is rebooting");
+  CHECK(fleet.answer() == refusal + "is drained for a rollout");
+}
+
+TEST_CASE("a claim for one service counts for that service only") {
+  WebFleet fleet("ab");
+  fleet.census.claims = {"b"};
+  fleet.census.claimed_service["b"] = "web";
+  CHECK(fleet.assess().refusal.value().is_planned);
+  fleet.census.claimed_service["b"] = "db";
+  CHECK(fleet.answer() == "yes");
+  CHECK(fleet.assess().relied_machines.contains("b"));  // so that a wider claim defeats the consent
+  fleet.web().records.erase("b");
+  fleet.web().roster["b"].minimums = {Minimum{50, true}};
+  CHECK_FALSE(fleet.assess().refusal.value().is_planned);
+  CHECK(absent_from_shares(fleet.census).size() == 1);
 }
 
 TEST_CASE("a wait is planned only if the reboots of other machines are its whole cause") {

@@ -43,6 +43,35 @@ TEST_CASE("an inherited report stands until the checks reach their thresholds") 
   CHECK(next.report().is_healthy == true);
 }
 
+TEST_CASE("after a drain an instance is healthy only once every check has passed again") {
+  InstanceHealth health;
+  health.set_checks({{.failures = 50}, {.failures = 50, .successes = 2}});
+  for (const std::size_t number : {0U, 1U, 1U}) note_at(health, 0, "", number);
+  REQUIRE(health.has_passed());
+  health.forget_results();
+  note_at(health, 1, "", 0);
+  note_at(health, 1, "", 1);
+  CHECK_FALSE(health.report().is_healthy.has_value());
+  CHECK_FALSE(health.has_passed());
+  SECTION("the service is up") {}
+  SECTION("it is still starting") {
+    note_at(health, 2, "refused", 0);
+    CHECK(health.report().is_healthy == false);
+    CHECK_FALSE(health.was_ever_healthy());  // so the agent checks it every second
+    note_at(health, 3, "", 0);
+  }
+  note_at(health, 4, "", 1);
+  CHECK(health.report().is_healthy == true);
+  CHECK(health.has_passed());
+}
+
+TEST_CASE("an instance without checks is healthy as soon as its drain ends") {
+  InstanceHealth health;
+  health.set_checks({});
+  health.forget_results();
+  CHECK(health.report().is_healthy == true);
+}
+
 TEST_CASE("output that changes with every check changes the report about once a minute") {
   InstanceHealth health;
   health.set_checks({{}});

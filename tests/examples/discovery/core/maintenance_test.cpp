@@ -71,9 +71,9 @@ TEST_CASE("a draining record carries both causes of maintenance") {
   store_maintenance({"new disk", "kernel"}, record.meta);
   CHECK_FALSE(maintenance_in(record).is_active());
   record.state = recipes::core::ServiceState::draining;
-  CHECK(describe(maintenance_in(record)) == "new disk; reboot: kernel");
+  CHECK(describe(maintenance_in(record)) == "new disk; rollout: kernel");
   CHECK(describe(Maintenance{.by_operator = ""}) == "no reason given");
-  CHECK(describe(Maintenance{.for_reboot = ""}) == "reboot");
+  CHECK(describe(Maintenance{.for_reboot = ""}) == "rollout");
 }
 
 TEST_CASE("a drain waits for check results, and then for every record") {
@@ -88,6 +88,52 @@ TEST_CASE("a drain waits for check results, and then for every record") {
   CHECK_FALSE(awaited_for_drain(status));
   status.drains_for_reboot = false;
   CHECK(awaited_for_drain(status));
+}
+
+TEST_CASE("only an operator's maintenance of the whole machine is an objection, with or without instances") {
+  AgentStatus status = web_servers(GENERATE("", "a", "a-"));
+  status.drains_for_reboot = GENERATE(false, true);
+  CHECK_FALSE(maintenance_objection(status));
+  status.is_in_maintenance = true;
+  CHECK(maintenance_objection(status) == "in maintenance: no reason given");
+  status.maintenance_reason = "firmware flash";
+  CHECK(maintenance_objection(status) == "in maintenance: firmware flash");
+}
+
+TEST_CASE("a drain of one service records all, can only grow, and keeps its first record") {
+  const AgentStatus before = agent_with({checked_instance("web", true), checked_instance("db", true)});
+  const AgentStatus after = agent_with({checked_instance("web", false), checked_instance("db", false)});
+  const RebootState web = begin_drain({}, before, "deploy", false, "web");
+  CHECK(web.drains("web"));
+  CHECK_FALSE(web.drains("db"));
+  CHECK(begin_drain(web, after, "deploy", false, "web") == web);
+  const RebootState whole = begin_drain({}, before, "deploy");
+  CHECK(whole.drains("db"));
+  CHECK(begin_drain(web, after, "deploy") == whole);
+  CHECK(begin_drain(web, after, "deploy", false, "db") == whole);
+  CHECK(begin_drain(whole, after, "deploy", false, "web") == whole);
+  CHECK(end_drain(web) == end_drain(whole));
+  CHECK_FALSE(end_drain(web).drains("web"));
+  CHECK(begin_drain(end_drain(whole), before, "deploy", false, "web") == web);
+}
+
+TEST_CASE("a drain of one service waits only for its records, and a wider one for the agent to widen it") {
+  AgentStatus status = agent_with({checked_instance("web", true), checked_instance("db", true)});
+  status.drains_for_reboot = true;
+  status.drained_service = "web";
+  CHECK(awaited_for_drain(status));
+  status.instances[1].is_published = false;
+  CHECK_FALSE(awaited_for_drain(status, "web"));
+  status.instances[0].is_published = false;
+  CHECK(awaited_for_drain(status, "web"));
+}
+
+TEST_CASE("a machine serves a service whatever the health of its instance") {
+  for (const char* const words : {"a", "a!", "a?", "a-"}) CHECK_FALSE(lack_of_service(web_servers(words), "web"));
+  AgentStatus status = web_servers("a");
+  CHECK(lack_of_service(status, "db") == "this machine has no instance of db");
+  status.invalid_files["db.toml"] = "port: is required";
+  CHECK(lack_of_service(status, "db") == "this machine has no instance of db; db.toml is invalid: port: is required");
 }
 
 TEST_CASE("a repeated drain keeps the passing instances of the first, and the next reboot does not") {
@@ -202,8 +248,16 @@ TEST_CASE("a server may change its role, but must have one and keep the files of
     CHECK_FALSE(failing_instance(database_as(role)));
   }
   CHECK(failing_instance(database_as("none")));
-  CHECK(assess_health(state, database_as("none")).problem ==
-        "an instance of db passed its checks before the reboot, but fails now in every role: status 503");
+  AgentStatus broken = database_as("none");
+  const std::string cause = "an instance of db passed its checks before the drain, but fails now in every role: status 503";
+  CHECK(assess_health(state, broken).problem == cause);
+  broken.instances[1].failing = "not synchronous";
+  CHECK(assess_health(state, broken).problem == cause + "; not synchronous");
+  CHECK(failing_instance(broken).value().ends_with("status 503; not synchronous"));
+  for (InstanceStatus& role : broken.instances) role.failing = role.file + ": " + std::string(300, 'x');
+  const std::string line = assess_health(state, broken).problem.value();
+  CHECK(line.size() < 400);
+  CHECK(line.contains("; replica: x"));
   AgentStatus status = database_as("primary");
   SECTION("the idle role's file is gone") { status.instances.pop_back(); }
   SECTION("another server passes") { status.instances[0].endpoint = "10.0.0.1:5433"; }

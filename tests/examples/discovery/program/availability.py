@@ -51,7 +51,7 @@ class AvailabilityTest(MachinesTest):
             wait_for("all ask", lambda: all((self.folder / host / "reboot.json").exists() for host in hosts))
             self.cluster[0].resume()
             self.assertEqual(sorted(codes), [0] * winners + [75] * (len(hosts) - winners))
-        self.assertEqual(list(self.states("web").values()).count("reboot: kernel"), winners)
+        self.assertEqual(list(self.states("web").values()).count("rollout: kernel"), winners)
 
     def test_machines_that_ask_together_leave_the_minimum(self):
         self.start_web("abcd", 'min_available = "50%"')
@@ -69,7 +69,7 @@ class AvailabilityTest(MachinesTest):
         self.step("a", "gate")
         self.step("b", "check")
         alive.unlink()
-        self.await_states("web", a="reboot: kernel", b="unhealthy")
+        self.await_states("web", a="rollout: kernel", b="unhealthy")
         refusal = "service web needs 1 instance taking traffic, and would have 0: b:web is unhealthy\n"
         self.assertIn(refusal, self.step("a", "gate", code=75))
         self.step("a", "undrain")
@@ -86,11 +86,11 @@ class AvailabilityTest(MachinesTest):
         self.start_web("ab")
         self.step("b", "drain")
         self.world["b"].stop(signal.SIGINT)
-        self.assertIn("b:web is rebooting", self.step("a", "drain", code=75))
+        self.assertIn("b:web is drained for a rollout", self.step("a", "drain", code=75))
         for action in ("gate", "drain"):
-            self.assertIn("b:web is rebooting", self.step("a", action, code=76, LOCKSMITH_STEP_VERSION="2"))
+            self.assertIn("b:web is drained for a rollout", self.step("a", action, code=76, LOCKSMITH_STEP_VERSION="2"))
         self.world["b"].start()
-        self.await_states("web", a="up", b="reboot: kernel")
+        self.await_states("web", a="up", b="rollout: kernel")
         self.assertEqual(self.keys(CLAIMS), ["b"])
         self.step("b", "undrain")
         self.await_keys(CLAIMS)
@@ -101,16 +101,18 @@ class AvailabilityTest(MachinesTest):
         self.world["b"].stop(signal.SIGINT)
         self.assertIn("conclave-discovery forget b", self.step("a", "gate", code=75, LOCKSMITH_STEP_VERSION="2"))
         self.assertIn("machine b is absent from: web", self.operate("ls"))
-        self.operate("forget", "b")
+        self.assertIn("left on one machine, which may reboot unless the service sets min_available: web on a\n", self.operate("forget", "b"))
         self.operate("forget", "b", code=3)
         self.step("a", "drain")
 
     def test_the_step_forgets_a_machine_with_or_without_a_local_agent(self):
-        self.start_web("ab")
+        self.start_web("abc")
         self.assertIn("still has registered instances", self.step("a", "forget", code=1, LOCKSMITH_HOST="b"))
         self.world["b"].stop(signal.SIGINT)
         self.assertEqual(self.step("a", "forget", LOCKSMITH_HOST="b"), "forgot the service instances of b\n")
         self.assertEqual(self.step("a", "forget", LOCKSMITH_HOST="b"), "no service has an instance on b\n")
+        self.world["c"].stop(signal.SIGINT)
+        self.assertIn(": web on a\n", self.step("a", "forget", LOCKSMITH_HOST="c"))
         self.world["a"].stop(signal.SIGINT)
         self.step("a", "forget", LOCKSMITH_HOST="a", CONCLAVE_ENDPOINTS=self.cluster.endpoints(), CONCLAVE_TIMEOUT="50s")
         self.assertEqual(self.keys(ROSTER), [])

@@ -54,6 +54,9 @@ class MachinesTest(TestCase):
         self.assertEqual(done.returncode, code, done)
         return done.stderr
 
+    def spawn_step(self, host, action, **variables):
+        return self.world.spawn("step", ["env", *(f"{name}={value}" for name, value in (self.step_environment(host) | variables).items()), STEP, action])
+
     def await_health(self, host, problem=""):
         def last_line():
             done = subprocess.run([STEP, "health"], env=self.step_environment(host), capture_output=True, text=True, timeout=60, check=False)
@@ -72,6 +75,21 @@ class MachinesTest(TestCase):
         done = self.world.run(*words)
         self.assertEqual(done.returncode, code, done)
         return done.stdout + done.stderr
+
+    def start_traffic(self):
+        """Calls `web` on the machines a and b through HAProxy. Returns the rendered file and the callers."""
+        require("haproxy")
+        world = self.world
+        output, pid_file = world.directory / "haproxy.cfg", world.directory / "haproxy.pid"
+        self.await_states("web", a="up", b="up")
+        world.start_verb("render", "render", "--template", "haproxy", "--output", output, "--interval", "0", "--set", f"bind=127.0.0.1:{world.proxy_port}",
+                         "--reload", f'haproxy -D -f "$FILE" -p "{pid_file}" -sf $(cat "{pid_file}" 2>/dev/null)')
+        world["render"].await_output(": written")
+        callers = Callers(world.proxy_port)
+        self.addCleanup(callers.stop)
+        wait_for("both answer", lambda: len(set(callers.answers)) == 2)
+        callers.failures.clear()
+        return output, callers
 
 
 class MaintenanceTest(MachinesTest):
@@ -97,10 +115,10 @@ class MaintenanceTest(MachinesTest):
         self.assertEqual(self.states("web"), {"a": "new disk", "b": "up"})
         self.write("a", "db")
         self.await_states("db", a="new disk")
-        self.step("a", "drain")
-        self.await_states("web", a="new disk; reboot: kernel", b="up")
-        self.assertRegex(self.operate("ls"), r"web +1 +1 +0  \(1 in maintenance\)\n\nmachine a is in maintenance: new disk; reboot: kernel\n")
-        self.assertIn("machine a is in maintenance: new disk; reboot: kernel", self.operate("show", "web"))
+        self.step("a", "drain", LOCKSMITH_OVERRIDE="1")
+        self.await_states("web", a="new disk; rollout: kernel", b="up")
+        self.assertRegex(self.operate("ls"), r"web +1 +1 +0  \(1 in maintenance\)\n\nmachine a is in maintenance: new disk; rollout: kernel\n")
+        self.assertIn("machine a is in maintenance: new disk; rollout: kernel", self.operate("show", "web"))
         self.step("a", "undrain")
         self.await_states("web", a="new disk", b="up")
         self.await_health("a")
@@ -108,13 +126,77 @@ class MaintenanceTest(MachinesTest):
         self.world["a"].stop(signal.SIGINT)
         self.assertEqual(json.loads(self.operate("--json", "ls"))["maintenance"], [{"machine": "a", "reason": "new disk"}])
         self.start_agent("a")
-        self.step("a", "drain")
-        self.assertIn("stays drained until its reboot is over", self.operate("maintenance", "end", "a"))
-        self.assertEqual(self.states("web"), {"a": "reboot: kernel", "b": "up"})
+        self.step("a", "drain", LOCKSMITH_OVERRIDE="1")
+        self.assertIn("stays drained until its reboot or action is over", self.operate("maintenance", "end", "a"))
+        self.assertEqual(self.states("web"), {"a": "rollout: kernel", "b": "up"})
         self.operate("drain", "db", "a:db")
         self.step("a", "undrain")
         self.await_states("web", a="up", b="up")
         self.await_states("db", a="draining")
+
+    def test_maintenance_keeps_a_machine_up_unless_the_operator_overrides_it(self):
+        def assert_refused():
+            for action in ("gate", "drain"):
+                for version, code in (("2", 75), ("3", 77)):
+                    said = self.step("a", action, code=code, LOCKSMITH_STEP_VERSION=version)
+                    self.assertEqual(said.splitlines()[-1], "in maintenance: firmware flash")
+            self.step("a", "gate", code=77, LOCKSMITH_STEP_VERSION="3", LOCKSMITH_SERVICE="web")
+            self.assertNotIn("rollout", self.operate("ls"))
+            for action in ("gate", "drain", "undrain"):
+                self.step("a", action, LOCKSMITH_OVERRIDE="1")
+
+        self.write("a", "web")
+        agent = self.start_agent("a")
+        self.await_states("web", a="up")
+        self.operate("maintenance", "start", "a", "--reason", "firmware flash")
+        assert_refused()
+        (self.folder / "a/services/web.toml").unlink()
+        self.await_states("web")
+        agent.stop(signal.SIGTERM)
+        self.start_agent("a")
+        assert_refused()
+        self.operate("maintenance", "end", "a")
+        self.step("a", "gate")
+        self.step("a", "drain")
+
+    def test_maintenance_that_begins_during_a_drain_fails_it(self):
+        self.write("a", "web")
+        self.start_agent("a", drain_time="3s")
+        self.await_states("web", a="up")
+        step = self.spawn_step("a", "drain", LOCKSMITH_STEP_VERSION="3")
+        step.await_output("waiting for --drain-time")
+        step.pause()
+        self.operate("maintenance", "start", "a")
+        step.resume()
+        self.assertEqual(step.process.wait(60), 77)
+
+    def test_an_agent_that_is_cut_off_cannot_rule_out_maintenance_even_without_instances(self):
+        (self.folder / "a/services").mkdir(parents=True)
+        agent = self.start_agent("a")
+        self.step("a", "drain")
+        self.step("a", "undrain")
+        self.cluster[0].pause()
+        self.assertIn("cannot read /conclave/drain/", self.step("a", "gate", code=75))
+        agent.stop(signal.SIGKILL)
+        self.start_agent("a")
+        self.assertIn("has not reached the cluster", self.step("a", "gate", code=75))
+        self.assertIn("has not reached the cluster", self.step("a", "serves", code=75, LOCKSMITH_SERVICE="web"))
+        self.cluster[0].resume()
+        self.step("a", "drain")
+
+    def test_ls_lists_a_drain_request_that_outlives_its_instance(self):
+        self.write("a", "web")
+        self.start_agent("a")
+        self.await_states("web", a="up")
+        self.operate("drain", "web", "a:web")
+        self.assertIn("drained with `conclave-discovery drain`", self.operate("show", "web"))
+        self.assertNotIn("undrain", self.operate("ls"))
+        (self.folder / "a/services/web.toml").unlink()
+        self.await_states("web")
+        self.assertIn("run `conclave-discovery undrain web a:web`", self.operate("ls"))
+        self.assertEqual(json.loads(self.operate("--json", "ls"))["unmatched_drains"], [{"service": "web", "id": "a:web"}])
+        self.operate("undrain", "web", "a:web")
+        self.assertNotIn("undrain", self.operate("ls"))
 
     def test_maintenance_that_no_agent_acts_on_is_withdrawn(self):
         record = json.dumps({"address": "127.0.0.9", "port": 81, "owner": "old:7/1"})
@@ -129,7 +211,7 @@ class MaintenanceTest(MachinesTest):
             self.step("a", action)
         agent = self.start_agent("a")
         self.step("a", "drain")
-        self.assertEqual([self.states(name) for name in ("web", "broken")], [{"a": "reboot: kernel"}] * 2)
+        self.assertEqual([self.states(name) for name in ("web", "broken")], [{"a": "rollout: kernel"}] * 2)
         web.unlink()
         agent.await_output("a:web: unhealthy")
         self.step("a", "drain")
@@ -138,11 +220,11 @@ class MaintenanceTest(MachinesTest):
         (self.folder / "a/services/removed.toml").unlink()
         self.write("a", "mistyped", "wieght = 2")
         agent.start()
-        self.await_states("web", a="reboot: kernel")
+        self.await_states("web", a="rollout: kernel")
         self.step("a", "undrain")
         self.await_health("a", "mistyped.toml is invalid: wieght")
         self.write("a", "mistyped")
-        self.await_health("a", "an instance of web passed its checks before the reboot, but fails now: heartbeat")
+        self.await_health("a", "an instance of web passed its checks before the drain, but fails now: heartbeat")
         web.touch()
         self.await_states("web", a="up")
         self.await_states("mistyped", a="up")
@@ -191,7 +273,7 @@ class MaintenanceTest(MachinesTest):
         record.write_text(json.dumps({"had_agent": True, "reason": "kernel", "passing": [name | {"file": "web.toml"}]}))
         (self.folder / "a/regressed.json").write_text(json.dumps([name]))
         self.start_agent("a")
-        self.await_states("web", a="reboot: kernel")
+        self.await_states("web", a="rollout: kernel")
         self.step("a", "undrain")
         self.assertEqual(json.loads(record.read_text())["passing"], [name])
         self.await_health("a", "fails now")
@@ -233,7 +315,7 @@ class MaintenanceTest(MachinesTest):
         self.start_agent("a")
         self.await_states("web", a="up")
         self.cluster[0].pause()
-        step = self.world.spawn("step", ["env", *(f"{name}={value}" for name, value in self.step_environment("a").items()), STEP, "drain"])
+        step = self.spawn_step("a", "drain")
         self.assertIn("cannot tell whether the services can spare this machine", self.step("a", "gate", code=75))
         step.await_output("waiting: cannot tell whether")
         self.assertNotIn("draining", self.world["a"].output())
@@ -253,7 +335,7 @@ class MaintenanceTest(MachinesTest):
         self.assertEqual(self.states("db"), {"a": "up"})
 
     def test_no_request_fails_when_a_drained_machine_goes_down(self):
-        require("haproxy", "dig")
+        require("dig")
         world = self.world
         for host, address in (("a", "127.0.0.2"), ("b", "127.0.0.3")):
             world.spawn("web " + host, [sys.executable, "-c", WEB, address, world.web_port])
@@ -261,15 +343,7 @@ class MaintenanceTest(MachinesTest):
             self.write(host, "web", address=address)
             self.start_agent(host, drain_time="2s")
         world.start_verb("dns", "dns", "--listen", f"127.0.0.1:{world.dns_port}")
-        output, pid_file = world.directory / "haproxy.cfg", world.directory / "haproxy.pid"
-        world.start_verb("render", "render", "--template", "haproxy", "--output", output, "--interval", "0", "--set", f"bind=127.0.0.1:{world.proxy_port}",
-                         "--reload", f'haproxy -D -f "$FILE" -p "{pid_file}" -sf $(cat "{pid_file}" 2>/dev/null)')
-        self.await_states("web", a="up", b="up")
-        world["render"].await_output(": written")
-        callers = Callers(world.proxy_port)
-        self.addCleanup(callers.stop)
-        wait_for("both answer", lambda: len(set(callers.answers)) == 2)
-        callers.failures.clear()
+        output, callers = self.start_traffic()
         began = time.monotonic()
         self.step("a", "drain")
         self.assertGreaterEqual(time.monotonic() - began, 2)

@@ -57,6 +57,10 @@ class Database(ServiceHost):
                            "pg_hba": [f"host {database} all 127.0.0.0/8 trust" for database in ("all", "replication")],
                            "parameters": {"unix_socket_directories": "", "dynamic_shared_memory_type": "mmap"}}}))
 
+    def add_switchover_step(self):
+        script, = (block for block in re.findall(r"```sh\n#!/bin/sh\n(.*?)```", MANUAL.read_text(), re.S) if "switchover" in block)
+        self.add_step("15-patroni", script.replace("127.0.0.1", self.address).replace("/etc/patroni/config.yml", f"{self.folder}/patroni.yml"))
+
     def listener(self, port):
         return {"listen": f"{self.address}:{port}", "connect_address": f"{self.address}:{port}"}
 
@@ -85,7 +89,7 @@ class PatroniPair(FleetTest):
             return str(number) if addresses and sql(addresses[0], f"insert into numbers values ({number})") else None
         return None
 
-    def test_a_good_update_reaches_both_machines_without_an_operator(self):
+    def start_pair(self):
         require("patroni", "dig")
         require_modules(etcd="python3-etcd")
         self.others.spawn("dns", [self.cluster.program("conclave-discovery"), "--endpoints", self.endpoints, "dns", "--listen", f"127.0.0.1:{DNS_PORT}"])
@@ -93,6 +97,26 @@ class PatroniPair(FleetTest):
         first.boot().await_role("primary")
         second.boot().await_role("replica")
         sql(first.address, "create table numbers (number int)")
+        return first, second
+
+    def test_the_step_of_the_manual_moves_the_primary_before_the_drain(self):
+        first, second = self.start_pair()
+        for machine in (first, second):
+            machine.add_switchover_step()
+        # The second reboot is that of a replica, which must leave the primary alone.
+        for number in (1, 2):
+            first.touch("need")
+            wait_for("the old primary requests its reboot", lambda: first.has("reboot"), 3 * TIMEOUT, details=first.state)
+            self.assertEqual(resolve("primary"), [second.address])
+            self.assertEqual(len(json.loads((first.folder / "discovery/reboot.json").read_text())["passing"]), 2)
+            self.assertEqual(self.write(number), str(number))
+            first.reboot()
+            first.await_role("replica")
+            wait_for("it has returned", lambda: self.events().count((first.name, "return")) == number, details=first.state)
+        self.assertEqual([event for _, event in self.events()], ["drain", "reboot", "return"] * 2)
+
+    def test_a_good_update_reaches_both_machines_without_an_operator(self):
+        first, second = self.start_pair()
         writes = Load(self.write, 0.5)
         self.addCleanup(writes.stop)
 

@@ -36,6 +36,13 @@ std::string time_text() {
   return terminal::rfc3339(now.time_since_epoch().count()).value_or("");
 }
 
+std::optional<std::string> published_drain_reason(const RebootState& state) {
+  if (!state.reason) return std::nullopt;
+  const std::string reason = published_reason(*state.reason);
+  if (state.service.empty()) return reason;
+  return reason + (reason.empty() ? "" : " ") + "(only " + published_reason(state.service) + ")";
+}
+
 /// Hands over publishers from `waiting` until there are none. An error replaces `result`.
 asio::awaitable<void> hand_over_each(std::vector<Publisher::Ptr>* waiting, LeaseId lease,
                                      std::chrono::steady_clock::time_point deadline, Result<void>* result) {
@@ -154,7 +161,9 @@ void Agent::serve(const std::string& name, ServiceFile file) {
   served->publisher->start([this, weak = std::weak_ptr(served), name] {
     const auto started = weak.lock();
     if (!served_.contains(name) || served_.at(name) != started) return;
-    if (const auto record = started->publisher->inherited(started->file.instance))
+    const auto record = started->publisher->inherited(started->file.instance);
+    // The health in a record is outdated if its drain has ended since.
+    if (record && (!maintenance_in(*record).for_reboot || step_.drains(started->file.service)))
       started->health = InstanceHealth(report_in(*record));
     start_checks(started);
   });
@@ -196,16 +205,21 @@ asio::awaitable<void> Agent::follow_check(ServedPtr served, ChecksPtr checks, st
 }
 
 void Agent::publish(Served& served) {
-  const bool drain = is_drained_by_operator(served) || maintenance_.for_reboot;
+  const Maintenance maintenance = maintenance_of(served);
+  const bool drain = is_drained_by_operator(served) || maintenance.for_reboot;
   if (std::exchange(served.is_draining, drain) != drain)
-    log_line(title_of(served.file) + (drain ? ": draining" : ": accepting traffic again"));
+    log_line(title_of(served.file) + (drain ? ": draining" : ": no longer draining"));
   const HealthReport& report = served.health.report();
-  if (!report.is_healthy.has_value()) return;
+  if (!report.is_healthy.has_value()) return;  // after a drain, the record stays draining until the checks have a result
   if (std::exchange(served.logged_health, report.is_healthy) != report.is_healthy)
     log_line(title_of(served.file) + (*report.is_healthy ? ": healthy" : ": unhealthy: " + report.failing));
   recipes::ServiceInstance instance = served.shown();
-  store_maintenance(maintenance_, instance.meta);
-  served.publisher->publish({std::move(instance), *report.is_healthy, drain, maintenance_.is_active()});
+  store_maintenance(maintenance, instance.meta);
+  served.publisher->publish({std::move(instance), *report.is_healthy, drain, maintenance.is_active()});
+}
+
+Maintenance Agent::maintenance_of(const Served& served) const {
+  return {maintenance_.by_operator, step_.drains(served.file.service) ? maintenance_.for_reboot : std::nullopt};
 }
 
 void Agent::set_maintenance(Maintenance maintenance) {
@@ -219,39 +233,52 @@ bool Agent::is_drained_by_operator(const Served& served) const {
 }
 
 void Agent::set_reboot_state(const RebootState& state) {
-  if (std::exchange(recorded_, state.passing) != state.passing) counted_.clear();
-  set_maintenance({maintenance_.by_operator, state.reason ? std::optional(published_reason(*state.reason)) : std::nullopt});
-  for (const auto& [file, served] : served_) publish(*served);
-  wants_claim_ = state.wants_claim();
+  const RebootState before = std::exchange(step_, state);
+  if (before.passing != state.passing) counted_.clear();
+  set_maintenance({maintenance_.by_operator, published_drain_reason(state)});
+  for (const auto& [file, served] : served_) {
+    const bool is_undrained = before.drains(served->file.service) && !state.drains(served->file.service);
+    if (served->checks && is_undrained) served->health.forget_results();
+    // The other services keep their traffic, but the action may have broken them, so `health` needs new results of all.
+    if (served->checks && (is_undrained || (before.reason && !state.reason)))
+      start_checks(served);
+    else
+      publish(*served);
+  }
   update_guard();
 }
 
 void Agent::update_guard() {
   // Before the start and after leave(), `served_` is empty although the machine has instances.
   if (!options_.keeps_roster || !drains_known_ || left_) return;
-  LocalMachine local{{}, !invalid_.empty(), wants_claim_};
+  LocalMachine local{{}, !invalid_.empty(), step_.wants_claim()};
   for (const auto& [file, served] : served_) {
     const bool can_serve =
         served->health.report().is_healthy != false && served->file.instance.weight > 0 && !is_drained_by_operator(*served);
     local.instances.push_back({served->name(), served->file.min_available, can_serve, served->endpoint()});
     returned_.insert(served->name());
   }
-  if (wants_claim_ || recorded_.empty()) returned_.clear();
-  counted_ = counted_instances(recorded_, status());
+  if (step_.wants_claim() || step_.passing.empty()) returned_.clear();
+  counted_ = counted_instances(step_.passing, status());
   local.missing = missing_instances(status());
   std::erase_if(local.missing, [this](const InstanceName& name) { return returned_.contains(name); });
   client_.loop()->post([guard = guard_, local = std::move(local)] { RebootGuard::update(guard, local); });
 }
 
-void Agent::ask_guard(Task<Result<Refusal>> (*question)(RebootGuard::Ptr, Call), std::function<void(const Result<Refusal>&)> done) {
+void Agent::ask_guard(decltype(&RebootGuard::check_service) question, const std::string& service,
+                      std::function<void(const Result<Refusal>&)> done) {
   if (!drains_known_) return done(fail(Errc::not_sent, "the discovery agent has not reached the cluster yet"));
-  if (left_) return done(fail(Errc::shutting_down, "the discovery agent is stopping"));
-  update_guard();
-  recipes::run<Refusal>(
-      client_.loop(), {guard_timeout, {}}, [guard = guard_, question](Call call) { return question(guard, std::move(call)); },
-      [&io = io_, done = std::move(done)](const Result<Refusal>& answer) mutable {
-        asio::post(io, [done = std::move(done), answer] { done(answer); });
-      });
+  // The guard may answer without the cluster, so its consent does not show that the agent knows of a new maintenance.
+  drain_view_.sync(guard_timeout, [this, question, service, done = std::move(done)](const Result<Revision>& synced) {
+    if (left_) return done(fail(Errc::shutting_down, "the discovery agent is stopping"));
+    if (!synced)
+      return done(fail(synced.error().code, "cannot read " + std::string(drains_prefix) + ": " + synced.error().context));
+    update_guard();
+    recipes::run<Refusal>(
+        client_.loop(), {guard_timeout, {}},
+        [guard = guard_, question, service](Call call) { return question(guard, service, std::move(call)); },
+        [&io = io_, done](const Result<Refusal>& answer) { asio::post(io, [done, answer] { done(answer); }); });
+  });
 }
 
 void Agent::forget(const std::string& machine, std::function<void(const Result<std::string>&)> done) {
@@ -334,14 +361,16 @@ AgentStatus Agent::status() const {
   }
   status.counted = counted_;
   status.is_in_maintenance = maintenance_.by_operator.has_value();
-  for (const auto* const names : {&recorded_, &counted_})
+  status.maintenance_reason = maintenance_.by_operator.value_or("");
+  status.drained_service = step_.service;
+  for (const auto* const names : {&step_.passing, &counted_})
     for (const InstanceName& name : *names)
       if (status.is_in_maintenance || drains_.contains(name)) status.drained.insert(name);
   return status;
 }
 
 void Agent::fill(http::MetricsPage& page) const {
-  page.gauge("conclave_discovery_agent_maintenance", "1 if the machine is in maintenance, by an operator or for a reboot",
+  page.gauge("conclave_discovery_agent_maintenance", "1 if the machine is in maintenance, by an operator or for a rollout",
              maintenance_.is_active() ? 1 : 0);
   page.gauge("conclave_discovery_agent_started", "1 once the cluster has answered and the agent has read its service files",
              drains_known_ ? 1 : 0);

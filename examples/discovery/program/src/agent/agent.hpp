@@ -50,10 +50,12 @@ class Agent {
   /// io_context has stopped. After an error some records are still on the leases that closing the client revokes.
   [[nodiscard]] Result<void> hand_over(std::chrono::milliseconds within);
 
-  /// Drains all instances while the state has a reason.
+  /// Drains the instances that the state covers. When the drain ends, they get traffic only after new results of their checks.
   void set_reboot_state(const RebootState& state);
-  /// Runs RebootGuard::check or RebootGuard::claim for the current instances.
-  void ask_guard(Task<Result<Refusal>> (*question)(RebootGuard::Ptr, Call), std::function<void(const Result<Refusal>&)> done);
+  /// Runs RebootGuard::check_service or claim_service for the current instances. After an answer, status() has every request for
+  /// maintenance that was made before this call.
+  void ask_guard(decltype(&RebootGuard::check_service) question, const std::string& service,
+                 std::function<void(const Result<Refusal>&)> done);
   /// Runs forget_if_known() with this agent's rights.
   void forget(const std::string& machine, std::function<void(const Result<std::string>&)> done);
 
@@ -72,6 +74,7 @@ class Agent {
   void start_checks(const ServedPtr& served);
   [[nodiscard]] asio::awaitable<void> follow_check(ServedPtr served, ChecksPtr checks, std::size_t number);
   void publish(Served& served);
+  [[nodiscard]] Maintenance maintenance_of(const Served& served) const;
   [[nodiscard]] bool is_drained_by_operator(const Served& served) const;
   /// Counts the instances again, and tells the guard.
   void update_guard();
@@ -86,14 +89,13 @@ class Agent {
   AgentOptions options_;
   CheckRunner runner_;
   RebootGuard::Ptr guard_;  ///< used only on the client's thread
-  bool wants_claim_ = false;
-  std::set<InstanceName> recorded_;             ///< by the reboot step
+  RebootState step_;
   std::set<InstanceName> counted_;              ///< see counted_instances()
   std::set<InstanceName> returned_;             ///< served since the last drain, so no reboot is to blame if their files go
   std::map<std::string, ServedPtr> served_;     ///< by file
   std::map<std::string, std::string> invalid_;  ///< the reported error of each invalid file
   std::set<InstanceName> drains_;               ///< drain requests in the store
-  Maintenance maintenance_;
+  Maintenance maintenance_;                     ///< see maintenance_of() for what applies to an instance
   bool drains_known_ = false;
   ServiceDirectory::Files waiting_;  ///< files held back until the drain requests are known
   std::size_t registrations_ = 0;

@@ -64,6 +64,12 @@ Result<std::string> reload_agent(const Agent& agent, ServiceDirectory& directory
   return std::string();
 }
 
+/// The service that a request of this kind names; empty for the whole machine. Nothing if the request is of another kind.
+std::optional<std::string> service_in_request(const std::string& request, std::string_view kind) {
+  if (request == kind) return "";
+  return request.starts_with(std::string(kind) + " ") ? std::optional(request.substr(kind.size() + 1)) : std::nullopt;
+}
+
 void serve_reboot_step(Agent& agent, const std::string& request, const ControlServer::Respond& respond) {
   apply_reboot_state(agent);
   if (request == status_request) return respond(agent_status_json(agent.status()));
@@ -71,14 +77,16 @@ void serve_reboot_step(Agent& agent, const std::string& request, const ControlSe
     return agent.forget(request.substr(forget_request.size()), [respond](const Result<std::string>& done) {
       respond(done ? done : Result<std::string>(fail(done.error().code, done.error().message())));
     });
-  if (request != gate_request && request != claim_request)
-    return respond(fail(Errc::invalid_argument, "the agent does not know the request '" + request + "'"));
+  const auto to_claim = service_in_request(request, claim_request);
+  const auto service = to_claim ? to_claim : service_in_request(request, gate_request);
+  if (!service) return respond(fail(Errc::invalid_argument, "the agent does not know the request '" + request + "'"));
   const auto send = [respond](const Result<Refusal>& answer) {
     if (!answer) return respond(fail(answer.error().code, answer.error().message()));
     respond(refusal_json(*answer));
   };
-  if (const auto lost = lost_by_reboot(agent.status())) return send(Refusal(Objection{*lost}));
-  agent.ask_guard(request == gate_request ? RebootGuard::check : RebootGuard::claim, send);
+  // No reboot comes of a drain of one service, unless it is widened first.
+  if (const auto lost = lost_by_reboot(agent.status()); lost && service->empty()) return send(Refusal(Objection{*lost}));
+  agent.ask_guard(to_claim ? RebootGuard::claim_service : RebootGuard::check_service, *service, send);
 }
 
 void exit_for_restart(Agent& agent, std::chrono::milliseconds within) {
@@ -160,7 +168,7 @@ void add_agent(CLI::App& app, Verb& verb) {
   command_line::add_duration(*command, "--leave-after", flags->options.leave_after,
                              "How long a service drains before it is deregistered");
   command_line::add_duration(*command, "--drain-time", flags->options.drain_time,
-                             "How long the services drain before locksmithd may go on with a reboot");
+                             "How long the services drain before locksmithd may go on with a reboot or an action");
   command_line::add_duration(
       *command, "--restart-within", flags->restart_within,
       "How long the services stay registered, unchecked, after SIGTERM; 0 deregisters them (default: --ttl)");

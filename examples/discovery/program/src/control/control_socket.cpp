@@ -16,7 +16,7 @@ namespace {
 
 using LocalProtocol = asio::local::stream_protocol;
 
-constexpr std::size_t control_request_bytes_max = 256;
+constexpr std::size_t control_request_bytes_max = 4096;
 constexpr std::size_t control_response_bytes_max = std::size_t{64} << 20U;
 /// Longer than the --check and --reload commands that a request may run.
 constexpr std::chrono::minutes control_connection_timeout{2};

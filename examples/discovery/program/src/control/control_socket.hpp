@@ -19,9 +19,10 @@ namespace conclave::discovery {
 
 inline constexpr const char* reload_request = "reload";
 inline constexpr const char* status_request = "status";
-/// The result of these two says whether the services can spare the machine, as refusal_json().
-inline constexpr const char* gate_request = "gate json";
-inline constexpr const char* claim_request = "claim json";
+/// The result of these two says whether the services can spare the machine, as refusal_json(). For a drain of one service,
+/// a space and its name follow.
+inline constexpr std::string_view gate_request = "gate json";
+inline constexpr std::string_view claim_request = "claim json";
 /// Followed by a machine's name. The result says what was done.
 inline constexpr std::string_view forget_request = "forget ";
 

@@ -35,6 +35,7 @@ std::set<InstanceName> names_in_array(const nlohmann::json& array) {
 RebootState state_in_object(const nlohmann::json& object) {
   RebootState state;
   if (object.contains("reason")) state.reason = object.at("reason").get<std::string>();
+  state.service = object.value("service", "");
   state.is_claiming = object.value("claiming", false);
   state.had_agent = object.value("had_agent", false);
   state.passing = names_in_array(object.at("passing"));
@@ -82,6 +83,7 @@ Result<void> write_reboot_state(const std::filesystem::path& directory, const Re
   nlohmann::json object;
   if (state != RebootState()) object["passing"] = names_array(state.passing);
   if (state.reason) object["reason"] = *state.reason;
+  if (!state.service.empty()) object["service"] = state.service;
   if (state.is_claiming) object["claiming"] = true;
   if (state.had_agent) object["had_agent"] = true;
   return write_state_file(directory / reboot_state_file, object);
@@ -114,6 +116,9 @@ std::string agent_status_json(const AgentStatus& status) {
                            {"drained", names_array(status.drained)},
                            {"counted", names_array(status.counted)},
                            {"in_maintenance", status.is_in_maintenance},
+                           {"maintenance_reason", status.maintenance_reason},
+                           {"drained_service", status.drained_service},
+                           {"can_drain_one_service", status.can_drain_one_service},
                            {"answers_in_json", true},  // without it, the step of 0.6.0 asks for an answer in text
                            {"invalid_files", status.invalid_files}});
 }
@@ -128,6 +133,10 @@ Result<AgentStatus> agent_status_from(std::string_view text) {
     status.drained = names_in_array(object.at("drained"));
     status.counted = names_in_array(object.at("counted"));
     object.at("in_maintenance").get_to(status.is_in_maintenance);
+    // The agent of 0.6.0 lacks these three.
+    status.maintenance_reason = object.value("maintenance_reason", "");
+    status.drained_service = object.value("drained_service", "");
+    status.can_drain_one_service = object.value("can_drain_one_service", false);
     status.drain_time = std::chrono::milliseconds(object.at("drain_time_ms").get<std::int64_t>());
     for (const auto& one : object.at("instances")) {
       InstanceStatus instance{one.at("file").get<std::string>(), name_in_object(one)};

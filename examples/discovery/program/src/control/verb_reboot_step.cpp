@@ -1,7 +1,9 @@
 #include <absl/strings/numbers.h>
 #include <absl/strings/str_split.h>
 
+#include <algorithm>
 #include <cstdio>
+#include <functional>
 #include <set>
 #include <thread>
 
@@ -28,16 +30,33 @@ constexpr std::chrono::seconds step_poll_timeout{4};
 constexpr int exit_service_refuses = 75;
 /// Tells locksmithd that the wait is for another reboot, or that the machine is in an operator's maintenance.
 constexpr int exit_planned = 76;
+/// Tells locksmithd that an operator keeps the machine up.
+constexpr int exit_maintenance = 77;
+/// The step versions from which the manual promises these two. An older caller would take them for a failure.
+constexpr int version_with_planned = 2;
+constexpr int version_with_maintenance = 3;
 
 /// Without the program's name, because locksmithd shows the line after the step's.
 void print_step_line(const std::string& line) { std::fprintf(stderr, "%s\n", terminal::clean(line).c_str()); }
 
 std::string step_variable(const char* name) { return command_line::process_environment(name).value_or(""); }
 
-/// The manual promises exit_planned only to a caller that announces step version 2. Any other would take it for a failure.
-bool daemon_knows_planned() {
+bool daemon_has_version(int wanted) {
   int version = 0;
-  return absl::SimpleAtoi(step_variable("LOCKSMITH_STEP_VERSION"), &version) && version >= 2;
+  return absl::SimpleAtoi(step_variable("LOCKSMITH_STEP_VERSION"), &version) && version >= wanted;
+}
+
+/// What locksmithd asks of `gate` and `drain`.
+struct DrainRequest {
+  std::string reason;
+  std::string service;  ///< empty for the whole machine
+  bool on_probation = false;
+  bool overrides_maintenance = false;
+};
+
+DrainRequest drain_request_from_environment() {
+  return {step_variable("LOCKSMITH_REASON"), step_variable("LOCKSMITH_SERVICE"), step_variable("LOCKSMITH_PROBATION") == "1",
+          step_variable("LOCKSMITH_OVERRIDE") == "1"};
 }
 
 /// Repeats `attempt` until it succeeds. Prints each cause of the wait, because locksmithd shows the last line.
@@ -76,20 +95,23 @@ class RebootStep {
  public:
   RebootStep() : is_unit_(state_directory().empty()), directory_(is_unit_ ? agent_unit_directory : state_directory()) {}
 
-  /// The gate is closed unless the cluster confirms that the services can spare the machine.
-  [[nodiscard]] Result<Refusal> gate() const {
+  /// The gate is closed unless the cluster confirms that the services can spare the machine, and that no operator has it in
+  /// maintenance.
+  [[nodiscard]] Result<Refusal> gate(DrainRequest request) const {
     const auto is_needed = is_in_use();
     if (!is_needed) return fail(is_needed.error());
     if (!*is_needed) return Refusal();
-    const auto answer = retry_within(step_poll_timeout, [this] { return ask_services(gate_request); });
+    if (const auto supported = require_support_for(request); !supported) return fail(supported.error());
+    request.service = service_to_drain(read_reboot_state(directory_).value_or(RebootState()), request.service);
+    const auto answer = retry_within(step_poll_timeout, [&] { return ask_agent(gate_request, request); });
     return answer ? *answer : Refusal(Objection{answer.error().context});
   }
 
-  [[nodiscard]] Result<Refusal> drain(const std::string& reason, bool on_probation) const {
+  [[nodiscard]] Result<Refusal> drain(DrainRequest request) const {
     const RebootState state = read_reboot_state(directory_).value_or(RebootState());
     const auto is_needed = is_in_use();
     if (!is_needed) return fail(is_needed.error());
-    const bool keeps_record = state.reason || on_probation;
+    const bool keeps_record = state.reason || request.on_probation;
     if (const auto written = keeps_record ? Result<void>() : write_regressed(directory_, {}); !written)
       return fail(written.error());
     if (!*is_needed) {
@@ -100,16 +122,33 @@ class RebootStep {
     }
     const auto before = await(awaited_before_drain);
     if (!before) return fail(before.error());
-    if (auto claimed = claim(state); !claimed || *claimed) return claimed;
-    if (const auto written = write_reboot_state(directory_, begin_drain(state, *before, reason, on_probation)); !written)
-      return fail(written.error());
-    const auto drained = await(awaited_for_drain);
+    if (const auto supported = require_support_for(request); !supported) return fail(supported.error());
+    request.service = service_to_drain(state, request.service);
+    if (auto claimed = claim(state, request); !claimed || *claimed) return claimed;
+    const RebootState draining = begin_drain(state, *before, request.reason, request.on_probation, request.service);
+    if (const auto written = write_reboot_state(directory_, draining); !written) return fail(written.error());
+    const auto drained = await([&](const AgentStatus& now) { return awaited_for_drain(now, request.service); });
     if (!drained) return fail(drained.error());
-    if (drained->instances.empty()) return Refusal();
-    print_step_line("this machine's instances are draining; waiting for --drain-time");
-    std::this_thread::sleep_for(drained->drain_time);
+    if (std::ranges::any_of(drained->instances, [&](const InstanceStatus& one) { return draining.drains(one.name.service); })) {
+      print_step_line("this machine's instances" + (request.service.empty() ? "" : " of " + request.service) +
+                      " are draining; waiting for --drain-time");
+      std::this_thread::sleep_for(drained->drain_time);
+    }
     // The claim may have relied on a machine that was already dead, and whose lease has expired only since.
-    return gate();
+    return gate(request);
+  }
+
+  /// Says that this machine has no instance of the service. An error means that the step cannot tell yet.
+  [[nodiscard]] Result<std::optional<std::string>> lack_of(const std::string& service) const {
+    const auto is_needed = is_in_use();
+    if (!is_needed) return fail(is_needed.error());
+    if (!*is_needed) return "this machine has no instance of " + service + ", because no discovery agent is in use";
+    return retry_within(step_poll_timeout, [&]() -> Result<std::optional<std::string>> {
+      const auto current = running_status();
+      if (!current) return fail(current.error());
+      if (!current->has_started) return fail(Errc::io_error, awaited_before_drain(*current).value_or(""));
+      return lack_of_service(*current, service);
+    });
   }
 
   /// The file changes first, so an agent that is down finds the maintenance ended when it starts.
@@ -198,14 +237,34 @@ class RebootStep {
   }
 
   /// The file changes first, so an agent that restarts keeps the claim, and `undrain` finds it if this process is killed.
-  [[nodiscard]] Result<Refusal> claim(RebootState state) const {
+  [[nodiscard]] Result<Refusal> claim(RebootState state, const DrainRequest& request) const {
     state.is_claiming = true;
     if (const auto written = write_reboot_state(directory_, state); !written) return fail(written.error());
-    auto answer = retry_within(step_wait_timeout, [this] { return ask_services(claim_request); });
+    auto answer = retry_within(step_wait_timeout, [&] { return ask_agent(claim_request, request); });
     if (answer && !*answer) return answer;
     state.is_claiming = false;
     if (const auto written = write_reboot_state(directory_, state); !written) return fail(written.error());
     (void)status();  // makes the agent read the file
+    return answer;
+  }
+
+  /// An agent that does not answer is left to the request that follows, which an older agent rejects too.
+  [[nodiscard]] Result<void> require_support_for(const DrainRequest& request) const {
+    if (request.service.empty()) return {};
+    if (const auto current = running_status(); !current || current->can_drain_one_service) return {};
+    return fail(Errc::io_error, "the running discovery agent is too old to drain only " + request.service + "; restart it");
+  }
+
+  /// Reads the status last, because the agent confirms its knowledge of maintenance with the cluster before it answers.
+  [[nodiscard]] Result<Refusal> ask_agent(std::string_view question, const DrainRequest& request) const {
+    auto answer = ask_services(std::string(question) + (request.service.empty() ? "" : " " + request.service));
+    if (!answer || request.overrides_maintenance) return answer;
+    const auto current = running_status();
+    if (!current) return fail(current.error());
+    // It may have restarted since its answer.
+    if (!current->has_started) return fail(Errc::io_error, awaited_before_drain(*current).value_or(""));
+    if (const auto objection = maintenance_objection(*current))
+      return Refusal(Objection{.text = *objection, .is_maintenance = true});
     return answer;
   }
 
@@ -226,6 +285,14 @@ class RebootStep {
     auto parsed = agent_status_from(**response);
     if (!parsed) return fail(parsed.error());
     return std::optional(std::move(*parsed));
+  }
+
+  /// As status(), but an agent that does not run is an error.
+  [[nodiscard]] Result<AgentStatus> running_status() const {
+    const auto current = status();
+    if (!current) return fail(current.error());
+    if (!*current) return fail(Errc::io_error, agent_is_down);
+    return **current;
   }
 
   /// As status(), but gives an agent that is being restarted the time to return.
@@ -259,13 +326,11 @@ class RebootStep {
     return std::filesystem::exists(in_use_marker(directory_), error) || error;
   }
 
-  [[nodiscard]] Result<AgentStatus> await(std::optional<std::string> (*awaited_in)(const AgentStatus&)) const {
+  [[nodiscard]] Result<AgentStatus> await(const std::function<std::optional<std::string>(const AgentStatus&)>& awaited_in) const {
     auto reached = retry_within(step_wait_timeout, [&]() -> Result<AgentStatus> {
-      const auto current = status();
-      if (!current) return fail(current.error());
-      if (!*current) return fail(Errc::io_error, agent_is_down);
-      if (const auto awaited = awaited_in(**current)) return fail(Errc::io_error, *awaited);
-      return **current;
+      auto current = running_status();
+      if (const auto awaited = current ? awaited_in(*current) : std::nullopt) return fail(Errc::io_error, *awaited);
+      return current;
     });
     if (!reached) return fail(Errc::deadline_exceeded, "cannot drain this machine's instances: " + reached.error().context);
     return reached;
@@ -284,7 +349,8 @@ int finish_step(const Result<Refusal>& answer) {
   if (!answer) return finish_step(Result<void>(fail(answer.error())));
   if (!*answer) return exit_ok;
   print_step_line((*answer)->text);
-  return (*answer)->is_planned && daemon_knows_planned() ? exit_planned : exit_service_refuses;
+  if ((*answer)->is_maintenance && daemon_has_version(version_with_maintenance)) return exit_maintenance;
+  return (*answer)->is_planned && daemon_has_version(version_with_planned) ? exit_planned : exit_service_refuses;
 }
 
 int finish_step(const Result<HealthAnswer>& answer) {
@@ -294,7 +360,7 @@ int finish_step(const Result<HealthAnswer>& answer) {
     if (answer->is_certain) return exit_error;
     return exit_service_refuses;
   }
-  if (!answer->is_in_maintenance || !daemon_knows_planned()) return exit_ok;
+  if (!answer->is_in_maintenance || !daemon_has_version(version_with_planned)) return exit_ok;
   print_step_line("this machine is in maintenance");
   return exit_planned;
 }
@@ -308,12 +374,26 @@ int run_forget_step(const RebootStep& step, const GlobalFlags& flags) {
   return done ? exit_ok : exit_error;
 }
 
+int run_serves_step(const RebootStep& step, const std::string& service) {
+  if (service.empty()) return report(Error{Errc::invalid_argument, "LOCKSMITH_SERVICE must name a service"});
+  const auto lack = step.lack_of(service);
+  if (!lack) {
+    print_step_line("cannot tell whether this machine has an instance of " + service + ": " + lack.error().context);
+    return exit_service_refuses;
+  }
+  if (*lack) print_step_line(**lack);
+  return *lack ? exit_error : exit_ok;
+}
+
 int run_reboot_step(const GlobalFlags& flags, const std::string& action) {
   const RebootStep step;
-  if (action == "gate") return finish_step(step.gate());
-  if (action == "drain")
-    return finish_step(step.drain(step_variable("LOCKSMITH_REASON"), step_variable("LOCKSMITH_PROBATION") == "1"));
+  // Before the test of the service's name, which must never keep a machine drained.
   if (action == "undrain") return finish_step(step.undrain());
+  const DrainRequest request = drain_request_from_environment();
+  if (request.service.contains('\n')) return report(Error{Errc::invalid_argument, "LOCKSMITH_SERVICE must be one line"});
+  if (action == "gate") return finish_step(step.gate(request));
+  if (action == "drain") return finish_step(step.drain(request));
+  if (action == "serves") return run_serves_step(step, request.service);
   if (action == "health") return finish_step(step.health());
   if (action == "check") return finish_step(step.check());
   if (action == "accept") return finish_step(step.accept());
@@ -327,7 +407,9 @@ void add_reboot_step(CLI::App& app, Verb& verb) {
   auto* const command = app.add_subcommand("reboot-step", "Drain, undrain or check the local agent's instances for locksmithd");
   command->group("For systemd and locksmithd");
   const auto action = std::make_shared<std::string>();
-  command->add_option("action", *action, "gate, drain, undrain, health, check, accept or forget; any other action does nothing")
+  command
+      ->add_option("action", *action,
+                   "gate, drain, undrain, health, check, serves, accept or forget; any other action does nothing")
       ->required();
   command->callback([action, &verb] { verb = [action](const GlobalFlags& flags) { return run_reboot_step(flags, *action); }; });
 }

@@ -10,7 +10,7 @@
 #include "conclave/discovery_core/minimum.hpp"
 #include "conclave/discovery_core/services.hpp"
 
-/// Decides whether the services of a machine can spare it for a reboot (decision 0308).
+/// Decides whether the services of a machine can spare it for a reboot or an action (decision 0308).
 namespace conclave::discovery {
 
 /// An instance that has been absent for this long, other than for a reboot, no longer counts towards the total of a share.
@@ -44,13 +44,15 @@ struct Census {
   std::map<std::string, ServiceCensus> services{};
   std::set<std::string> claims{};        ///< the machines that may drain for a reboot; their records may still say `up`
   std::set<InstanceName> long_absent{};  ///< those of absent_from_shares() that have been so for absence_counted_for
+  std::map<std::string, std::string> claimed_service{};  ///< for those of `claims` that drain only one service
 };
 /// The instances that are absent other than for a reboot, in the services that have a share as a minimum.
 [[nodiscard]] std::set<InstanceName> absent_from_shares(const Census& census);
 
 struct Objection {
-  std::string text;         ///< one line for the operator
-  bool is_planned = false;  ///< the services are short only because other machines are rebooting, so the wait ends by itself
+  std::string text;             ///< one line for the operator
+  bool is_planned = false;      ///< the services are short only because other machines are rebooting, so the wait ends by itself
+  bool is_maintenance = false;  ///< an operator keeps the machine up; see maintenance_objection()
   bool operator==(const Objection&) const = default;
 };
 /// Why a service cannot spare the machine; nothing if all can.
@@ -62,7 +64,8 @@ struct Assessment {
   std::vector<InstanceName> relied_records{};
   std::set<std::string> relied_machines{};
 };
-/// `census` must have each service of `instances`. The answer is the same before and after the machine has drained.
+/// `instances` are those to drain, and `census` must have each of their services. The answer is the same before and after the
+/// machine has drained.
 [[nodiscard]] Assessment assess_reboot(const std::string& machine, const std::vector<LocalInstance>& instances,
                                        const Census& census);
 

@@ -22,6 +22,7 @@ class CheckState {
   /// Records a result. Returns true if the health changed.
   bool note(bool passed);
   [[nodiscard]] Health health() const { return health_; }
+  [[nodiscard]] Thresholds thresholds() const { return thresholds_; }
 
  private:
   Thresholds thresholds_;

@@ -28,6 +28,9 @@ class InstanceHealth {
 
   /// Starts over with these checks. The report stands until they contradict it; without any the instance is healthy.
   void set_checks(const std::vector<Thresholds>& checks);
+  /// For the end of a drain, during which the service may have been restarted: the instance starts over as after a boot, and has no
+  /// health until its checks have new results. The caller must drop the results of runs that began earlier.
+  void forget_results();
   /// Records a result of check `number`: its error, or an empty string. `time` is `now` as the report shows it.
   void note(std::size_t number, const std::string& failure, Instant now, const std::string& time);
 

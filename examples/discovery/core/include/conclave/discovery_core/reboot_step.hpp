@@ -5,11 +5,13 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
+#include "conclave/discovery_core/maintenance.hpp"
 #include "conclave/discovery_core/services.hpp"
 
-/// The decisions of the step that locksmithd runs around a reboot.
+/// The decisions of the step that locksmithd runs around a reboot or an action.
 namespace conclave::discovery {
 
 struct InstanceStatus {
@@ -37,28 +39,44 @@ struct AgentStatus {
   std::set<InstanceName> drained{};
   std::set<InstanceName> counted{};  ///< the agent's latest counted_instances(); empty until it has counted
   bool is_in_maintenance = false;    ///< the whole machine, by an operator
+  std::string maintenance_reason{};
+  std::string drained_service{};      ///< as RebootState::service
+  bool can_drain_one_service = true;  ///< false for the agent of 0.6.0
   bool operator==(const AgentStatus&) const = default;
 };
 
 /// What the step keeps on the machine's disk across the reboot.
 struct RebootState {
-  std::optional<std::string> reason{};  ///< set from `drain` until `undrain`, while the agent is to drain all instances
+  std::optional<std::string> reason{};  ///< set from `drain` until `undrain`, while the agent is to drain
   /// The instances whose servers worked before the drain; outlasts `undrain`. `health` requires only their number in each service.
   /// They have ids because an operator's drain names an id, also after the instance's file is gone.
   std::set<InstanceName> passing{};
   bool is_claiming = false;  ///< set while `drain` asks whether the services can spare the machine
   bool had_agent = false;    ///< the agent ran before the drain; outlasts `undrain` too
+  std::string service{};     ///< with `reason`: the only service to drain; empty for the whole machine
 
+  [[nodiscard]] bool drains(std::string_view name) const { return reason && drain_covers(service, name); }
   [[nodiscard]] bool wants_claim() const { return is_claiming || reason; }
   [[nodiscard]] bool expects_agent() const { return had_agent || !passing.empty(); }
   bool operator==(const RebootState&) const = default;
 };
 
+/// Why an operator's maintenance keeps the machine up. No objection is a consent only if the agent has started, and has just
+/// confirmed its view of the requests with the cluster.
+[[nodiscard]] std::optional<std::string> maintenance_objection(const AgentStatus& status);
+
+/// The RebootState::service of a drain that is asked for `service`. A drain never shrinks before `undrain`, so a request for
+/// anything but what is drained already is one for the whole machine.
+[[nodiscard]] std::string service_to_drain(const RebootState& state, const std::string& service);
+
+/// The answer to `serves`, for an agent that has started: says that the machine has no instance of `service`.
+[[nodiscard]] std::optional<std::string> lack_of_service(const AgentStatus& status, const std::string& service);
+
 /// Each of these returns what the step still waits for, or nothing once it may go on.
 /// The agent knows the health of all instances, so begin_drain() can record it.
 [[nodiscard]] std::optional<std::string> awaited_before_drain(const AgentStatus& status);
-/// The cluster has all instances as draining.
-[[nodiscard]] std::optional<std::string> awaited_for_drain(const AgentStatus& status);
+/// The cluster has all instances of `service`, or of the machine, as draining.
+[[nodiscard]] std::optional<std::string> awaited_for_drain(const AgentStatus& status, const std::string& service = {});
 
 /// For each service, as many instances as the record has, whatever they are called now. Those that take traffic come first. If they
 /// are too few, the rest are those that counted last, so that the drain of an instance that never worked excuses no other.
@@ -92,8 +110,10 @@ inline constexpr const char* agent_is_down = "the discovery agent is not running
 [[nodiscard]] std::optional<std::string> lost_by_reboot(const AgentStatus& status);
 
 /// Records what works. A repeated drain keeps the record of the first: a hook may have stopped the services since. A drain
-/// `on_probation` never lowers a count, so that a second reboot cannot hide what the first broke.
-[[nodiscard]] RebootState begin_drain(RebootState state, const AgentStatus& status, std::string reason, bool on_probation = false);
+/// `on_probation` never lowers a count, so that a second reboot cannot hide what the first broke. The record has all services,
+/// also if only `service` drains: an action can break others, and a reboot may follow it.
+[[nodiscard]] RebootState begin_drain(RebootState state, const AgentStatus& status, std::string reason, bool on_probation = false,
+                                      const std::string& service = {});
 /// Keeps only the record.
 [[nodiscard]] RebootState end_drain(RebootState state);
 /// Drops from the record what does not work now. An agent that does not run has the default status.

@@ -39,16 +39,20 @@ class RebootGuard {
   /// Checks, and in the same transaction makes all machines count this one as drained. Only after its consent may the instances be
   /// published as draining. An error is no consent, though the claim may be stored: call it again, or clear `wants_claim`.
   static Task<Result<Refusal>> claim(Ptr self, Call call);
+  /// The same for a drain of only `service`; empty means the whole machine. A claim replaces the machine's earlier one, so it must
+  /// cover all that is drained: see service_to_drain().
+  static Task<Result<Refusal>> check_service(Ptr self, std::string service, Call call);
+  static Task<Result<Refusal>> claim_service(Ptr self, std::string service, Call call);
 
  private:
   struct Finding;
-  static Task<Result<Finding>> assess(Ptr self, Revision at, Call call);
+  static Task<Result<Finding>> assess(Ptr self, std::string service, Revision at, Call call);
   static recipes::core::Detached maintain(Ptr self);
   /// Returns the revision at which it read the claim.
   static Task<Result<Revision>> reconcile(Ptr self);
   [[nodiscard]] RosterUpdate roster_update() const;
-  /// Fills in `long_absent`.
-  void time_absences(Census& census);
+  /// Fills in `long_absent`. The census is that of a drain of `service`.
+  void time_absences(Census& census, const std::string& service);
   void wake();
 
   Store& store_;
@@ -59,7 +63,9 @@ class RebootGuard {
   recipes::core::Listeners<> changed_;
   /// By this agent's own observation, so that no other machine's clock can shrink a service.
   std::map<InstanceName, Instant> absent_since_;
+  std::string claimed_service_;  ///< of the latest call of claim_service()
   Refusal last_answer_;
+  std::string last_answer_service_;
   Instant reuse_until_ = Instant::min();
 };
 
