@@ -112,6 +112,40 @@ class Setup(TestCase):
             self.assertIn(text, self.call(self.programs / "conclavectl", "--endpoints", member.endpoint, "--cacert=c/ca.pem", f"--cert={login}.pem",
                                           f"--key={login}.key", "put", "k", "v", code=code))
 
+    def test_a_daemon_may_read_runs_but_start_none_also_in_an_older_cluster(self):
+        own = self.folder / "c/machines/n1" / TLS
+        group = self.own(MemberGroup(self.programs))
+        group.tls = ssl.create_default_context(cafile=own / "ca.pem")
+        member = group.add("n1", f"--cert-file={own}/member.pem", f"--key-file={own}/member.key", f"--trusted-ca-file={own}/ca.pem",
+                           f"--root-password-file={own}/root.password")
+        member.start()
+
+        def as_root(*words):
+            file = self.folder / "c/connection.toml"  # `setup` writes the usual port into it
+            file.write_text(re.sub(r"(?m)^endpoints = .*$", f'endpoints = "{member.endpoint}"', file.read_text()))
+            return self.call(self.programs / "conclavectl", "--connection", file, *words)
+
+        def as_daemon(*words, code=0):
+            return self.call(self.programs / "conclavectl", "--endpoints", member.endpoint, "--connection",
+                             "c/machines/n1/etc/conclave/tls/locksmithd/connection.toml", *words, code=code)
+
+        def check_rights():
+            as_daemon("get", "--prefix", "/conclave/action/")
+            self.assertIn("permission denied", as_daemon("put", "/conclave/action/default", "{}", code=1))
+
+        as_root("setup", "add", "c", "n1", "--run", "locksmith")
+        check_rights()
+        as_root("role", "revoke", "locksmith", "--prefix", "/conclave/action/")
+        self.assertIn("permission denied", as_daemon("get", "--prefix", "/conclave/action/", code=1))
+        self.assertIn("may now read /conclave/action/", as_root("setup", "renew", "c"))
+        check_rights()
+        self.assertNotIn("/conclave/action/", as_root("setup", "renew", "c"))
+
+        as_root("role", "revoke", "locksmith", "--prefix", "/conclave/action/")
+        as_root("role", "grant", "locksmith", "read", "--prefix", "own/")
+        as_root("setup", "renew", "c")
+        self.assertIn("permission denied", as_daemon("get", "--prefix", "/conclave/action/", code=1))
+
     def test_the_inventory_forgets_replaced_certificates_that_have_expired(self):
         file = self.folder / "c/cluster.json"
         for _ in range(4):
