@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <memory>
 #include <nlohmann/json.hpp>
+#include <ranges>
 #include <thread>
 
 #include "commands.hpp"
@@ -26,10 +27,10 @@ Result<std::vector<std::string>> machines_to_run_on(const GroupView& view, const
   if (!flags.all) return known_machine_ids(view, flags.names);
   if (view.machines.empty())
     return fail(Errc::invalid_argument, "group " + view.name + " has no machines; see `locksmithctl groups`");
-  std::vector<std::string> ids;
-  ids.reserve(view.machines.size());
-  for (const MachineView& machine : view.machines) ids.push_back(machine.id);
-  return ids;
+  // Reports list the machines in this order.
+  std::vector<MachineView> machines = view.machines;
+  std::ranges::stable_sort(machines, {}, &MachineView::host);
+  return machines | std::views::transform(&MachineView::id) | std::ranges::to<std::vector>();
 }
 
 /// Says of each machine that cannot take the run why not, and returns their number.

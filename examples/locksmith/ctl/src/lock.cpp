@@ -39,8 +39,8 @@ std::string why_past_stopping(const GroupView& view, const std::string& id) {
   const SlotView* const slot = slot_of(view, id);
   if (machine->presence || slot == nullptr) return {};
   if (!machine->has_daemon) return slot->claim.by_hand ? "" : "it has taken a slot through FleetLock, and may be rebooting";
-  const bool is_in_use = slot->claim.is_daemons() || has_reboot_command_request(view, id);
-  return is_in_use ? "it has a slot and is not reporting, so it may be rebooting" : "";
+  const bool is_used = slot->claim.is_daemons() || has_reboot_command_request(view, id);
+  return is_used ? "it has a slot and is not reporting, so it may be rebooting" : "";
 }
 
 /// Which machine is meant: this one, or another whose host and boot the group may know.
@@ -122,16 +122,6 @@ void print_lock_text(const std::string& name, const SlotView& slot, const LockOu
   if (outcome.undoes_drain) print("its daemon is undoing the drain\n");
 }
 
-void warn_if_lock_is_ignored(const GroupView& view, const std::string& id, const std::string& name) {
-  const MachineView* const machine = machine_of(view, id);
-  if (machine == nullptr) return;
-  if (!machine->has_daemon)
-    complain("warning: " + name + " uses FleetLock, and can still reboot with this slot; stop its update agent");
-  else if (machine->presence && machine->presence->version < actions_version)
-    complain("warning: the daemon of " + name +
-             " is older, and still reboots with this slot; stop locksmithd there, or upgrade it");
-}
-
 }  // namespace
 
 int lock_by_hand(Session& session, const LockRequest& request) {
@@ -172,7 +162,9 @@ int lock_by_hand(Session& session, const LockRequest& request) {
     return refuse("it is too late to keep " + name + " up: " + outcome.too_late +
                   "; the slot is yours now, so repeat the command later, or release it");
   if (!session.json()) print_lock_text(name, *slot, outcome);
-  warn_if_lock_is_ignored(*view, *id, name);
+  if (const auto presence = presence_in(*view, *id); presence && presence->version < actions_version)
+    complain("warning: the daemon of " + name +
+             " is older, and still reboots with this slot; stop locksmithd there, or upgrade it");
   return exit_ok;
 }
 
