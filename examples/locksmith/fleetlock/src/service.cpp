@@ -132,6 +132,7 @@ void Service::check(const CallPtr& call, std::optional<SlotView> slot, void (Ser
 /// Another machine with a voter may have got a slot, in another group, since the first check. After a refusal the machine keeps its
 /// slot for its next request, because an earlier request may have been told to go ahead.
 void Service::confirm(const CallPtr& call, const SlotView& slot) {
+  if (slot.claim.by_hand) return refuse(call, no_slot(Cause::by_operator), "an operator has locked this machine");
   if (slot.claim.members.empty()) return done(call);
   check(call, slot, &Service::done);
 }
@@ -174,7 +175,8 @@ void Service::steady_state(const CallPtr& call) { look(call, &Service::give_back
 
 void Service::give_back(const CallPtr& call, const GroupView& view) {
   const SlotView* const slot = slot_of(view, call->params.id);
-  if (slot == nullptr) return done(call);
+  // A client does not tell whether it has rebooted, so an operator's slot stays.
+  if (slot == nullptr || slot->claim.by_hand) return done(call);
   if (slot->claim.members.empty()) return unlock(call, slot->token);
   auto checked = here<std::string>([call, token = slot->token](Service& self, const std::string& why_not) {
     why_not.empty() ? self.unlock(call, token) : self.refuse(call, slot_kept_for_member(), why_not);

@@ -345,6 +345,8 @@ void Life::look_again(const Obstacle& why, const Now& now, Effects& out) {
 
 void Life::undo(Effects& out, std::string why) {
   journal_.boot = boot_;
+  // The slot is still released as used, but that must not count as a reboot for this need.
+  if (has_acted() && !attempt_.action) journal_.reason = last_reboot_.journal_reason();
   attempt_.follows_action = false;
   enter_for_good(stages::Undoing{{why}, {}}, out, why);
   out.emplace_back(todo::Notify{attempt_.failed ? "failure" : "cancel", obstacle_.detail});

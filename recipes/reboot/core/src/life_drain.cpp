@@ -42,6 +42,7 @@ void Life::end_drain(const happened::HooksDone& done, const Now& now, Effects& o
   if (auto why = part<stages::Draining>().stops_for.or_else([&] { return done.obstacle; }))
     return cancel_drain(std::move(*why), now, out);
   if (!done.ok) return fail_try(out, {Cause::drain, "pre-reboot hooks failed: " + done.detail});
+  if (auto why = mutants::finish_hopeless_drain ? std::nullopt : why_not(now)) return cancel_drain(std::move(*why), now, out);
   if (attempt_.action) {  // it ends nobody's session
     enter(stages::Confirming{}, need_.reason);
     out.emplace_back(todo::Look{});

@@ -31,7 +31,10 @@ bool is_observed(const Safeguards& state, const Life& life) {
 Safeguards follow_stage(Safeguards state, const Life& life, const std::string& boot) {
   state.watched_boot = is_observed(state, life) ? boot : "";
   if (life.is_at_rest() && !state.on_probation) state.baseline.reset();
-  if (life.stage() == Stage::rebooting || life.stage() == Stage::acting) state.crashes = 0;  // this may bring the fix
+  if (life.stage() == Stage::rebooting || life.stage() == Stage::acting) {
+    state.crashes = 0;  // this may bring the fix
+    state.is_trial_current = has_open_trial(state);
+  }
   if (life.is_at_rest()) state.goes_first.reset();
   if (state.trial && state.is_trial_current && !state.regression.empty()) state.trial = Trial{state.trial->run, state.trial->began};
   if (life.stage() == Stage::rebooting && !life.has_acted()) state.change.is_watched = false;
@@ -92,7 +95,9 @@ Safeguards Probation::begin(Safeguards state) {
 }
 
 Safeguards Probation::release(Safeguards state, WallMillis wall) {
-  if (const auto run = std::exchange(state.goes_first, std::nullopt)) state.trial = Trial{*run, wall};
+  // A power cut during the drain leads here too, without the action.
+  const std::optional<RunId> run = std::exchange(state.goes_first, std::nullopt);
+  if (run && (*run == 0 || *run == state.change.action.run)) state.trial = Trial{*run, wall};
   state.is_trial_current = has_open_trial(state);
   trial_since_.reset();
   return begin(std::move(state));

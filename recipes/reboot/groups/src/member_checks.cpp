@@ -71,7 +71,8 @@ Result<Clearance> check_clearance(Client& client, const ClientOptions& options, 
   auto conditions = read_conditions(client, query.group, query.machine, cluster);
   if (!conditions) return fail(conditions.error());
   conditions->machine = query.checks;
-  const OwnSlot own = query.slot ? OwnSlot{true, query.slot->token, query.slot->claim.members} : OwnSlot{};
+  const OwnSlot own =
+      query.slot ? OwnSlot{true, query.slot->token, query.slot->claim.members, query.slot->claim.by_hand} : OwnSlot{};
   return Clearance{may_go_down(*conditions, own), protected_members(cluster), outage_warning(cluster)};
 }
 

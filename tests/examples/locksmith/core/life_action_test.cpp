@@ -65,6 +65,14 @@ TEST_CASE_METHOD(Deploying, "a reboot that the action needs follows in the same 
     happens(happened::UsersWarned{});
     CHECK(happens(happened::Looked{reboot, Revision(7)}) == "save rebooting, reboot");
   }
+  SECTION("or in a turn of its own, if that drain is undone") {
+    happens(happened::Looked{reboot, Revision(7)});
+    happens(happened::HooksDone{false, "web needs it", Obstacle{Cause::service, "web needs it"}});
+    REQUIRE(happens(happened::HooksDone{}) == "save checking, health");
+    passes_checks();
+    happens(happened::Released{});
+    CHECK(happens(happened::NeedKnown{reboot}) == "queue");
+  }
   SECTION("and otherwise the machine returns to service") {
     SECTION("a closed window") { now.window_open = false; }
     SECTION("a freeze") {

@@ -22,10 +22,8 @@ struct Late : Bench {
   void drain_in_vain() {
     happens(happened::SlotSeen{slot = slot.next(), "boot-1", true, {}});
     REQUIRE(happens(happened::Looked{need, slot}) == "save draining, drain");
-    closes();
-    happens(happened::HooksDone{});
-    happens(happened::UsersWarned{});
-    REQUIRE(happens(happened::Looked{need, slot}) == "save undoing, restore");
+    REQUIRE(closes() == "stop");
+    REQUIRE(happens(happened::HooksDone{false, "was cancelled"}) == "save undoing, restore");
     REQUIRE(happens(happened::HooksDone{}) == "save returning, returned");
     REQUIRE(happens(happened::Released{}) == "save idle");
   }
@@ -91,9 +89,7 @@ TEST_CASE("a window that somebody closed says nothing about the machine") {
   bench.now.window_changes = 180 * minute;
   bench.to_drain();
   bench.now.window_open = false;
-  bench.happens(happened::HooksDone{});
-  bench.happens(happened::UsersWarned{});
-  REQUIRE(bench.happens(happened::Looked{bench.need, Revision(7)}) == "save undoing, restore");
+  REQUIRE(bench.happens(happened::HooksDone{}) == "save undoing, restore");
   bench.happens(happened::HooksDone{});
   bench.happens(happened::Released{});
   bench.now.window_open = true;

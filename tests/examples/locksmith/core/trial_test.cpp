@@ -155,6 +155,11 @@ TEST_CASE_METHOD(OnTrial, "a repair, a crash and an acceptance begin the trial a
   CHECK(state.trial->began == 5000);
 }
 
+TEST_CASE("a run has a trial only on a machine that has applied it") {
+  CHECK_FALSE(Probation(30s).release({.goes_first = 7}, 5000).trial);
+  CHECK(Probation(30s).release({.goes_first = 7, .change = {.action = {.run = 7}}}, 5000).trial);
+}
+
 TEST_CASE_METHOD(OnTrial, "time in maintenance proves nothing") {
   discovery.in_maintenance = true;
   checks_for(10min);

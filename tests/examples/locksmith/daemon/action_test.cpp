@@ -49,10 +49,18 @@ TEST_CASE_METHOD(Deploy, "each machine applies a run once, while it is drained, 
   run("1.5");
   CHECK(outcome().state == RunState::succeeded);
   for (const FakeMachine& one : machines) CHECK(one.read("calls") == "apply $(touch x); 1.4\napply 1.5\n");
+
+  // A later run's regression does not reopen a trial that was passed.
+  on_all("apply", "touch unwell");
+  on_all("revert", "rm unwell");
+  REQUIRE(group.set("trial", "1h", "test"));
+  run("1.6");
+  CHECK(outcome().state == RunState::failed);
+  for (const MachineView& one : view().machines) CHECK((!one.trial || one.trial->has_passed));
 }
 
 TEST_CASE_METHOD(Deploy, "a bad run is reverted on its first machine, and reaches no other") {
-  REQUIRE(group.replace(Policy{.slots = {.number = 3}}, "test"));
+  use_three_slots_and_the_defaults();
   start(3);
   on_all("revert", "rm -f unwell");
   std::string cause;

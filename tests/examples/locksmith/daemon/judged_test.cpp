@@ -79,6 +79,7 @@ TEST_CASE("twelve machines reboot once each, never more than the group's slots a
   Client client = cluster.client();
   Group group(client, "web");
   REQUIRE(group.set_max(2, "test"));
+  REQUIRE(group.set("trial", "1s", "test"));
   std::deque<FakeMachine> machines;
   for (int i = 0; i < 12; ++i) machines.emplace_back(cluster, cluster.directory(), "m" + std::to_string(i));
   Trouble trouble(cluster, machines, group, 42);

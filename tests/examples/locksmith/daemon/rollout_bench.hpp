@@ -20,6 +20,10 @@ struct Rollout : Bench {
     for (int i = 0; i < count; ++i) machines.emplace_back(machine("m" + std::to_string(i), flags)).start();
     REQUIRE(eventually([&] { return std::ranges::count_if(view().machines, &locksmith::MachineView::is_healthy) == count; }));
   }
+  void use_three_slots_and_the_defaults() {
+    REQUIRE(group.replace({}, "test"));
+    REQUIRE(group.set_max(3, "test"));
+  }
   static void script(const std::filesystem::path& path, const std::string& text) {
     std::ofstream(path) << "#!/bin/sh\n" << text << "\n";
     std::filesystem::permissions(path, std::filesystem::perms::owner_all);

@@ -97,7 +97,7 @@ TEST_CASE_METHOD(Turn, "one failed run of a gate does not end a drain") {
 TEST_CASE_METHOD(Turn, "when the window opens, the machines go in the order of their needs, and --now does not wait for it") {
   close_window();
   start(4, {"--retry-pause", "2s"});
-  for (const int i : {2, 0, 3, 1}) {
+  for (const std::size_t i : {2U, 0U, 3U, 1U}) {
     machines[i].touch("reboot-required");
     REQUIRE(eventually([&] { return report_of(machines[i].id()).blocked_by == "window"; }));
   }
@@ -108,7 +108,7 @@ TEST_CASE_METHOD(Turn, "when the window opens, the machines go in the order of t
 }
 
 TEST_CASE_METHOD(Turn, "by default the first machine goes alone, and its late failure reaches no other") {
-  REQUIRE(group.replace(Policy{.slots = {.number = 3}}, "test"));
+  use_three_slots_and_the_defaults();
   start(3);
   for (const FakeMachine& one : machines) one.touch("reboot-required");
   FakeMachine& first = reboot_next();

@@ -22,12 +22,14 @@ void Drainer::run_steps(const Checks& before, Purpose purpose) {
   // A baseline also exists if a crash has interrupted this drain, which may have stopped the services.
   Safeguards drained = record_baseline(stored, before, call.on_probation || stored.baseline.has_value());
   drained.drained_service = call.purpose.service;
-  if (!drained.goes_first) drained.goes_first = agent_.slots.first_in();
+  const RunId rollout = agent_.life.current_action().value_or(Action{}).run;
+  if (!drained.goes_first && agent_.slots.first_in() == rollout) drained.goes_first = rollout;
   agent_.set_safeguards(std::move(drained));
   if (agent_.is_stopped()) return;
-  agent_.host.run_hooks(call, agent_.if_running([this](const Done& done) {
+  agent_.host.run_hooks(call, agent_.if_running([this, call](const Done& done) {
     if (done.obstacle) agent_.conditions.note_objection(*done.obstacle);
-    set_retries(done.timed_out && !is_stopped_);
+    // The drain of one service does not reach the steps that wait for a retry.
+    if (call.purpose.service.empty()) set_retries(done.timed_out && !is_stopped_);
     agent_.activity.progress.clear();
     agent_.handle(happened::HooksDone{done.ok, done.detail, done.obstacle});
   }));
@@ -50,7 +52,7 @@ void Drainer::undrain() {
   agent_.host.run_hooks(call, agent_.if_running([this, call](const Done& done) {
     if (done.ok) {
       Safeguards undrained = agent_.safeguards;
-      undrained.retries_drain = call.will_retry;
+      if (call.purpose.service.empty()) undrained.retries_drain = call.will_retry;
       undrained.drained_service.reset();
       agent_.set_safeguards(std::move(undrained));
     }
