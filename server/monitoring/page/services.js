@@ -23,7 +23,7 @@ const AGENT_FIELDS = new Set(["checks", "failing", "failed", "never_passed", "ma
 function maintenanceOf({ state, meta: { maintenance_reason: byOperator, reboot_reason: forReboot } }) {
   if (state !== "draining") return "";
   return [byOperator !== undefined && (textOf(byOperator) || "no reason given"),
-    forReboot !== undefined && (forReboot === "" ? "reboot" : `reboot: ${textOf(forReboot)}`)].filter(Boolean).join("; ");
+    forReboot !== undefined && (forReboot === "" ? "rollout" : `rollout: ${textOf(forReboot)}`)].filter(Boolean).join("; ");
 }
 
 /**

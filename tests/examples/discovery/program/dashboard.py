@@ -28,7 +28,7 @@ def main(conclaved):
             cluster.call(0, "/v3/kv/put", {"key": encode(f"/conclave/service/shop//{name}"), "value": encode(json.dumps(record))}, timeout=60)
         for address in ("#/services", "#/services?name=shop"):
             browser.open(f"{cluster[0].url}/ui{address}")
-            await_rows(browser, "maintenance", [["web1", f"{MARKUP}; reboot: kernel", "1"]])
+            await_rows(browser, "maintenance", [["web1", f"{MARKUP}; rollout: kernel", "1"]])
         await_rows(browser, "instance-details", [["a", "1.4", "3", "dc: fra"], ["b", MARKUP, "0: no traffic", f"{MARKUP}: {MARKUP}"], ["c", "", "1", ""]])
         assert browser.run("return document.querySelector('#view img')") is None
 

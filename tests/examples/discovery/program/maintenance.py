@@ -159,6 +159,21 @@ class MaintenanceTest(MachinesTest):
         self.step("a", "gate")
         self.step("a", "drain")
 
+    def test_maintenance_outlasts_a_stop_of_the_agent(self):
+        self.write("a", "web")
+        agent = self.start_agent("a")
+        self.await_states("web", a="up")
+        self.operate("maintenance", "start", "a")
+        agent.stop(signal.SIGINT)
+        for action in ("gate", "drain"):
+            self.assertIn("stopped during a maintenance", self.step("a", action, code=77, LOCKSMITH_STEP_VERSION="3"))
+        self.step("a", "gate", LOCKSMITH_OVERRIDE="1")
+        self.operate("maintenance", "end", "a")
+        agent = self.start_agent("a")
+        self.await_states("web", a="up")
+        agent.stop(signal.SIGINT)
+        self.step("a", "gate")
+
     def test_maintenance_that_begins_during_a_drain_fails_it(self):
         self.write("a", "web")
         self.start_agent("a", drain_time="3s")

@@ -97,6 +97,14 @@ void exit_for_restart(Agent& agent, std::chrono::milliseconds within) {
   std::_Exit(exit_ok);  // as a crash does: closing the client would revoke the leases
 }
 
+/// An operator may stop the agent as a part of the maintenance, and the step has no login to ask the cluster.
+void record_maintenance(const AgentStatus& status) {
+  const std::filesystem::path marker = maintenance_marker(state_directory());
+  if (status.is_in_maintenance && !std::ofstream(marker))
+    log_line("cannot create " + marker.string() + ", so locksmithd may reboot this machine during its maintenance");
+  if (std::error_code ignored; status.has_started && !status.is_in_maintenance) std::filesystem::remove(marker, ignored);
+}
+
 int run_agent(const GlobalFlags& global, const AgentFlags& flags) {
   posix::queue_standard_error_of("conclave-discovery");
   const auto options = agent_options(flags);
@@ -131,6 +139,7 @@ int run_agent(const GlobalFlags& global, const AgentFlags& flags) {
   bool is_restart = false;
   signals.async_wait([&](std::error_code failed, int number) {
     if (failed) return;
+    if (*control) record_maintenance(agent.status());
     is_restart = number == SIGTERM && restart_within.count() != 0;
     if (is_restart) return io.stop();
     if (*control && !agent.status().drains_for_reboot && !std::ofstream(retired_marker(state_directory())))

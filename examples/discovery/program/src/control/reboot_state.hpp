@@ -31,6 +31,10 @@ namespace conclave::discovery {
 
 /// Exists from an agent's start until it has deregistered its instances, so also while it has crashed or restarts.
 [[nodiscard]] inline std::filesystem::path in_use_marker(const std::filesystem::path& directory) { return directory / "in-use"; }
+/// Exists if the machine was in an operator's maintenance when the last agent was told to stop.
+[[nodiscard]] inline std::filesystem::path maintenance_marker(const std::filesystem::path& directory) {
+  return directory / "stopped-in-maintenance";
+}
 /// Exists from when an agent is told to deregister, other than during a reboot's drain, until the next agent starts.
 [[nodiscard]] inline std::filesystem::path retired_marker(const std::filesystem::path& directory) { return directory / "retired"; }
 

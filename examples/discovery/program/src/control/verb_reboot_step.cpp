@@ -100,7 +100,7 @@ class RebootStep {
   [[nodiscard]] Result<Refusal> gate(DrainRequest request) const {
     const auto is_needed = is_in_use();
     if (!is_needed) return fail(is_needed.error());
-    if (!*is_needed) return Refusal();
+    if (!*is_needed) return refusal_without_agent(request);
     if (const auto supported = require_support_for(request); !supported) return fail(supported.error());
     request.service = service_to_drain(read_reboot_state(directory_).value_or(RebootState()), request.service);
     const auto answer = retry_within(step_poll_timeout, [&] { return ask_agent(gate_request, request); });
@@ -118,7 +118,7 @@ class RebootStep {
       // `health` must not wait for the instances of an earlier reboot.
       if (const auto written = keeps_record ? Result<void>() : write_reboot_state(directory_, {}); !written)
         return fail(written.error());
-      return Refusal();
+      return refusal_without_agent(request);
     }
     const auto before = await(awaited_before_drain);
     if (!before) return fail(before.error());
@@ -246,6 +246,14 @@ class RebootStep {
     if (const auto written = write_reboot_state(directory_, state); !written) return fail(written.error());
     (void)status();  // makes the agent read the file
     return answer;
+  }
+
+  [[nodiscard]] Refusal refusal_without_agent(const DrainRequest& request) const {
+    std::error_code ignored;
+    if (request.overrides_maintenance || !std::filesystem::exists(maintenance_marker(directory_), ignored)) return {};
+    return Objection{.text = "the discovery agent was stopped during a maintenance; when that is over, start it, or remove " +
+                             maintenance_marker(directory_).string(),
+                     .is_maintenance = true};
   }
 
   /// An agent that does not answer is left to the request that follows, which an older agent rejects too.
