@@ -1,5 +1,7 @@
 #include "fixture.hpp"
 
+#include <chrono>
+
 #include "conclave/test/catch.hpp"
 
 namespace conclave::locksmith::test {
@@ -18,7 +20,7 @@ Revision revision() {
 std::vector<std::string> Desk::command(const std::vector<std::string>& words) const {
   std::vector<std::string> all = {conclave::test::program("locksmithctl"),
                                   "-endpoint",
-                                  cluster().endpoints(),
+                                  endpoints_,
                                   "-group",
                                   group_,
                                   "-timeout",
@@ -50,6 +52,20 @@ std::vector<std::string> Desk::holders() const {
   const Json found = status();
   for (const Json& holder : found["holders"]) ids.push_back(holder["machine"]);
   return ids;
+}
+
+void add_daemon(const Desk& desk, const std::string& host, const std::string& stage, Presence presence) {
+  presence.host = host;
+  presence.state = stage;
+  const std::string group = "/conclave/reboot/" + desk.group();
+  auto client = cluster().client();
+  REQUIRE(client.put(group + "//known/id-" + host, to_json(presence)));
+  if (!stage.empty()) REQUIRE(client.put(group + "//alive/id-" + host, to_json(presence)));
+}
+
+std::string closed_window() {
+  const auto hours = std::chrono::duration_cast<std::chrono::hours>(std::chrono::system_clock::now().time_since_epoch()).count();
+  return "windows=" + time_of_day_text(static_cast<std::uint32_t>((hours + 6) % 24 * 60)) + " 1h";
 }
 
 }  // namespace conclave::locksmith::test

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "cluster.hpp"
+#include "conclave/locksmith_core/records.hpp"
 
 /// locksmithctl against a real cluster of three, which all tests share; each has groups of its own.
 namespace conclave::locksmith::test {
@@ -19,7 +20,8 @@ using Json = nlohmann::json;
 /// A desk from which one group is looked after; its machine is called "own".
 class Desk {
  public:
-  explicit Desk(std::string group) : group_(std::move(group)) {}
+  explicit Desk(std::string group, const conclave::test::Cluster& members = cluster())
+      : group_(std::move(group)), endpoints_(members.endpoints()) {}
   [[nodiscard]] Ran run(std::vector<std::string> words, const std::string& input = {}) const;
   [[nodiscard]] std::vector<std::string> command(const std::vector<std::string>& words) const;
   /// What a verb gives with -o json; the run must end with this code.
@@ -30,7 +32,13 @@ class Desk {
 
  private:
   std::string group_;
+  std::string endpoints_;
 };
+
+/// Writes what the daemon of the machine "id-HOST" would. Without a stage the daemon is not reporting.
+void add_daemon(const Desk& desk, const std::string& host, const std::string& stage, Presence presence = {});
+/// The setting for a daily window of an hour that opens in six hours.
+[[nodiscard]] std::string closed_window();
 
 [[nodiscard]] inline bool has(const std::string& text, const std::string& part) { return text.find(part) != std::string::npos; }
 

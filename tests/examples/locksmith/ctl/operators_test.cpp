@@ -11,22 +11,6 @@ using conclave::locksmith::Presence;
 
 namespace {
 
-/// Writes what the daemon of the machine "id-HOST" would. Without a stage the daemon is not reporting.
-void add_daemon(const Desk& desk, const std::string& host, const std::string& stage, Presence presence = {}) {
-  presence.host = host;
-  presence.state = stage;
-  const std::string group = "/conclave/reboot/" + desk.group();
-  auto client = cluster().client();
-  REQUIRE(client.put(group + "//known/id-" + host, to_json(presence)));
-  if (!stage.empty()) REQUIRE(client.put(group + "//alive/id-" + host, to_json(presence)));
-}
-
-/// A daily window of an hour that opens in six hours.
-std::string closed_window() {
-  const auto hours = std::chrono::duration_cast<std::chrono::hours>(std::chrono::system_clock::now().time_since_epoch()).count();
-  return "windows=" + conclave::locksmith::time_of_day_text(static_cast<std::uint32_t>((hours + 6) % 24 * 60)) + " 1h";
-}
-
 std::vector<std::string> take_words(const Desk& desk, const std::string& machine, const std::string& wait) {
   return {"reboot", "take", desk.group(), "--machine", machine, "--boot", "b1", "--wait", wait};
 }
@@ -62,10 +46,10 @@ TEST_CASE("pause --all pauses every group, and names the machines that it cannot
   const Desk one("all-one");
   const Desk two("all-two");
   CHECK(one.run({"set-max", "2"}).code == 0);
+  add_daemon(two, "calm", "idle");
+  for (const char* const id : {"id-gone", "id-slow"}) CHECK(one.run({"lock", id}).code == 0);
   add_daemon(one, "gone", "rebooting");
   add_daemon(one, "slow", "draining");
-  add_daemon(two, "calm", "idle");
-  for (const char* const host : {"gone", "slow"}) CHECK(one.run({"lock", host}).code == 0);
   const Ran paused = Desk("none").run({"pause", "--all"});
   CHECK(paused.code == 0);
   CHECK(has(paused.err, "does not stop gone in group all-one"));

@@ -50,6 +50,22 @@ TEST_CASE("a slot that was taken for a reboot that fails is given back; one that
   CHECK(desk.holders() == std::vector<std::string>{"own"});
 }
 
+TEST_CASE("without a daemon, a locked machine reboots with the operator's slot, which a refusal leaves alone") {
+  const conclave::test::ScratchDir scratch;
+  const conclave::test::PrivateBus bus(scratch.path());
+  const Desk desk("locked-alone");
+  const std::vector<std::string> words{"reboot", "-reboot-command", "touch " + (scratch.path() / "rebooted").string()};
+  const Json locked = desk.json({"lock", "--reason", "disk swap"})["holder"];
+  CHECK(desk.run({"pause"}).code == 0);
+  CHECK(as("root", desk, words, bus.variable()).code == 3);
+  CHECK_FALSE(std::filesystem::exists(scratch.path() / "rebooted"));
+  CHECK(desk.status()["holders"].at(0)["reason"] == "disk swap");
+  CHECK(desk.run({"resume"}).code == 0);
+  CHECK(as("root", desk, words, bus.variable()).code == 0);
+  CHECK(std::filesystem::exists(scratch.path() / "rebooted"));
+  CHECK(desk.status()["holders"].at(0)["token"] == locked["token"]);
+}
+
 TEST_CASE("a machine that gets no slot does not reboot") {
   const Desk desk("no-slot");
   CHECK(desk.run({"lock", "other"}).code == 0);

@@ -120,6 +120,8 @@ TEST_CASE("a wish to reboot stands beside the machine until it is fulfilled; a m
   CHECK(desk.json({"need-reboot", "m1", "--reason", "microcode"})["wished"] == true);
   CHECK(has(desk.run({"need-reboot", "m9"}).err, "no daemon of m9 has ever registered in group wishing"));
   CHECK(has(desk.run({"machines"}).out, "m9"));
+  CHECK(desk.json({"cancel", "m9"})["cancelled"] == Json::array({"m9"}));
+  CHECK_FALSE(has(desk.run({"machines"}).out, "m9"));
   CHECK(desk.run({"send-need-reboot"}).code == 0);
   CHECK(desk.json({"forget", "nobody"})["forgotten"] == false);
   CHECK(desk.run({"lock", "m1"}).code == 0);
@@ -133,7 +135,8 @@ TEST_CASE("ids that no machine has are refused by every verb, and nothing is wri
   const auto before = revision();
   for (const std::string& id : {std::string(1025, 'a'), std::string("\xff")})
     for (const std::vector<std::string>& verb : std::vector<std::vector<std::string>>{
-             {"lock", id}, {"unlock", id}, {"evict", id, "--force"}, {"need-reboot", id}, {"accept", id}, {"forget", id}}) {
+             {"lock", id}, {"unlock", id}, {"evict", id, "--force"}, {"need-reboot", id}, {"accept", id}, {"forget", id},
+             {"cancel", id}, {"run", "deploy", id}}) {
       const Ran ran = desk.run(verb);
       INFO(verb[0] << " " << id << ": " << ran.err);
       CHECK(ran.code == 2);

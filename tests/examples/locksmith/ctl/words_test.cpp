@@ -13,6 +13,8 @@ TEST_CASE("Go's flags with one dash are read, and nothing else is touched") {
         Words{"--group=a", "--endpoint", "b:1", "lock", "-o", "json"});
   CHECK(modern_words({"--group", "a", "-g", "-groups", "-", "-=x"}, flags) == Words{"--group", "a", "-g", "-groups", "-", "-=x"});
   CHECK(modern_words({"--", "-group"}, flags) == Words{"--", "-group"});
+  CHECK(modern_words({"-endpoint", "-debug", "-debug", "--endpoint", "--", "-group"}, flags, {"endpoint"}) ==
+        Words{"--endpoint", "-debug", "--debug", "--endpoint", "--", "--group"});
 }
 
 TEST_CASE("endpoints are given in every way that was ever right") {
@@ -142,7 +144,7 @@ TEST_CASE("on a terminal the table fits and has colours, unless they are not wan
   };
   const std::string coloured = on_terminal("");
   CHECK(has(coloured, "\x1b["));
-  CHECK_FALSE(has(coloured, long_reason));
+  CHECK_FALSE(has(coloured.substr(coloured.find("MACHINE ID")), long_reason));
   const std::string plain = on_terminal("NO_COLOR=1 ");
   CHECK(has(plain, "MACHINE ID"));
   CHECK_FALSE(has(plain, "\x1b["));

@@ -34,6 +34,19 @@ TEST_CASE("FleetLock: both calls may be repeated, and a repeat writes nothing") 
   CHECK(revision() == before);
 }
 
+TEST_CASE("FleetLock: an operator's slot keeps its machine up until the operator releases it") {
+  const FleetLock server;
+  Group group(store(), "by-hand");
+  REQUIRE(group.lock({.machine = "m1", .by = "ann@desk", .by_hand = true}));
+  const HttpReply refused = server.post("pre-reboot", "m1", "by-hand");
+  CHECK(refused.status == 423);
+  CHECK(is_error(refused, "failed_lock_operator"));
+  CHECK(server.post("steady-state", "m1", "by-hand").status == 200);
+  CHECK(holders("by-hand") == std::vector<std::string>{"m1"});
+  REQUIRE(group.unlock("m1", "ann@desk"));
+  CHECK(server.post("pre-reboot", "m1", "by-hand").status == 200);
+}
+
 TEST_CASE("FleetLock: a group whose slots are all taken says so, with its kind") {
   const FleetLock server;
   REQUIRE(Group(store(), "full").set_max(2, "test"));
