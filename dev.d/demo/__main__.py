@@ -21,10 +21,11 @@ def run(programs: pathlib.Path, folder: pathlib.Path, keep: bool) -> None:
         shell.write_functions(fleet.site)
         story = Story(fleet, signals)
         story.start()
+        story.shorten_trial()
         story.roll_out_good_update()
-        broken = story.roll_out_bad_update()
+        story.roll_out_bad_deploy()
         if keep:
-            print(shell.suggestions(fleet, broken), flush=True)
+            print(shell.suggestions(fleet), flush=True)
             story.keep_running()
         else:
             print("\nTo play with these machines, run ./dev demo --keep", flush=True)

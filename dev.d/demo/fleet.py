@@ -50,6 +50,9 @@ class Fleet:
         """Runs an operator's command, which has a request timeout of its own."""
         return subprocess.run(command, env=self.site.environment(), capture_output=True, text=True, start_new_session=True, check=False)
 
+    def run_in_background(self, log: str, *command: str) -> Process:
+        return self._processes.start(command, self.site.environment(), self.site.folder / log)
+
     def close(self) -> None:
         self._processes.kill_all()
         self.requests.stop()

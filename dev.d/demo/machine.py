@@ -14,11 +14,12 @@ from .site import MACHINES, Site
 
 HERE = pathlib.Path(__file__).resolve().parent
 STEPS = [HERE.parents[1] / "examples" / step for step in ("scheduler/deploy/10-scheduler", "discovery/deploy/20-discovery")]
-HOLD_SECONDS, DRAIN_SECONDS, DOWN_SECONDS, STOP_SECONDS = 3, 2, 1, 30
+HOLD_SECONDS, DRAIN_SECONDS, DOWN_SECONDS, WEB_START_SECONDS, STOP_SECONDS = 2, 2, 1, 1, 30
+TRIAL_SECONDS = 5
 
 # Every default of locksmithd that names something of the host is replaced. With a warn-time of 0 it writes to no terminal.
 LOCKSMITHD_FILES = {"machine-id-file": "machine-id", "boot-id-file": "boot-id", "state-dir": "locksmith", "sentinel-file": "reboot-required",
-                    "steps-dir": "steps.d"}
+                    "steps-dir": "steps.d", "actions-dir": "actions.d"}
 LOCKSMITHD_ISOLATION = {"reboot-command": 'touch "$DEMO_MACHINE/reboot-now"', "warn-time": "0s"}
 # The rules are the packages' defaults, and only the times are shorter.
 LOCKSMITHD_TIMES = {"health-hold": f"{HOLD_SECONDS}s", "health-interval": "300ms", "check-interval": "500ms", "retry-pause": "300ms",
@@ -40,10 +41,11 @@ class Machine:
         self._site, self._processes = site, processes
         self._running: dict[str, Process] = {}
         self._boot_at = 0.0
-        for directory in ("steps.d", "services.d", "discovery"):
+        for directory in ("steps.d", "actions.d", "services.d", "discovery"):
             (self.folder / directory).mkdir(parents=True)
         for step in STEPS:
             (self.folder / "steps.d" / step.name).symlink_to(step)
+        (self.folder / "actions.d/deploy").symlink_to(HERE / "deploy")
         (self.folder / "services.d/web.toml").write_text(SERVICE.format(port=site.port(f"{name}-web")))
         (self.folder / "machine-id").write_text(name)
         (self.folder / "version").write_text("1")
@@ -51,6 +53,9 @@ class Machine:
     def install(self, version: str) -> None:
         (self.folder / "version").write_text(version)
         (self.folder / "reboot-required").touch()
+
+    def installed(self) -> str:
+        return (self.folder / "version").read_text().strip()
 
     def is_up(self) -> bool:
         return bool(self._running)
@@ -83,7 +88,7 @@ class Machine:
             "discovery-agent": ["conclave-discovery", "agent", "--host", name, "--services", self.folder / "services.d",
                                 "--drain-time", DRAIN_SECONDS, "--leave-after", 0],
             "locksmithd": ["locksmithd", "--host", name, "--member", name, *(f"--{flag}={value}" for flag, value in settings.items())],
-            "web": [sys.executable, "-I", HERE / "web.py", site.port(f"{name}-web")],
+            "web": [sys.executable, "-I", HERE / "web.py", site.port(f"{name}-web"), WEB_START_SECONDS],
         }
 
     def _boot(self) -> None:

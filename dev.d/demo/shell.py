@@ -2,7 +2,6 @@
 import shlex
 
 from .fleet import Fleet
-from .machine import Machine
 from .site import MACHINES, Site
 
 PROGRAMS = ("conclavectl", "locksmithctl", "conclave-discovery", "conclave-scheduler")
@@ -20,19 +19,19 @@ def write_functions(site: Site) -> None:
     (site.folder / "shell").write_text("\n".join(lines) + "\n")
 
 
-def suggestions(fleet: Fleet, broken: Machine) -> str:
+def suggestions(fleet: Fleet) -> str:
     site = fleet.site
-    other = next(machine for machine in fleet.machines if machine is not broken)
     commands = {
         f". {shlex.quote(str(site.folder / 'shell'))}": "points the commands below at the demo",
+        "locksmithctl status": "why the deploy has failed",
         "locksmithctl machines": "what each machine waits for",
-        "conclave-discovery show web": "the instances, and the check that fails",
+        "conclave-discovery show web": "the instances and their checks",
         "conclave-scheduler agents": "where the jobs run",
-        "demo-update 4": "installs a fix everywhere; 4-bad would be another bad update",
-        f"locksmithctl need-reboot {broken.name}": f"reboots {broken.name} into the fix, and the others follow",
+        "locksmithctl run deploy --all --arg 4 --service web --wait": "deploys a fix",
+        "demo-update 5": "installs an update that needs a reboot; 5-bad would stop at one machine",
         "locksmithctl pause --reason incident": "holds the rollout, and undoes a drain",
         "locksmithctl resume": "lets it go on",
-        f'touch "$DEMO/{other.name}/sick"': f"fails the health check of {other.name} until you remove the file",
+        'touch "$DEMO/m1/sick"': "fails the health check of m1 until you remove the file",
     }
     width = max(map(len, commands))
     return "\n".join(["", "The machines keep running.",

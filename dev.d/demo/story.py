@@ -1,11 +1,11 @@
-"""The two rollouts, and what must hold during them. The story only installs updates and watches; the programs decide the rest."""
+"""The two rollouts, and what must hold during them. The story only begins them and watches; the programs decide the rest."""
 import contextlib
 import time
 from collections.abc import Callable
 
 from . import DemoError
 from .fleet import Fleet
-from .machine import HOLD_SECONDS, Machine
+from .machine import TRIAL_SECONDS, Machine
 from .narrator import Narrator
 
 TICK_SECONDS, WAIT_SECONDS = 0.05, 180
@@ -23,6 +23,7 @@ class Story:
         """The story raises Interrupted as soon as `signals` is not empty."""
         self._fleet, self._signals = fleet, signals
         self._narrator: Narrator | None = None
+        self._locksmithctl = "locksmithctl"
 
     def start(self) -> None:
         fleet = self._fleet
@@ -36,6 +37,11 @@ class Story:
         self._narrator = Narrator(fleet)
         self._narrator.tick()
 
+    def shorten_trial(self) -> None:
+        if (ran := self._fleet.run(self._locksmithctl, "group", "set", f"trial={TRIAL_SECONDS}s")).returncode != 0:
+            raise DemoError(f"cannot set the trial: {ran.stderr.strip()}")
+        print(f"The first machine of a rollout gets a trial of {TRIAL_SECONDS} seconds; the default is 15 minutes.", flush=True)
+
     def roll_out_good_update(self) -> None:
         fleet = self._fleet
         print(f"\nVersion {GOOD_VERSION} is installed on all machines, and needs a reboot.", flush=True)
@@ -45,34 +51,28 @@ class Story:
         counts = self._count()
         print(f"All machines run version {GOOD_VERSION}.\n{counts}", flush=True)
 
-    def roll_out_bad_update(self) -> Machine:
-        """Returns the machine at which the update has stopped."""
-        fleet = self._fleet
-        print(f"\nVersion {BAD_VERSION} is installed on all machines. It starts well, but fails its health check under traffic.", flush=True)
-        boots = {machine: machine.boots for machine in fleet.machines}
-        for machine in fleet.machines:
-            machine.install(BAD_VERSION)
+    def roll_out_bad_deploy(self) -> None:
+        fleet, reached = self._fleet, set[Machine]()
+        words = ["run", "deploy", "--all", "--arg", BAD_VERSION, "--service", "web", "--wait"]
+        print(f"\nVersion {BAD_VERSION} starts well, but fails its health check under traffic.\n$ locksmithctl {' '.join(words)}", flush=True)
+        run = fleet.run_in_background("deploy.log", self._locksmithctl, *words)
 
-        def reached() -> list[Machine]:
-            found = [machine for machine in fleet.machines if machine.boots != boots[machine] or not machine.is_up()]
-            if len(found) > 1:
-                raise DemoError(f"the bad update was not stopped: it reached {names(found)}")
-            return found
+        def is_contained() -> bool:
+            reached.update(machine for machine in fleet.machines if machine.installed() == BAD_VERSION)
+            if len(reached) > 1:
+                raise DemoError(f"the bad deploy was not stopped: it reached {names(reached)}")
+            return True
 
-        self._wait("the bad update to serve requests", lambda: reached() and BAD_VERSION in fleet.requests.versions.values())
-        broken, = reached()
-        others = [machine for machine in fleet.machines if machine is not broken]
-        self._wait("locksmithd to report the bad update", lambda: reached() and fleet.in_balancer() == others and is_reported(broken))
-        # A rollout that was only slow would give the slot to the next machine in this time.
-        watch_until = time.monotonic() + HOLD_SECONDS
+        self._wait("the deploy to end", lambda: is_contained() and run.poll() is not None)
+        if run.returncode == 0 or not reached:
+            raise DemoError(f"`locksmithctl run` exited with code {run.returncode}, and reached {names(reached) or 'no machine'}; see deploy.log")
+        broken, = reached
+        self._wait(f"{broken.name} to revert", lambda: is_contained() and self._is_settled() and fleet.requests.versions[broken.name] != BAD_VERSION)
+        # A run that was only slow would give the slot to the next machine in this time.
         counts = self._count()
-        self._wait("the other machines to stay up", lambda: reached() and time.monotonic() >= watch_until)
-        if fleet.in_balancer() != others or any(machine.status().get("slot") for machine in others):
-            raise DemoError(f"the bad update was not stopped: another machine drains after {broken.name}")
-        if (code := fleet.run("locksmithctl", "status", "--check").returncode) != 3:
-            raise DemoError(f"`locksmithctl status --check` exited with code {code}, although {broken.name} is broken")
-        print(f"The bad update stopped at {broken.name}; {names(others)} did not reboot.\n{counts}", flush=True)
-        return broken
+        if not (is_contained() and self._is_settled()):
+            raise DemoError(f"the bad deploy was not stopped: it goes on after the revert of {broken.name}")
+        print(f"The bad deploy stopped at {broken.name}, which is back on version {broken.installed()}.\n{counts}", flush=True)
 
     def keep_running(self) -> None:
         """Failed requests and jobs are still printed, but are no error: the user may break things on purpose."""
@@ -116,13 +116,5 @@ class Story:
         raise DemoError(f"waited {WAIT_SECONDS} s for {what}{states}")
 
 
-def is_reported(machine: Machine) -> bool:
-    """On a busy host the failure can come after the hold. The machine has then regressed, which stops the rollout too."""
-    status = machine.status()
-    # A machine that is stuck for another reason, such as a member that starts slowly, proves nothing about the update.
-    names_instance = " of web " in status.get("detail", "") + status.get("failing", "")
-    return names_instance and bool(status.get("needs_person") or status.get("regressed"))
-
-
-def names(machines: list[Machine]) -> str:
-    return " and ".join(machine.name for machine in machines)
+def names(machines: set[Machine]) -> str:
+    return " and ".join(sorted(machine.name for machine in machines))

@@ -11,7 +11,7 @@ import signal
 import sys
 import time
 
-BAD_AFTER_REQUESTS = 10
+BAD_AFTER_REQUESTS = 5
 
 
 class Handler(http.server.BaseHTTPRequestHandler):

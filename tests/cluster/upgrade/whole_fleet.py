@@ -2,7 +2,7 @@
 """whole_fleet.py COMMIT OLD_BIN NEW_BIN: upgrades the demo's machines from a release as the manual says, one at a time and under load.
 
 Each machine runs a member, locksmith, the scheduler and discovery. Clients of both versions count under one lock meanwhile, and all machines
-reboot in turn before the last one is upgraded. No request, job or call may fail, and no client may lose a hold.
+reboot in turn when only the first one is upgraded. At the end a bad deploy is reverted. No request, job or call may fail, and no client may lose a hold.
 """
 import contextlib
 import pathlib
@@ -22,12 +22,18 @@ TREE = pathlib.Path(__file__).resolve().parents[3]
 
 class UpgradedMachine(Machine):
     def install_release(self, programs, tree):
+        self._is_upgraded = tree == TREE
         (self.folder / "bin").unlink(missing_ok=True)
         (self.folder / "bin").symlink_to(programs)
         for step in (self.folder / "steps.d").iterdir():
             step.unlink()
         for step in tree.glob("examples/*/deploy/[0-9]*"):
             (self.folder / "steps.d" / step.name).symlink_to(step)
+
+    def _commands(self):
+        commands = super()._commands()
+        commands["locksmithd"] = [word for word in commands["locksmithd"] if self._is_upgraded or not word.startswith("--actions-dir")]
+        return commands
 
     def _environment(self):
         return super()._environment() | {"PATH": f"{self.folder}/bin:/usr/bin:/bin"}
@@ -61,8 +67,9 @@ def count_one(driver):
 
 
 class Upgrade(Story):
-    def __init__(self, fleet):
+    def __init__(self, fleet, new):
         super().__init__(fleet, [])
+        self._locksmithctl = str(new / "locksmithctl")
         self.loads, self.holds = {}, []
 
     def add_client(self, driver):
@@ -115,18 +122,20 @@ def main(commit, old, new):
         with contextlib.closing(Fleet(old, group.directory, UpgradedMachine)) as fleet:
             for machine in fleet.machines:
                 machine.install_release(old, old_tree)
-            story = Upgrade(fleet)
+            story = Upgrade(fleet, new)
             try:
                 story.start()
                 for name, (language, command) in commands.items():
                     story.add_client(Driver(group, name, command, language))
                 story.add_script("old conclavectl", old / "conclavectl")
                 story.await_progress()
-                for machine in fleet.machines[:-1]:
-                    story.upgrade(machine, new)
+                # Old daemons cannot read a policy that sets the trial, so a second new one would wait for the default's 15 minutes.
+                story.upgrade(fleet.machines[0], new)
                 story.roll_out_good_update()
-                story.upgrade(fleet.machines[-1], new)
-                story.roll_out_bad_update()
+                for machine in fleet.machines[1:]:
+                    story.upgrade(machine, new)
+                story.shorten_trial()
+                story.roll_out_bad_deploy()
                 story.check_clients()
             except BaseException:
                 subprocess.run(["tail", "-n", "15", *sorted(group.directory.glob("m?/*.log"))], stdin=subprocess.DEVNULL, check=False)

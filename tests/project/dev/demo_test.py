@@ -64,16 +64,18 @@ class Story(DemoTest):
         output = self.demo.output()
         shown, = (lines for _, _, language, lines in pages.all_blocks((pages.TREE / "README.md").read_text()) if language == "text")
         self.assertEqual({shape(line) for line in shown} - {shape(line) for line in output.splitlines()}, {"..."})
-        self.assertEqual(len(re.findall(r"m\d reboots$", output, re.M)), 4)
+        self.assertEqual(len(re.findall(r"m\d reboots$", output, re.M)), 3)
+        (began, seconds), = re.findall(r"(\d+)s  m\d is on trial for (\d+) s", output)
+        self.assertGreaterEqual(int(re.findall(r"(\d+)s  m\d takes the slot", output)[1]), int(began) + int(seconds) - 1)
         self.assertEqual(len(re.findall(r"^0 of [\d,]{3,} requests failed, and (\d\d+) of \1 jobs ran exactly once", output, re.M)), 2)
         self.assertFalse((self.folder / "host-hook").exists())
 
         self.assertEqual([http_get(url)[0] for url in re.findall(r"^  the .* (http\S+)$", output, re.M)], [200] * 3)
         *repair, make_sick = re.findall(r"^  (.*?) +# ", output, re.M)
         self.assertIn("low on memory", "".join(map(self.type, repair)))
-        self.await_line(re.search(r"stopped at (m\d)", output)[1] + " serves version 4")
+        self.await_line(r"(?s)(serves version 4.*){3}(serves version 5.*){3}releases the slot")
         self.type(make_sick)
-        self.await_line(r"(?s)serves version 4.*is out of the load balancer")
+        self.await_line(r"(?s)(serves version 5.*){3}m1 is out of the load balancer")
         self.assertNotIn("that failed", self.demo.output())
         self.demo.process.send_signal(signal.SIGINT)
         self.check_exit(0)
@@ -110,19 +112,20 @@ class Endings(DemoTest):
         self.type("for machine in m1 m2 m3; do conclave-scheduler drain $machine --within 1ms || break; done")
         self.check_exit(1, "The demo failed: a job was lost")
 
-    def test_a_bad_update_that_goes_on_fails_the_demo(self):
+    def test_a_bad_deploy_that_goes_on_fails_the_demo(self):
         script = """import contextlib, pathlib, sys
 from demo.fleet import Fleet
 from demo.story import Story
 with contextlib.closing(Fleet(*map(pathlib.Path, sys.argv[1:]))) as fleet:
     story = Story(fleet, [])
     story.start()
-    story.roll_out_bad_update()"""
+    story.shorten_trial()
+    story.roll_out_bad_deploy()"""
         self.site = self.folder / "site"
         self.demo = self.group.spawn("demo", ["env", f"PYTHONPATH={pages.TREE}/dev.d", sys.executable, "-B", "-c", script, self.programs, self.site])
         self.await_line("pretend machines")
-        self.replace_discovery_step('case $1 in drain | undrain) exec conclave-discovery reboot-step "$1" ;; esac')
-        self.check_exit(1, "the bad update was not stopped")
+        self.replace_discovery_step('# locksmithd: services\ncase $1 in drain | undrain) exec conclave-discovery reboot-step "$1" ;; esac')
+        self.check_exit(1, "the bad deploy was not stopped")
 
 
 if __name__ == "__main__":
