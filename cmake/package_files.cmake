@@ -10,8 +10,8 @@ foreach(folder clients/cpp clients/c recipes)
 endforeach()
 
 # No install rule has this file, because the archive would get it too, and its programs use no library that needrestart could find changed.
-file(INSTALL "${tree}/examples/locksmith/deploy/needrestart-hook" DESTINATION "${CPACK_TEMPORARY_DIRECTORY}/locksmith/etc/needrestart/restart.d"
-  TYPE PROGRAM RENAME locksmithd.service)
+configure_file("${tree}/examples/locksmith/deploy/needrestart-hook" "${CPACK_TEMPORARY_DIRECTORY}/locksmith/etc/needrestart/restart.d/locksmithd.service"
+  COPYONLY FILE_PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE GROUP_READ GROUP_EXECUTE WORLD_READ WORLD_EXECUTE)
 
 # Debian's libstdc++ is older than the compiler's. Each package has its own copy, so that none depends on another.
 file(REAL_PATH "${CPACK_CONCLAVE_LIBSTDCXX}" libstdcxx)

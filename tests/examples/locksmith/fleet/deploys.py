@@ -12,8 +12,9 @@ from web_host import DEMO, WebHost
 sys.path.append(str(DEMO.parent))
 from demo.balancer import TEMPLATE, Balancer, get  # noqa: E402
 
-MACHINES, SLOTS, TRIAL_SECONDS, RUN_SECONDS = 20, 4, 20, 600
-TIMING = ["--health-hold=2s", "--health-interval=1s", "--check-interval=2s", "--retry-pause=1s", "--failure-pause=1m", "--presence-ttl=30s"]
+MACHINES, SLOTS, TRIAL_SECONDS, RUN_SECONDS = 20, 4, 30, 600
+# Each round of checks starts several programs. Twenty machines with shorter intervals saturate two processors.
+TIMING = ["--health-hold=2s", "--health-interval=8s", "--check-interval=1m", "--retry-pause=5s", "--failure-pause=1m", "--presence-ttl=30s"]
 
 
 class SlowHost(WebHost):
@@ -21,11 +22,10 @@ class SlowHost(WebHost):
 
     start_seconds = 5
     drain_time = "2s"
+    check_seconds = 2
 
 
 class Deploys(FleetTest):
-    members = 3
-
     def setUp(self):
         super().setUp()
         self.locksmithctl("group", "set", f"slots={SLOTS}", f"trial={TRIAL_SECONDS}s")
@@ -55,7 +55,7 @@ class Deploys(FleetTest):
 
     def deploy(self, version):
         """Returns the exit code of the run, and the machines that have served that version."""
-        loads = [Load(self.request, 0.02) for _ in range(2)]
+        loads = [Load(self.request, 0.05) for _ in range(2)]
         for load in loads:
             self.addCleanup(load.stop)
         began = time.monotonic()

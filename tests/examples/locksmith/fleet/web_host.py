@@ -10,6 +10,7 @@ DEMO = TREE / "dev.d/demo"
 
 class WebHost(ServiceHost):
     start_seconds = 0  # of the web server
+    check_seconds = 0.5
 
     def __init__(self, test, number, *flags):
         super().__init__(test, number, "--pre-hook", 'touch "$HERE/pre-hook"', *flags)
@@ -19,7 +20,7 @@ class WebHost(ServiceHost):
         (self.actions / "deploy").symlink_to(DEMO / "deploy")
         (self.folder / "version").write_text("1")
         (self.services / "web.toml").write_text(f'name = "web"\naddress = "127.0.0.1"\nport = {self.port}\n'
-                                                f'[check]\nhttp = "http://127.0.0.1:{self.port}/health"\ninterval = 0.5\ntimeout = 20\n')
+                                                f'[check]\nhttp = "http://127.0.0.1:{self.port}/health"\ninterval = {self.check_seconds}\ntimeout = 20\n')
 
     def boot(self):
         self.programs = [self.spawn("web", "env", "-C", self.folder, sys.executable, "-I", DEMO / "web.py", self.port, self.start_seconds),

@@ -28,7 +28,7 @@ shift
 [ "$how" != --scope ] || exec "$@"
 setsid --fork timeout 120 "$@" >/dev/null 2>&1 9>&-"""
 # The test does the restart, which it sees in the file `restarts`.
-SYSTEMCTL = 'case $1 in try-restart) grep stage "$LOCKSMITHD_SHOW_FILE" >>"$HERE/restarts" ;; esac'
+SYSTEMCTL = 'case $1 in try-restart) echo "at $(grep stage "$LOCKSMITHD_SHOW_FILE")" >>"$HERE/restarts" ;; esac'
 SLOW_POSTINST = 'touch "$HERE/configuring"; timeout 120 sh -c \'until [ -e "$HERE/go-on" ]; do sleep 0.05; done\''
 
 
@@ -164,7 +164,7 @@ class AptUpgradeUnderTheDaemon(FleetTest):
         super().setUp()
         self.machine = Machine(self, "a")
         self.debian = Debian(self.machine.folder)
-        self.machine.environment |= self.debian.environment
+        self.machine.environment |= {**self.debian.environment, "PATH": f"{self.debian.tools}:{self.machine.environment['PATH']}"}
         (self.machine.actions / "apt-upgrade").symlink_to(DEPLOY / "actions/apt-upgrade")
         self.addCleanup(self.machine.touch, "go-on")
 
@@ -190,7 +190,7 @@ class AptUpgradeUnderTheDaemon(FleetTest):
 
     def test_dpkg_outlives_the_hook_timeout(self):
         self.debian.publish("app", 2, postinst=f'{SLOW_POSTINST} && touch "$HERE/configured"')
-        self.start_run("--hook-timeout=8s")
+        self.start_run("--hook-timeout=15s")
         self.assertIn("apply", self.check_dpkg_finishes_before_the_revert())
 
     def test_dpkg_outlives_the_daemon(self):
