@@ -8,7 +8,7 @@ import signal
 import struct
 import urllib.request
 
-from harness import TIMEOUT, Cluster, decode, main, wait_for
+from harness import ETCDCTL, TIMEOUT, Cluster, Group, decode, main, wait_for
 from transfer import TransferCase, clock_revision
 
 
@@ -121,6 +121,23 @@ class Snapshots(TransferCase):
             new = self.client_of(self.started(cluster))
         new.call("kv/compaction", revision=lost + 5)
         self.assertEqual((new.events(last + 1, 0), len(new.events(first, written))), ("compacted", 1))
+
+    def test_a_watch_of_etcdctl_outlasts_the_wait_of_the_first_member_for_the_others(self):
+        _, old = self.etcd()
+        last = old.put(b"k", b"before the move")
+        source = old.save(self.folder / "etcd.db")
+        cluster = self.own(Cluster(self.programs))
+        for member in cluster.members:
+            self.restore(source, "--data-dir", member.directory, "--name", member.name, "--members", cluster.member_list())
+        first, *others = cluster.members
+        first.launch()
+        # This watch requires a leader, as those of Kubernetes do, and so `etcdserver: no leader` would end it.
+        watcher = self.own(Group(environment=ETCDCTL)).spawn("watcher", ["etcdctl", "--endpoints", first.url, "watch", "--rev", last, "k"])
+        wait_for("the member warns that it has no leader", lambda: watcher.check_runs() and "no quorum has elected one" in first.output())
+        cluster.start(*others)
+        self.client_of(cluster).put(b"k", b"after the move")
+        wait_for("the watch has the new write", lambda: watcher.check_runs() and "after the move" in watcher.output())
+        self.assertEqual(watcher.output().splitlines(), ["PUT", "k", "before the move", "PUT", "k", "after the move"])
 
     def test_the_margin_is_a_lower_bound(self):
         _, old = self.etcd()
