@@ -114,7 +114,8 @@ class EngineLink {
   /// Requests without an answer, those of streams apart.
   [[nodiscard]] std::size_t waiting() const { return waiting_.size(); }
   [[nodiscard]] engine::ReplyHeader last_header() const { return last_header_.get(); }
-  [[nodiscard]] bool lacks_leader_for(const Identity& identity) const { return identity.needs_leader && last_header_.leaderless; }
+  [[nodiscard]] bool is_leaderless() const { return last_header_.leaderless; }
+  [[nodiscard]] bool lacks_leader_for(const Identity& identity) const { return identity.needs_leader && is_leaderless(); }
   [[nodiscard]] Revision applied_revision() const { return Revision(last_header_.applied_revision.load(std::memory_order_relaxed)); }
   [[nodiscard]] asio::io_context& io() const { return io_; }
 

@@ -1,6 +1,7 @@
 #include "watch_stream.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "conclave/gateway_core/kv_request.hpp"
@@ -12,6 +13,8 @@ constexpr std::size_t watches_max = 10'000;  // of one stream
 constexpr std::size_t held_max = 4 * watches_max;
 constexpr std::size_t messages_at_once = 128;
 constexpr std::int64_t no_watch = -1;        // a declined one, or news for all of them
+/// As long as at a member that lags. Resuming has a price: the last event of a quiet watch may be compacted.
+constexpr std::chrono::seconds leaderless_grace_period{7};
 
 /// Numbers of watches begin at zero here and at one in the engine.
 engine::WatchId engine_id(std::int64_t id) { return engine::WatchId(static_cast<std::uint64_t>(id) + 1); }
@@ -47,6 +50,7 @@ WatchStream::WatchStream(const CallContext& context, const StreamOpening& openin
       out_(out),
       hides_cancel_reason_(opening.hides_cancel_reason),
       merges_(opening.identity.speaks_grpc),
+      client_resumes_(opening.identity.is_etcds_go_client()),
       connection_(context.link.open(opening.identity, *this)) {}
 
 WatchStream::~WatchStream() { context_.link.close(connection_); }
@@ -164,6 +168,7 @@ void WatchStream::on_reply(engine::RequestId request, const engine::ReplyHeader&
   member_ = header.member;
   term_ = header.term;
   revision_ = std::max(revision_, header.revision);
+  if (header.leaderless) end_unless_leader_returns();
   const auto found = asked_.find(request);
   if (found == asked_.end()) return;
   const Asked what = std::move(found->second);
@@ -284,6 +289,24 @@ void WatchStream::on_watch_ended(engine::WatchId watch, const engine::WatchEnded
   if (why.reason == Errc::too_large) return cancel_too_large(id);
   if (why.reason != Errc::compacted) return fail(api_error(why.reason, {}));
   send_compacted(id, why.oldest);
+}
+
+void WatchStream::on_leader_news(bool has_leader) {
+  if (has_leader) return leaderless_timer_.reset();
+  end_unless_leader_returns();
+}
+
+/// The Mutex and the Election of etcd's Go client wait with a watch that requires no leader. At a member that is cut off they would
+/// miss their turn, and block everybody behind them, because other members renew their leases.
+void WatchStream::end_unless_leader_returns() {
+  if (!client_resumes_ || leaderless_timer_) return;
+  leaderless_timer_ = std::make_shared<asio::steady_timer>(context_.link.io(), leaderless_grace_period);
+  leaderless_timer_->async_wait([this, timer = std::weak_ptr(leaderless_timer_)](std::error_code) {
+    if (timer.expired()) return;
+    leaderless_timer_.reset();
+    // The client would take "etcdserver: no leader" as final.
+    if (context_.link.is_leaderless()) fail({Code::unavailable, "conclave: this member has no leader; use another member"});
+  });
 }
 
 }  // namespace conclave::gateway

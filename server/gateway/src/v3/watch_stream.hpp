@@ -1,6 +1,8 @@
 #pragma once
 
+#include <asio/steady_timer.hpp>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <variant>
@@ -30,7 +32,7 @@ class WatchStream final : public StreamTask, public StreamSink {
   void on_events(const PushedEvents& pushed) override;
   void on_bookmark(const PushedBookmark& pushed) override;
   void on_watch_ended(engine::WatchId watch, const engine::WatchEnded& why) override;
-  void on_leader_news(bool) override {}
+  void on_leader_news(bool has_leader) override;
 
  private:
   struct Watch {
@@ -68,6 +70,7 @@ class WatchStream final : public StreamTask, public StreamSink {
   void on_created(const Created& created, const engine::ReplyBody& body);
   void decline(std::string reason);
   void send_progress();
+  void end_unless_leader_returns();
   [[nodiscard]] std::int64_t take_id(std::int64_t wanted);
   void push(const Watch& watch, std::int64_t id, const PushedEvents& pushed);
   /// Sends messages of the backlog, but no more than so many bytes and messages need.
@@ -85,7 +88,9 @@ class WatchStream final : public StreamTask, public StreamSink {
   const CallContext& context_;
   MessageSink& out_;
   bool hides_cancel_reason_;
-  bool merges_;  // readers of JSON often limit the length of a line
+  bool merges_;          // readers of JSON often limit the length of a line
+  bool client_resumes_;  // by itself, if the stream ends with UNAVAILABLE
+  std::shared_ptr<asio::steady_timer> leaderless_timer_;
   engine::ConnectionId connection_;
   engine::RequestId last_request_;
   std::map<engine::RequestId, Asked> asked_;
