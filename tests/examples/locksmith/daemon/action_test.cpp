@@ -83,7 +83,7 @@ TEST_CASE_METHOD(Deploy, "a bad run is reverted on its first machine, and reache
   }
   const RunStatus ended = outcome();
   CHECK(ended.state == RunState::failed);
-  CHECK_THAT(ended.failure, Catch::Matchers::Contains(cause));
+  CHECK(ended.failure.contains(cause));
   CHECK(std::ranges::count(ended.machines, Progress::reverted, &RunStatus::Machine::progress) == 1);
   CHECK(eventually([&] { return !is_frozen(view(), 0); }));
   CHECK(calls() == "apply 1.4\nrevert 1.4\n");
@@ -102,7 +102,7 @@ TEST_CASE_METHOD(Deploy, "a daemon or machine that dies during apply reverts, an
   machines[0].kill();
   SECTION("the daemon") { machines[0].start(); }
   SECTION("the machine") { machines[0].come_back(); }
-  CHECK_THAT(outcome().failure, Catch::Matchers::Contains("apply was interrupted"));
+  CHECK(outcome().failure.contains("apply was interrupted"));
   CHECK(calls() == "apply 1.4\nrevert 1.4\n");
 }
 
@@ -148,7 +148,7 @@ TEST_CASE_METHOD(Deploy, "a run that a machine cannot apply ends before any drai
         client.put("/conclave/action/web", to_json(Run{.action = {.run = 1, .name = "../actions/deploy"}, .machines = {"m0"}})));
     cause = "is not the name of an action";
   }
-  CHECK_THAT(outcome().failure, Catch::Matchers::Contains(cause));
+  CHECK(outcome().failure.contains(cause));
   CHECK(std::ranges::count(group.history().value(), Deed::took, &Entry::deed) == 0);
 }
 
