@@ -53,7 +53,8 @@ class Comparison {
     if (inventory_.has_agent_login && !narrowing_of_discovery(rules).empty())
       drift.problems.push_back("the user discovery has its rights of version 0.4 again; " + run("renew"));
     if (!widening_of_locksmith(rules).empty())
-      drift.problems.push_back("the user locksmith may not read /conclave/action/, so its machines run no actions; " + run("renew"));
+      drift.problems.push_back("the user locksmith may not read /conclave/action/, so its machines run no actions; " +
+                               run("renew"));
   }
 
   void compare_members(const std::vector<Member>& members) {

@@ -49,7 +49,8 @@ std::optional<Wish> open_request(const GroupView& view, const Claim& machine) {
   const WishView* const wish = wish_of(view, machine.machine);
   if (wish == nullptr) return std::nullopt;
   const SlotView* const slot = slot_of(view, machine.machine);
-  const bool is_served = slot != nullptr && slot->claim.is_daemons() && slot->claim.boot != machine.boot && wish->revision < slot->token;
+  const bool is_served =
+      slot != nullptr && slot->claim.is_daemons() && slot->claim.boot != machine.boot && wish->revision < slot->token;
   return is_served ? std::nullopt : std::optional(wish->wish);
 }
 
@@ -67,8 +68,8 @@ Result<HandOver> await_daemon(Session& session, const std::string& id, const Wai
   }
 }
 
-/// Puts `earlier` in the place of the request `own`, unless somebody has changed that. The daemon checks its need again right before
-/// the reboot, so it goes on only if it is already past that check.
+/// Puts `earlier` in the place of the request `own`, unless somebody has changed that. The daemon checks its need again right
+/// before the reboot, so it goes on only if it is already past that check.
 Result<HandOver> withdraw_request(Session& session, const std::string& id, const Wish& own, const std::optional<Wish>& earlier) {
   const std::string key = recipes::core::key_of(recipes::core::kind::reboot, session.group_name()) + "//wish/" + id;
   Txn txn;

@@ -15,7 +15,8 @@ enum class Urgency : std::uint8_t { own, stops_rollout, in_trouble, on_trial, ac
 Urgency urgency_of(const MachineStatus& machine, std::string_view own_machine) {
   if (machine.id == own_machine) return Urgency::own;
   if (machine.has_regressed) return Urgency::stops_rollout;
-  if (machine.holds_slot) return machine.is_blocked_by({Cause::none, Cause::by_operator}) ? Urgency::active : Urgency::stops_rollout;
+  if (machine.holds_slot)
+    return machine.is_blocked_by({Cause::none, Cause::by_operator}) ? Urgency::active : Urgency::stops_rollout;
   if (machine.outlook == Outlook::stuck || machine.is_failing || (machine.has_daemon && !machine.is_healthy))
     return Urgency::in_trouble;
   if (machine.is_on_trial) return Urgency::on_trial;
@@ -42,7 +43,8 @@ void add_machine(http::MetricsPage& page, const std::string& group, const Machin
   if (machine.has_daemon) {
     flag("locksmith_machine_failing", "1 if a service instance fails its checks, or the machine has regressed", machine.is_failing);
     flag("locksmith_machine_regressed", "1 if the machine began to fail soon after a reboot or an action", machine.has_regressed);
-    flag("locksmith_machine_on_trial", "1 if the machine went first in a rollout, and has not passed its trial", machine.is_on_trial);
+    flag("locksmith_machine_on_trial", "1 if the machine went first in a rollout, and has not passed its trial",
+         machine.is_on_trial);
   }
   flag("locksmith_machine_holds_slot", "1 if the machine holds a slot", machine.holds_slot);
   flag("locksmith_machine_overdue", "1 if the machine holds a slot past its deadline", machine.is_overdue);

@@ -173,7 +173,8 @@ TEST_CASE("a holder that is down is blocked only once it is overdue") {
 }
 
 TEST_CASE("a pause stops a holder only while its daemon will check again") {
-  for (const std::string stage : {"admitting", "draining", "warning", "undoing", "confirming", "rebooting", "acting", "checking", "idle"}) {
+  for (const std::string stage :
+       {"admitting", "draining", "warning", "undoing", "confirming", "rebooting", "acting", "checking", "idle"}) {
     GroupView view;
     add_reporting(view, "a", stage);
     add_holder(view, "a");

@@ -143,7 +143,8 @@ void add_finding(Diagnosis& diagnosis, const GroupView& group, const Statuses& a
 bool is_stuck_at_limit(const GroupView& group, const Statuses& all, WallMillis now) {
   if (!group.policy.unhealthy_max) return false;
   const auto repairs = std::ranges::count_if(all, [](const MachineStatus& machine) { return machine.repair != Repair::none; });
-  return unhealthy_machines(group, now) > group.policy.unhealthy_max->of(present_machines(group)) + static_cast<std::uint64_t>(repairs);
+  return unhealthy_machines(group, now) >
+         group.policy.unhealthy_max->of(present_machines(group)) + static_cast<std::uint64_t>(repairs);
 }
 
 /// Every blocker is named in at least one.

@@ -26,8 +26,8 @@ void add_group_for(http::MetricsPage& page, const std::string& name, const Resul
                    WallMillis now);
 
 /// The machine `own_machine`, and up to neighbours_max others: first those that stop a rollout, then those in other trouble, then
-/// those on trial, then those that hold a slot or wait. Within each class the ids after `own_machine` come first, wrapping around, so
-/// that the daemons of a large group name different machines. `machines` is sorted by id.
+/// those on trial, then those that hold a slot or wait. Within each class the ids after `own_machine` come first, wrapping around,
+/// so that the daemons of a large group name different machines. `machines` is sorted by id.
 [[nodiscard]] std::vector<MachineStatus> select_neighbours(std::vector<MachineStatus> machines, std::string_view own_machine);
 
 }  // namespace conclave::locksmith::metrics
