@@ -33,6 +33,7 @@ void ActionOracle::watch(const MachineState& machine) {
     may_revert_.emplace(run, machine.name);
     may_fail_.insert(run);
   }
+  if (stored_.is_held(machine)) calls.is_suspect = false;
   const bool has_regressed = calls.is_suspect && machine.running.version == calls.version &&
                              regressions_.must_be_regressed(machine) && world_.now() - calls.applied_at < blamed_for;
   const bool is_accepted = machine.accept_commands != calls.accept_commands;

@@ -166,7 +166,12 @@ void add_run(CLI::App& app, Verb& run) {
   command->add_option("ACTION", flags->action.name, "Name of an executable in the machines' actions-dir")->required();
   command->add_option("ID", flags->names, "Machine ids or host names");
   command->add_flag("--all", flags->all, "Run it on every machine of the group")->excludes("ID");
-  command->add_option("--arg", flags->action.argument, "Argument to pass to the action");
+  // With an unset variable, `--arg $VERSION --wait` would deploy "--wait".
+  const auto not_an_option = [](const std::string& value) {
+    const bool is_option = value == "--all" || value == "--service" || value == "--now" || value == "--wait" || value == "--json";
+    return is_option ? "the value is missing before " + value : "";
+  };
+  command->add_option("--arg", flags->action.argument, "Argument to pass to the action")->check(not_an_option);
   command->add_option("--service", flags->action.service, "Drain only this service (default: the whole machine)")
       ->type_name("NAME");
   command->add_flag("--now", flags->now, "Do not wait for a reboot window");

@@ -38,12 +38,20 @@ int show_unlocked(Session& session, const std::string& machine, bool unlocked, c
   return exit_ok;
 }
 
+/// Its daemon reports, and leaves the operator's slot alone, so the machine is not rebooting.
+bool is_held_and_up(Session& session, const std::string& id) {
+  const auto view = session.group().status(session.wait());
+  return view && std::ranges::any_of(machine_statuses(*view, 0), [&](const MachineStatus& machine) {
+           return machine.id == id && machine.is_held && machine.is_reporting;
+         });
+}
+
 int run_unlock(Session& session, const SlotFlags& flags) {
   const auto found = machine_id_of(session, flags.id, IfUnknown::use_as_id);
   if (!found) return report_error(found.error());
   const std::string& id = *found;
   const auto self = session.self();
-  if (!self || id != self->machine)
+  if ((!self || id != self->machine) && !is_held_and_up(session, id))
     return refuse(id +
                   " is another machine and may be rebooting; to revoke its slot anyway, run: "
                   "locksmithctl evict " +

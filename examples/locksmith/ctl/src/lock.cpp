@@ -127,7 +127,7 @@ void print_lock_text(const std::string& name, const SlotView& slot, const LockOu
 int lock_by_hand(Session& session, const LockRequest& request) {
   const auto patience = patience_of(request.wait);
   if (!patience) return report_error(patience.error());
-  const auto id = machine_id_of(session, request.name, IfUnknown::use_as_id);
+  const auto id = machine_id_of(session, request.name, IfUnknown::expect_to_join);
   if (!id) return report_error(id.error());
   const auto began = std::chrono::steady_clock::now();
   bool has_said_why = patience->timeout == milliseconds(0);

@@ -7,6 +7,7 @@
 
 #include "commands.hpp"
 #include "conclave/base/assert.hpp"
+#include "conclave/posix/read_file.hpp"
 #include "steps.hpp"
 
 namespace conclave::locksmith::daemon {
@@ -26,6 +27,10 @@ fleet::Done check_action(const Options& options, const Action& action, const std
   if (!std::filesystem::exists(path, error)) return {false, "there is no action " + path.string()};
   if (!std::filesystem::is_regular_file(path, error) || access(path.c_str(), X_OK) != 0)
     return {false, "the action " + path.string() + " is not an executable file; run chmod +x on it"};
+  // The kernel would look for an interpreter whose name ends with that character, and report only "No such file".
+  const std::string head = posix::read_file(path, 256).bytes;
+  if (head.starts_with("#!") && head.substr(0, head.find('\n')).ends_with('\r'))
+    return {false, "the action " + path.string() + " has Windows line ends; convert it with dos2unix"};
   if (action.service.empty()) return {};
   const auto steps = find_steps(options.step_directories);
   if (!steps) return {false, steps.error().context};

@@ -28,7 +28,7 @@ bool is_observed(const Safeguards& state, const Life& life) {
                                 (stage == Stage::admitting && !life.is_preparing()));
 }
 
-Safeguards follow_stage(Safeguards state, const Life& life, const std::string& boot) {
+Safeguards follow_stage(Safeguards state, const Life& life, const std::string& boot, bool is_held) {
   state.watched_boot = is_observed(state, life) ? boot : "";
   if (life.is_at_rest() && !state.on_probation) state.baseline.reset();
   if (life.stage() == Stage::rebooting || life.stage() == Stage::acting) {
@@ -37,7 +37,8 @@ Safeguards follow_stage(Safeguards state, const Life& life, const std::string& b
   }
   if (life.is_at_rest()) state.goes_first.reset();
   if (state.trial && state.is_trial_current && !state.regression.empty()) state.trial = Trial{state.trial->run, state.trial->began};
-  if (life.stage() == Stage::rebooting && !life.has_acted()) state.change.is_watched = false;
+  // What fails after another reboot, or once an operator has had their hands on the machine, need not be due to its last action.
+  if (is_held || (life.stage() == Stage::rebooting && !life.has_acted())) state.change.is_watched = false;
   state.change =
       follow_change(std::move(state.change), {.regression = state.regression,
                                               .is_stuck = life.is_stuck(),

@@ -57,6 +57,15 @@ TEST_CASE("lock takes the slot from a daemon that drains, and only reboot passes
   CHECK(live.reaches(machine, "idle", nullptr));
 }
 
+TEST_CASE("lock refuses a mistyped host, and unlock ends a hold from another machine") {
+  const LiveGroup live({"a"});
+  CHECK(live.desk.run({"lock", "host-of-aa"}).code == 2);
+  CHECK(live.desk.holders().empty());
+  CHECK(live.desk.run({"lock", "host-of-a"}).code == 0);
+  CHECK(live.desk.run({"unlock", "host-of-a"}).code == 0);
+  CHECK(live.desk.holders().empty());
+}
+
 TEST_CASE("lock also stops a drain that reboot has begun") {
   const LiveGroup live({"a"});
   const auto& machine = live.machines[0];

@@ -21,6 +21,7 @@ TEST_CASE("run refuses bad input, and writes nothing") {
            {"no path", {"run", "/bin/true", "a"}},
            {"--arg: the value is empty", {"run", "deploy", "a", "--arg", ""}},
            {"--arg: the value is empty", {"run", "deploy", "--arg=", "a"}},
+           {"missing before --wait", {"run", "deploy", "a", "--arg", "--wait"}},
            {"--service: the value is empty", {"run", "deploy", "a", "--service", ""}},
            {"--arg", {"run", "deploy", "a", "--arg", "1", "--arg", "2"}},
            {"--service", {"run", "deploy", "a", "--service", "web", "--service", "db"}},

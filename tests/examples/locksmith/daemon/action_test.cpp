@@ -94,6 +94,20 @@ TEST_CASE_METHOD(Deploy, "a bad run is reverted on its first machine, and reache
   CHECK(outcome().state == RunState::succeeded);
 }
 
+TEST_CASE_METHOD(Deploy, "a failure under an operator's lock reverts no deploy") {
+  start(1);
+  run("1.4");
+  REQUIRE(outcome().state == RunState::succeeded);
+  REQUIRE(group.lock({.machine = "m0", .boot = "boot-1", .by = "ann", .by_hand = true}).value().slot);
+  machines[0].touch("reboot-required");
+  REQUIRE(eventually([&] { return report_of("m0").blocked_by == "operator"; }));
+  machines[0].remove("reboot-required");
+  machines[0].touch("unwell");
+  REQUIRE(eventually([&] { return report_of("m0").regressed; }));
+  CHECK_FALSE(report_of("m0").reverts);
+  CHECK(status().state == RunState::succeeded);
+}
+
 TEST_CASE_METHOD(Deploy, "a daemon or machine that dies during apply reverts, and does not apply again") {
   start(1);
   on_all("apply", "touch applying; exec sleep 60");
@@ -138,6 +152,11 @@ TEST_CASE_METHOD(Deploy, "a run that a machine cannot apply ends before any drai
   SECTION("a mistyped name") {
     run("1.4", "deplyo");
     cause = "there is no action";
+  }
+  SECTION("Windows line ends") {
+    std::ofstream(cluster.directory() / "actions/deploy") << "#!/bin/sh\r\n";
+    run("1.4");
+    cause = "Windows line ends";
   }
   SECTION("no step can drain the service") {
     run("1.4", "deploy", "web");

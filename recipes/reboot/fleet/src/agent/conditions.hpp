@@ -20,6 +20,7 @@ class ConditionMonitor {
   /// The conditions as they were last checked, with the windows and the registration as they are now.
   [[nodiscard]] Now now() const;
   [[nodiscard]] bool uses_slot() const;
+  [[nodiscard]] bool is_held() const { return !checked_.hold.empty(); }
   [[nodiscard]] const MemberChecks& cluster() const { return checked_.cluster; }
   /// What the present need would take the machine down for.
   [[nodiscard]] Purpose purpose() const;

@@ -144,7 +144,9 @@ void AgentCore::set_safeguards(Safeguards changed) {
   }
 }
 
-void AgentCore::update_safeguards() { set_safeguards(follow_stage(safeguards, life, is_leaving ? "" : boot())); }
+void AgentCore::update_safeguards() {
+  set_safeguards(follow_stage(safeguards, life, is_leaving ? "" : boot(), conditions.is_held()));
+}
 
 Detached AgentCore::follow() {
   const auto kept = keep();

@@ -16,8 +16,9 @@ inline constexpr Duration unknown_time_max = std::chrono::minutes(1);
 
 /// Whether a failure counts now: the machine is on probation, and no drain has stopped its services.
 [[nodiscard]] bool is_observed(const Safeguards& state, const Life& life);
-/// Brings the safeguards in line with the stage. `boot` is empty if the daemon stops on purpose.
-[[nodiscard]] Safeguards follow_stage(Safeguards state, const Life& life, const std::string& boot);
+/// Brings the safeguards in line with the stage. `boot` is empty if the daemon stops on purpose. `is_held`: an operator has the
+/// machine's slot.
+[[nodiscard]] Safeguards follow_stage(Safeguards state, const Life& life, const std::string& boot, bool is_held = false);
 
 /// A command such as `ceph health` fails on every machine while one is drained. If such a command fails, the caller must read the
 /// group and call excuse_drains().
