@@ -100,7 +100,7 @@ TEST_CASE("a regressed machine is never shown as ok, and only it may take a slot
   CHECK(desk.run({"group", "set", "unhealthy_max=5"}).code == 0);
   CHECK(desk.run({"status", "--check"}).code == 3);
   CHECK(has(desk.run({"resume"}).err, "is still frozen"));
-  CHECK(desk.run({"lock", "b"}).code == 3);
+  CHECK(desk.run({"--machine", "b", "lock"}).code == 3);
   CHECK(desk.run({"lock", "a"}).code == 0);
   sick.detail = "waiting for jobs to end: backup";
   sick.needed_since = 1;
