@@ -75,7 +75,7 @@ const std::vector<PolicyField>& policy_fields() {
   static const std::vector<PolicyField> fields{
       {"slots", "Machines that may reboot at once: a number, or a percentage such as 20%"},
       {"spacing", "Minimum time from granting or releasing a slot to the next grant: 0s, or 2s to 24h"},
-      {"trial", "Time for which the first machine of a rollout must work before the others go: 0s to 24h"},
+      {"trial", "Time for which the first machine must work before the others go: 0s to 24h"},
       {"zone", "Time zone of the windows, such as Europe/Berlin"},
       {"windows", "Reboot windows, such as 'mon-thu 02:00 1h30m; sat 22:00 6h'; none: any time"},
       {"order", "Order of the queue: arrival (the oldest need first) or priority"},
