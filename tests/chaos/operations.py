@@ -97,6 +97,7 @@ class Operations:
         self.journal.end("restore", "half-away", "new-addresses", "wipe", "rollback")
 
     def _write_directory(self, machine: Machine, source: object) -> None:
+        machine.programs = self.world.programs.new  # restore.md: conclaved must be as new as conclave-restore
         member = ["--data-dir", machine.data, "--name", machine.name, "--members", self.cluster.member_list()]
         self.cluster.run("conclave-restore", "--from", source, *(["--config", machine.options["config"]] if "config" in machine.options else member))
 
