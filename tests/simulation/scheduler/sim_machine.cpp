@@ -28,6 +28,7 @@ std::vector<RunId> AgentMachine::runs() const {
 }
 
 void AgentMachine::start(const RunOrder& order) {
+  reserved_.erase(order.id);
   Run& run = runs_[order.id];
   run.state.phase = Phase::running;
   run.as = prng_.chance(1, 6) ? Phase::failed : Phase::succeeded;
@@ -55,6 +56,7 @@ milliseconds AgentMachine::outlives_by(const RunId& id) const {
 }
 
 void AgentMachine::forget(const RunId& id) {
+  reserved_.erase(id);
   if (runs_.erase(id) != 0) oracle_.ended(id);
 }
 

@@ -21,6 +21,9 @@ class AgentMachine final : public scheduler::Executor {
 
   void listen(OnEnd on_end) override { on_end_ = std::move(on_end); }
   [[nodiscard]] std::vector<scheduler::RunId> runs() const override;
+  [[nodiscard]] std::int64_t reserve(const scheduler::RunId& run, std::int64_t now_ms) override {
+    return reserved_.try_emplace(run, now_ms).first->second;
+  }
   void start(const scheduler::RunOrder& order) override;
   void stop(const scheduler::RunId& run) override;
   [[nodiscard]] std::optional<scheduler::RunState> state(const scheduler::RunId& run) const override;
@@ -47,6 +50,7 @@ class AgentMachine final : public scheduler::Executor {
   Duration longest_;
   OnEnd on_end_;
   std::map<scheduler::RunId, Run> runs_;
+  std::map<scheduler::RunId, std::int64_t> reserved_;
   Instant until_{};
   bool ticking_ = false;
 };

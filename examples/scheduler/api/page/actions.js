@@ -9,7 +9,6 @@ import { state } from "./state.js";
 
 /** @typedef {{job: string, phase: string, agent?: string, command?: string, reason?: string, after?: string[]}} Job */
 
-const DRAIN_MINUTES = 10;
 const DRAIN_MINUTES_MAX = 7 * 24 * 60; // the API's limit
 const INTERRUPTED = "A job with one attempt then ends as “outcome unknown”; a job with more attempts starts again.";
 
@@ -72,16 +71,20 @@ const jobsOn = (agents) => listOf(jobsWhere((job) => isBusy(job) && agents.inclu
 
 /** @param {string} agent */
 export function drain(agent) {
-  const minutes = el("input", { id: "drain-minutes", type: "number", required: "", min: 0, max: DRAIN_MINUTES_MAX, value: DRAIN_MINUTES });
+  const minutes = el("input", { id: "drain-minutes", type: "number", min: 0, max: DRAIN_MINUTES_MAX });
   ask({
     title: `Drain agent ${agent}?`,
     consequences: [
       `It gets no new jobs until you undrain it. Its jobs now: ${jobsOn([agent])}.`,
-      `Jobs that still run at the deadline are stopped. ${INTERRUPTED}`,
+      "Without a deadline, jobs with one attempt run to their end, and the others move after 10 minutes.",
+      `Jobs that still run at a deadline are stopped. ${INTERRUPTED}`,
     ],
-    field: el("label", {}, "Deadline, in minutes from now", minutes),
+    field: el("label", {}, "Optional deadline, in minutes from now", minutes),
     label: "Drain",
-    action: () => act(`drain ${agent}`, `agents/${agent}/drain`, { within_ms: minutes.valueAsNumber * 60000, reason: "asked for on the page" }),
+    action: () => {
+      const deadline = minutes.value === "" ? {} : { within_ms: minutes.valueAsNumber * 60000 };
+      return act(`drain ${agent}`, `agents/${agent}/drain`, { ...deadline, reason: "asked for on the page" });
+    },
   });
 }
 

@@ -26,6 +26,11 @@ function rebootText(agent) {
   return agent.needs_reboot ? "needs a reboot, so new jobs prefer other machines" : "";
 }
 
+function drainText(drain) {
+  const which = drain.spares_single_attempts ? "its jobs with several attempts" : "its jobs";
+  return `${which} are stopped ${span(drain.within_ms)} after the drain began`;
+}
+
 function updateRow(row, agent) {
   const at = (selector) => row.querySelector(selector);
   const is_there = ["ready", "draining", "leaving"].includes(agent.state);
@@ -46,7 +51,7 @@ function updateRow(row, agent) {
     is_there && agent.used.memory_mib ? `${agent.used.memory_mib} of ${agent.capacity.memory_mib} MiB` : "",
     agent.gone ? `disconnected ${ago(agent.gone.since_ms)}` : "",
     agent.drain?.reason ?? "",
-    agent.drain && agent.jobs ? `its jobs are stopped ${span(agent.drain.within_ms)} after the drain began` : "",
+    agent.drain && agent.jobs ? drainText(agent.drain) : "",
     rebootText(agent),
     agent.refused ? `${agent.refused} late ${agent.refused === 1 ? "report" : "reports"} rejected` : "",
     ...labels,

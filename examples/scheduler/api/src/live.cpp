@@ -96,6 +96,7 @@ void Live::take(const RowChange& change, Touched& touched) {
                       },
                       [&](const DrainKey& key) { touched.agents.insert(key.agent); },
                       [&](const GoneKey& key) { touched.agents.insert(key.agent); },
+                      [&](const KnownKey& key) { touched.agents.insert(key.agent); },
                       [&](const RebootKey& key) { touched.agents.insert(key.agent); },
                       [&](const RefusedKey& key) { touched.agents.insert(key.agent); },
                       [&](const ScheduleKey& key) { touched.schedules.insert(key.schedule); },

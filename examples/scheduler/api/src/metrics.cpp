@@ -10,7 +10,7 @@ namespace {
 constexpr Phase all_phases[] = {Phase::pending, Phase::assigned, Phase::accepted, Phase::running,  Phase::succeeded,
                                 Phase::failed,  Phase::lost,     Phase::dead,     Phase::cancelled};
 constexpr AgentState all_states[] = {AgentState::ready, AgentState::draining, AgentState::leaving, AgentState::suspect,
-                                     AgentState::lost, AgentState::rebooting};
+                                     AgentState::lost, AgentState::rebooting, AgentState::absent};
 
 template <class Number>
 double number(Number value) {

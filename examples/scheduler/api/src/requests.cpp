@@ -214,12 +214,12 @@ Parsed<LogQuery> log_query_of(const http::RequestHead& head) {
 Parsed<DrainRecord> drain_of(std::string_view body) {
   auto json = object_in(body);
   if (auto* const trouble = std::get_if<Trouble>(&json)) return std::move(*trouble);
-  DrainRecord record{600'000, {}};
+  DrainRecord record = drain_within(std::nullopt, {});
   for (const auto& [name, value] : std::get<Json>(json).items()) {
     if (name == "within_ms") {
       if (value.is_number_integer() && !value.is_number_unsigned()) return wrong(name, "must not be negative");
       if (!value.is_number_unsigned()) return wrong(name, "must be an integer");
-      record.within_ms = value.get<std::uint64_t>();
+      record = drain_within(value.get<std::uint64_t>(), record.reason);
       if (record.within_ms > within_ms_max) return wrong(name, "must not be more than " + std::to_string(within_ms_max));
     } else if (name == "reason") {
       if (!value.is_string()) return wrong(name, "must be a string");

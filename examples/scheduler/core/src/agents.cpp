@@ -10,6 +10,7 @@ std::string_view name_of(AgentState state) {
     case AgentState::suspect: return "suspect";
     case AgentState::lost: return "lost";
     case AgentState::rebooting: return "rebooting";
+    case AgentState::absent: return "absent";
   }
   return "";
 }
@@ -25,6 +26,7 @@ std::optional<AgentState> state_of_agent(const Picture& picture, std::string_vie
   if (const auto gone = picture.gone.find(agent); gone != picture.gone.end())
     return gone->second.given_up ? AgentState::lost : AgentState::suspect;
   if (has_work) return AgentState::suspect;
+  if (picture.known.contains(agent)) return AgentState::absent;
   return std::nullopt;
 }
 
@@ -39,6 +41,7 @@ ByName<AgentSummary> agents_of(const Picture& picture) {
   for (const auto& [name, row] : picture.agents) agents[name];
   for (const auto& [name, row] : picture.reboots) agents[name];
   for (const auto& [name, record] : picture.gone) agents[name];
+  for (const auto& [name, record] : picture.known) agents[name];
   for (const auto& [job, assignment] : picture.assignments) agents[assignment.agent].jobs.insert(job);
   for (auto& [name, agent] : agents) {
     agent.state = state_of_agent(picture, name, !agent.jobs.empty()).value_or(AgentState::ready);
@@ -53,6 +56,8 @@ std::set<std::string> agents_on(const Picture& picture, const std::string& host)
   for (const auto& [name, summary] : agents_of(picture))
     if (const AgentRecord* const record = record_of_agent(picture, name); name == host || (record != nullptr && record->host == host))
       names.insert(name);
+  for (const auto& [name, record] : picture.known)
+    if (record.host == host && record_of_agent(picture, name) == nullptr) names.insert(name);
   return names;
 }
 

@@ -17,22 +17,15 @@ std::string_view pinned_agent(const Spec& spec, std::string_view job) {
   return spec.everywhere && !is_placeholder(job) && job.size() > spec.id.size() ? job.substr(spec.id.size() + 1) : "";
 }
 
-std::vector<std::string> agents_without_element(const Picture& picture, const Spec& spec, const ByName<Labels>& just_left) {
+std::vector<std::string> agents_without_element(const Picture& picture, const Spec& spec) {
   std::set<std::string> agents;
   const auto consider = [&](const std::string& agent, const Labels& labels) {
     if (std::ranges::includes(labels, spec.labels) && !picture.jobs.contains(element_of(spec.id, agent))) agents.insert(agent);
   };
-  const auto is_lost = [&](const std::string& agent) {
-    const auto gone = picture.gone.find(agent);
-    return gone != picture.gone.end() && gone->second.given_up;
-  };
   for (const auto& [agent, row] : picture.agents) consider(agent, row.record.labels);
   for (const auto& [agent, row] : picture.reboots) consider(agent, row.record.labels);
-  for (const auto& [agent, labels] : just_left) consider(agent, labels);
-  for (const auto& [agent, labels] : picture.labels_of_vanished)
-    if (!is_lost(agent)) consider(agent, labels);
-  for (const auto& [agent, record] : picture.gone)
-    if (!record.given_up) consider(agent, {});
+  for (const auto& [agent, record] : picture.known)
+    if (!picture.agents.contains(agent) && !picture.is_forgotten(agent)) consider(agent, record.labels);
   return {agents.begin(), agents.end()};
 }
 

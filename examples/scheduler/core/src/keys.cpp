@@ -49,6 +49,7 @@ AnyKey Keys::parse(std::string_view key) const {
   if (take_prefix(key, "agent/")) return AgentKey{std::string(key)};
   if (take_prefix(key, "drain/")) return DrainKey{std::string(key)};
   if (take_prefix(key, "gone/")) return GoneKey{std::string(key)};
+  if (take_prefix(key, "known/")) return KnownKey{std::string(key)};
   if (take_prefix(key, "reboot/")) return RebootKey{std::string(key)};
   if (take_prefix(key, "refused/.restore/")) return key == "cluster" ? AnyKey(OtherKey{}) : RestoreKey{key == "resumed"};
   if (take_prefix(key, "refused/")) return RefusedKey{std::string(key)};

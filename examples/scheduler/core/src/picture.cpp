@@ -54,12 +54,8 @@ struct Applying {
       if (auto record = agent_from_json(row->value)) return AgentRow{std::move(*record), row->lease, row->created};
     return std::nullopt;
   }
-  void operator()(const AgentKey& key) const {
-    const auto before = picture.agents.find(key.agent);
-    const bool vanishes = !row && before != picture.agents.end() && !before->second.record.leaving;
-    set(picture.labels_of_vanished, key.agent, vanishes ? std::optional(before->second.record.labels) : std::nullopt);
-    set(picture.agents, key.agent, agent_row());
-  }
+  void operator()(const AgentKey& key) const { set(picture.agents, key.agent, agent_row()); }
+  void operator()(const KnownKey& key) const { set(picture.known, key.agent, row ? known_from_json(row->value) : std::nullopt); }
   void operator()(const RebootKey& key) const { set(picture.reboots, key.agent, agent_row()); }
   void operator()(const AssignKey& key) const {
     std::optional<Assignment> assignment;
@@ -74,7 +70,7 @@ struct Applying {
   void operator()(const DrainKey& key) const { set(picture.drains, key.agent, row ? drain_from_json(row->value) : std::nullopt); }
   void operator()(const GoneKey& key) const {
     const auto record = row ? gone_from_json(row->value) : std::nullopt;
-    if (!record) picture.labels_of_vanished.erase(key.agent);
+    if (row) picture.gone_changed = std::max(picture.gone_changed, row->changed);
     set(picture.gone, key.agent, record);
     set(picture.gone_created, key.agent, record ? std::optional(row->created) : std::nullopt);
   }
@@ -130,6 +126,11 @@ JobsView Picture::jobs_of(const Spec& spec) const {
 }
 
 bool Picture::waits_for_resume(const Spec& spec) const { return restore.waits() && restore.brought_back(submitted.at(spec.id)); }
+
+bool Picture::is_forgotten(std::string_view agent) const {
+  const auto record = gone.find(agent);
+  return record != gone.end() && record->second.forgotten;
+}
 
 const Candidate* Picture::leader() const {
   const auto oldest = std::min_element(schedulers.begin(), schedulers.end(),

@@ -142,7 +142,8 @@ auto entries(Map& map, std::string_view only) {
 
 std::string why_agent_cannot(const Picture& picture, const Spec& spec, std::string_view agent) {
   const AgentRecord* const record = record_of_agent(picture, agent);
-  if (record == nullptr) return std::string(agent) + " is unreachable";
+  if (record == nullptr)
+    return std::string(agent) + " is unreachable; if it is gone for good, run `conclave-scheduler forget " + std::string(agent) + "`";
   Agents alone{{std::string(agent), record}};
   return keep_suitable(alone, {}, spec);
 }

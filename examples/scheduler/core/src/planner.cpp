@@ -74,6 +74,7 @@ std::vector<Decision> Planner::plan(const Picture& picture, Instant now, std::in
   if (zones_) keep_schedules(picture, now, wall_ms);
   run_everywhere(picture, now);
   assign(picture, now);
+  list_agents(picture, wall_ms);
   forget(picture, now, wall_ms);
   if (is_full()) wake(now);
   first_ = false;
@@ -242,9 +243,12 @@ void Planner::drain(const Picture& picture, Instant now) {
       wake(until);
       continue;
     }
-    for (const auto& [job, assignment] : picture.assignments)
-      if (!is_full() && assignment.agent == agent && assignment.record.stop == Stop::none && picture.agents.contains(agent))
-        decisions_.emplace_back(AskToStop{job, Stop::give_back, "the agent is drained"});
+    for (const auto& [job, assignment] : picture.assignments) {
+      if (is_full() || assignment.agent != agent || assignment.record.stop != Stop::none || !picture.agents.contains(agent)) continue;
+      const Spec* const spec = picture.spec_of(job);
+      if (record.spares_single_attempts && spec != nullptr && runs_at_most_once(*spec)) continue;
+      decisions_.emplace_back(AskToStop{job, Stop::give_back, "the agent is drained"});
+    }
   }
 }
 

@@ -9,19 +9,25 @@
 /// The Planner's decisions about jobs that run on every agent.
 namespace conclave::scheduler {
 
-void Planner::watch_exits(const Picture& picture, Instant now) {
-  for (const auto& [agent, row] : picture.agents)
-    if (row.record.leaving) just_left_[agent] = row.record.labels;
-  std::erase_if(just_left_, [&](const auto& entry) {
-    if (const auto row = picture.agents.find(entry.first); row != picture.agents.end()) return !row->second.record.leaving;
-    return now >= left_since_.try_emplace(entry.first, now).first->second + settings_.grace;
-  });
-  std::erase_if(left_since_,
-                [&](const auto& entry) { return !just_left_.contains(entry.first) || picture.agents.contains(entry.first); });
+void Planner::list_agents(const Picture& picture, std::int64_t wall_ms) {
+  for (const auto& [agent, row] : picture.agents) {
+    const auto known = picture.known.find(agent);
+    const bool is_current = known != picture.known.end() && known->second.absent_since_ms == 0 &&
+                            known->second.labels == row.record.labels && known->second.host == row.record.host;
+    if (!is_current && !is_full()) decisions_.emplace_back(SetKnown{agent, KnownRecord{row.record.labels, row.record.host}});
+  }
+  for (const auto& [agent, record] : picture.known) {
+    if (is_full() || picture.agents.contains(agent)) continue;
+    const bool has_expired =
+        record.absent_since_ms != 0 && wall_ms - record.absent_since_ms > settings_.forget_absent_after.count();
+    if (has_expired || picture.is_forgotten(agent))
+      decisions_.emplace_back(SetKnown{agent, std::nullopt});
+    else if (record.absent_since_ms == 0 && wall_ms != 0)
+      decisions_.emplace_back(SetKnown{agent, KnownRecord{record.labels, record.host, wall_ms}});
+  }
 }
 
 void Planner::run_everywhere(const Picture& picture, Instant now) {
-  watch_exits(picture, now);
   for (const auto& [later, earlier] : elements_ahead(picture)) apply_overlap(picture, later, earlier);
   const ByName<Instant> unable_before = std::exchange(unable_since_, {});
   SpecsInOrder specs(picture);
@@ -46,7 +52,7 @@ void Planner::run_everywhere(const Picture& picture, Instant now) {
 }
 
 void Planner::expand(const Picture& picture, const Spec& spec) {
-  std::vector<std::string> agents = agents_without_element(picture, spec, just_left_);
+  std::vector<std::string> agents = agents_without_element(picture, spec);
   const JobsView jobs = picture.jobs_of(spec);
   // Without any element the job would succeed by doing nothing, so it waits for its first agent.
   if (is_full() || (agents.empty() && std::next(jobs.begin()) == jobs.end())) return;

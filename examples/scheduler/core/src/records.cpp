@@ -51,8 +51,21 @@ constexpr std::tuple run_fields{
     unless_empty("output_bytes", &RunRecord::output_bytes),
     unless_empty("never_started", &RunRecord::never_started),
 };
-constexpr std::tuple drain_fields{always("within_ms", &DrainRecord::within_ms), always("reason", &DrainRecord::reason)};
-constexpr std::tuple gone_fields{always("given_up", &GoneRecord::given_up), always("since_ms", &GoneRecord::since_ms)};
+constexpr std::tuple drain_fields{
+    always("within_ms", &DrainRecord::within_ms),
+    always("reason", &DrainRecord::reason),
+    unless_empty("spares_single_attempts", &DrainRecord::spares_single_attempts),
+};
+constexpr std::tuple gone_fields{
+    always("given_up", &GoneRecord::given_up),
+    always("since_ms", &GoneRecord::since_ms),
+    unless_empty("forgotten", &GoneRecord::forgotten),
+};
+constexpr std::tuple known_fields{
+    always("labels", &KnownRecord::labels),
+    always("host", &KnownRecord::host),
+    unless_empty("absent_since_ms", &KnownRecord::absent_since_ms),
+};
 constexpr std::tuple refused_fields{always("reports", &RefusedRecord::reports), always("last_ms", &RefusedRecord::last_ms)};
 constexpr std::tuple freeze_fields{
     always("gone", &FreezeRecord::gone),
@@ -176,6 +189,9 @@ std::optional<RunRecord> run_from_json(std::string_view text) {
 
 std::string to_json(const DrainRecord& record) { return text_of(object_of(record, drain_fields)); }
 std::optional<DrainRecord> drain_from_json(std::string_view text) { return lenient::record_from(text, drain_fields); }
+
+std::string to_json(const KnownRecord& record) { return text_of(object_of(record, known_fields)); }
+std::optional<KnownRecord> known_from_json(std::string_view text) { return lenient::record_from(text, known_fields); }
 
 std::string to_json(const GoneRecord& record) { return text_of(object_of(record, gone_fields)); }
 std::optional<GoneRecord> gone_from_json(std::string_view text) { return lenient::record_from(text, gone_fields); }

@@ -308,11 +308,14 @@ int keep(const std::vector<std::string>& words) {
   const auto mark = mark_of(getpid());
   if (!fence || !order || !mark) return 1;
   // From here on the agent finds us. If it has given the directory up before, there is none to write to, and nothing is started.
-  if (!write_whole(files.keeper(), to_text(*mark)) || !std::filesystem::exists(files.order())) return 1;
-  const bool is_late = Fence::now() >= (*fence)->until();
-  RunRecord end = is_late ? not_started(fenced) : run(*order, files, **fence, std::strtoull(words[2].c_str(), nullptr, 10));
-  if (is_late) end.phase = Phase::lost;
-  end.never_started = is_late;
+  if (!write_whole(files.keeper(), to_text(*mark))) return 1;
+  const bool is_withdrawn = !std::filesystem::exists(files.order());
+  const bool may_start = !is_withdrawn && Fence::now() < (*fence)->until();
+  if (may_start && unlink(files.reservation().c_str()) != 0 && errno != ENOENT) return 1;
+  RunRecord end = may_start ? run(*order, files, **fence, std::strtoull(words[2].c_str(), nullptr, 10))
+                            : not_started(is_withdrawn ? "the run was not started" : fenced);
+  if (!may_start) end.phase = Phase::lost;
+  end.never_started = !may_start;
   return write_whole(files.end(), to_json(end)) ? 0 : 1;
 }
 

@@ -11,6 +11,8 @@
 #include <cstring>
 #include <thread>
 
+#include "conclave/base/parse_number.hpp"
+#include "conclave/base/text.hpp"
 #include "conclave/posix/read_file.hpp"
 #include "conclave/posix/signals.hpp"
 #include "conclave/program/process.hpp"
@@ -27,6 +29,16 @@ RunState lost(std::string why) {
   state.phase = Phase::lost;
   state.reason = std::move(why);
   return state;
+}
+
+/// Files are not flushed, so after a reboot a deleted reservation may be there again. The boot id voids it.
+std::string reservation_prefix() { return read_whole("/proc/sys/kernel/random/boot_id").value_or(""); }
+
+std::optional<std::int64_t> read_reservation(const std::filesystem::path& path) {
+  const std::string text = read_whole(path).value_or("");
+  std::string_view rest = text;
+  const std::string prefix = rest.empty() ? "" : reservation_prefix();
+  return !prefix.empty() && take_prefix(rest, prefix) ? parse_whole_number<std::int64_t>(rest) : std::nullopt;
 }
 
 /// The reboot step holds the lock for a moment, to see whether an agent runs.
@@ -55,7 +67,8 @@ Result<std::unique_ptr<ProcessExecutor>> ProcessExecutor::open(recipes::core::St
   state = std::filesystem::absolute(state, failed);
   std::filesystem::create_directories(state, failed);
   if (failed) return fail(Errc::io_error, state.string() + ": " + failed.message());
-  if (const auto made = make_private_directory(state / "runs"); !made) return fail(made.error());
+  for (const char* const name : {"runs", "reserved"})
+    if (const auto made = make_private_directory(state / name); !made) return fail(made.error());
   const int lock = ::open((state / "lock").c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
   if (lock < 0) return fail(Errc::io_error, (state / "lock").string() + ": " + std::strerror(errno));
   if (!take_lock(lock)) {
@@ -102,6 +115,8 @@ void ProcessExecutor::find() {
     else
       std::filesystem::remove_all(path, failed);
   }
+  for (const auto& entry : std::filesystem::directory_iterator(state_ / "reserved", failed))
+    if (!read_reservation(entry.path())) std::filesystem::remove(entry.path(), failed);
   std::set<std::string> known;
   for (const auto& [id, run] : runs_) known.insert(directory_name(id));
   if (options_.groups) options_.groups->end_others(known);
@@ -131,6 +146,14 @@ std::vector<RunId> ProcessExecutor::runs() const {
   for (const auto& [id, run] : runs_)
     if (!run.is_forgotten) all.push_back(id);
   return all;
+}
+
+std::int64_t ProcessExecutor::reserve(const RunId& id, std::int64_t now_ms) {
+  const auto path = RunFiles{state_ / "runs" / directory_name(id)}.reservation();
+  if (const auto earlier = read_reservation(path)) return *earlier;
+  // Without the file, a successor takes the run for one that may have started, which is safe.
+  (void)write_whole(path, reservation_prefix() + std::to_string(now_ms));
+  return now_ms;
 }
 
 void ProcessExecutor::start(const RunOrder& order) {
@@ -193,6 +216,8 @@ std::optional<RunState> ProcessExecutor::state(const RunId& id) const {
 }
 
 void ProcessExecutor::forget(const RunId& id) {
+  std::error_code absent;
+  std::filesystem::remove(RunFiles{state_ / "runs" / directory_name(id)}.reservation(), absent);
   const auto found = runs_.find(id);
   if (found == runs_.end()) return;
   stop(id);

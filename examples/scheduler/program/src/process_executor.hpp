@@ -33,6 +33,7 @@ class ProcessExecutor final : public Executor {
 
   void listen(OnEnd on_end) override;
   [[nodiscard]] std::vector<RunId> runs() const override;
+  [[nodiscard]] std::int64_t reserve(const RunId& run, std::int64_t now_ms) override;
   void start(const RunOrder& order) override;
   void stop(const RunId& run) override;
   [[nodiscard]] std::optional<RunState> state(const RunId& run) const override;

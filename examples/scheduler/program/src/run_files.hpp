@@ -33,6 +33,8 @@ struct RunFiles {
   [[nodiscard]] std::filesystem::path end() const { return directory / "end.json"; }   ///< what came of it
   [[nodiscard]] std::filesystem::path output() const { return directory / "output"; }  ///< run_output.hpp
   [[nodiscard]] std::filesystem::path work() const { return directory / "work"; }      ///< where it runs if it names no other place
+  /// Executor::reserve(): the boot id and the time. The keeper deletes it before it starts the command.
+  [[nodiscard]] std::filesystem::path reservation() const { return directory.parent_path().parent_path() / "reserved" / directory.filename(); }
   /// Says, by its time, since when the run is over and reported, and its files are kept for people.
   [[nodiscard]] std::filesystem::path kept() const { return directory / "kept"; }
 };

@@ -50,9 +50,6 @@ void warn_of_missing_agents(const Session& session, const Submission& submission
   if (std::ranges::all_of(submission.specs, [](const Spec& spec) { return spec.labels.empty() && !spec.everywhere; })) return;
   const auto picture = session.wait_for<Picture>([&](Call call) { return session.board().look_at_agents(std::move(call)); });
   if (!picture) return;
-  if (std::ranges::any_of(submission.specs, &Spec::everywhere))
-    for (const auto& [agent, gone] : picture->gone)
-      if (gone.given_up && !picture->reboots.contains(agent)) print_notice("agent " + agent + " is lost, and is left out");
   for (const Spec& spec : submission.specs)
     if (const std::string why = why_no_agent(*picture, spec); !why.empty())
       return print_notice(why + "; the job waits until an agent can take it");

@@ -2,12 +2,10 @@
 
 #include <algorithm>
 #include <cstdio>
-#include <format>
 #include <thread>
 
 #include "conclave/command_line/text.hpp"
 #include "conclave/scheduler_core/agents.hpp"
-#include "conclave/scheduler_core/lost_runs.hpp"
 #include "verbs.hpp"
 
 namespace conclave::scheduler {
@@ -32,19 +30,6 @@ Result<void> check_agent_exists(const Session& session, const std::string& agent
   if (!picture) return fail(picture.error());
   if (picture->drains.contains(agent) || agents_of(*picture).contains(agent)) return {};
   return fail(Errc::key_not_found, "agent '" + agent + "' not found; `conclave-scheduler agents` lists them");
-}
-
-/// A drain takes its time, so its caller may not be there to see what it stops.
-void name_jobs_at_risk(const Session& session, const std::string& agent, milliseconds within) {
-  const auto picture = session.wait_for<Picture>([&](Call call) { return session.board().look(std::move(call)); });
-  if (!picture) return;
-  std::vector<std::string> jobs;
-  for (const auto& [job, assignment] : picture->assignments)
-    if (const Spec* const spec = picture->spec_of(job); assignment.agent == agent && spec != nullptr && runs_at_most_once(*spec))
-      jobs.push_back(job);
-  if (!jobs.empty())
-    print_notice(std::format("these jobs have one attempt, and are stopped for good unless they end within {}: {}",
-                             terminal::span_text(within.count()), absl::StrJoin(jobs, ", ")));
 }
 
 /// Waits until no job is assigned to the drained agent. An outage of the cluster does not end the wait.
@@ -105,7 +90,8 @@ int forget_host(const Session& session, const std::string& host) {
 void add_changing(CLI::App& app, Verb& verb) {
   struct Named {
     std::string name;
-    milliseconds within = seconds(600);
+    milliseconds within{};
+    const CLI::Option* within_flag = nullptr;
     std::string reason;
     bool waits = false;
   };
@@ -139,12 +125,15 @@ void add_changing(CLI::App& app, Verb& verb) {
       add("drain", "Stop assigning jobs to an agent", "agent", [](const Session& session, const Named& named) {
         if (const auto good = check_word("agent", named.name); !good) return report(good.error());
         if (const auto known = check_agent_exists(session, named.name); !known) return report(known.error());
-        const DrainRecord record{static_cast<std::uint64_t>(named.within.count()), named.reason};
+        const DrainRecord record =
+            drain_within(named.within_flag->count() > 0 ? std::optional<std::uint64_t>(named.within.count()) : std::nullopt, named.reason);
         const auto begun = session.wait_for<bool>([&](Call call) { return session.board().drain(named.name, record, std::move(call)); });
-        if (begun) name_jobs_at_risk(session, named.name, named.within);
         return begun && named.waits ? await_drain(session, named.name) : done(begun);
       });
-  add_span(*drain, "--within", flags->within, "Time after which jobs still running are stopped, and requeued unless they run at most once");
+  flags->within_flag = add_span(*drain, "--within", flags->within,
+                                "Stop all jobs that still run after this time. Without it, jobs with one attempt run to their end, "
+                                "and the others move after 10 minutes")
+                           ->default_str("");
   drain->add_flag("--wait", flags->waits, "Wait until the agent's jobs have ended or moved");
   drain->add_option("--reason", flags->reason, "Reason to show on the web page and in the API");
   drain->footer("Examples:\n  conclave-scheduler drain rack1 --within 5m --reason 'new disk'");

@@ -1,5 +1,4 @@
 #include <algorithm>
-#include <set>
 
 #include "conclave/recipes_core/place.hpp"
 #include "conclave/recipes_core/wakener.hpp"
@@ -93,7 +92,10 @@ Task<bool> Agent::take_on(Self self, SessionPtr session, HeldPtr held) {
   if (mutants::start_unaccepted) self->executor_.start(self->order(*held, Spec()));
   Result<Acceptance> acceptance = co_await accept_it(self, session, held);
   if (!acceptance) co_return false;
-  if (acceptance->accepted == Accepted::not_ours) self->ended_[held->seat.job] = held->seat.created;
+  if (acceptance->accepted == Accepted::not_ours) {
+    self->ended_[held->seat.job] = held->seat.created;
+    self->executor_.forget(held->run);
+  }
   if (acceptance->accepted == Accepted::orphan) {
     (void)co_await wait_for_orphan(self, session, held);
     co_return false;
@@ -108,7 +110,9 @@ Task<bool> Agent::take_on(Self self, SessionPtr session, HeldPtr held) {
                                                 Call{self->store().now() + work_write_patience, self->stop_});
     order.env["CONCLAVE_FAILED_OUTPUT"] = std::move(output);
   }
-  const bool in_time = co_await await_renewal(self, session, held);
+  // The supervisor of an inherited run may still be starting up, and gives up only if the run stays withdrawn. So the job moves on.
+  bool in_time = !acceptance->is_inherited;
+  if (in_time) in_time = co_await await_renewal(self, session, held);
   held->end = self->refusal_to_start(*held, order.spec, in_time);
   if (!held->end && !mutants::start_unaccepted) self->executor_.start(order);
   co_return true;
@@ -179,13 +183,13 @@ Task<bool> Agent::adopt(Self self, HeldPtr held) {
 }
 
 Task<Result<Agent::Acceptance>> Agent::accept_it(Self self, SessionPtr session, HeldPtr held) {
-  // An earlier try that was not answered is told by its time from what this agent accepted in another life, perhaps elsewhere.
-  std::set<std::int64_t> tried;
+  // Every try writes the time of the reservation. That tells a try that got no answer, or whose process died before it started the
+  // run, from an acceptance by another machine of this name.
+  const std::int64_t now = self->store().wall_millis();
+  const std::int64_t reserved = self->executor_.reserve(held->run, now);
   while (!self->is_over()) {
     Call call{self->store().now() + work_write_patience, self->stop_};
-    const std::int64_t now = self->store().wall_millis();
-    tried.insert(now);
-    Write write = accept(self->keys_, session->guard, held->seat, now);
+    Write write = accept(self->keys_, session->guard, held->seat, reserved);
     Result<Reply> reply = co_await execute(self->store(), std::move(write), call);
     Acceptance acceptance;
     if (reply) {
@@ -195,7 +199,8 @@ Task<Result<Agent::Acceptance>> Agent::accept_it(Self self, SessionPtr session, 
       if (!is_ours && std::holds_alternative<AppliedEarlier>(reply->body)) continue;
       const Found found = is_ours ? Found() : found_in(*reply);
       if (!is_ours && found.assignment == held->seat.created && found.job && found.job->epoch == held->run.epoch) {
-        is_ours = found.job->phase == Phase::accepted && tried.contains(found.job->changed_ms);
+        is_ours = found.job->phase == Phase::accepted && found.job->changed_ms == reserved;
+        acceptance.is_inherited = reserved != now;
         if (!is_ours) acceptance.accepted = Accepted::orphan;
         if (!is_ours) co_return acceptance;
       }
@@ -203,7 +208,7 @@ Task<Result<Agent::Acceptance>> Agent::accept_it(Self self, SessionPtr session, 
       if (!is_ours) co_return acceptance;
       acceptance.accepted = Accepted::yes;
       held->seat.record.phase = Phase::accepted;
-      held->seat.record.started_ms = found.job ? found.job->started_ms : now;
+      held->seat.record.started_ms = reserved;
       held->seat.changed = found.changed.is_zero() ? reply->header.revision : found.changed;
       auto* const txn = std::get_if<TxnResult>(&reply->body);
       auto spec =

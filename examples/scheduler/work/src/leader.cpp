@@ -69,7 +69,7 @@ void Scheduler::take(const MirrorChange& change) {
     if (const auto* const agent = std::get_if<AgentKey>(&parsed); agent != nullptr && place_) {
       const auto known = picture_.agents.find(agent->agent);
       if (!key.after && known != picture_.agents.end() && known->second.record.leaving)
-        clean_exits_[agent->agent] = known->second.record.labels;
+        clean_exits_.insert(agent->agent);
       else
         clean_exits_.erase(agent->agent);
     }
@@ -110,7 +110,7 @@ Task<Result<bool>> Scheduler::lead(Self self, PlacePtr place) {
   Planner planner(self->options_.settings, self->store().now(), self->store().random(), self->options_.zones);
   while (place->is_kept() && !self->stop_->raised() && !self->store().is_closed()) {
     const Instant since = std::exchange(self->dirty_, false) ? self->noticed_ : self->store().now();
-    for (const auto& [agent, labels] : std::exchange(self->clean_exits_, {})) planner.note_clean_exit(agent, labels);
+    for (const std::string& agent : std::exchange(self->clean_exits_, {})) planner.note_clean_exit(agent);
     std::vector<Decision> decisions = planner.plan(self->picture_, self->store().now(), self->store().wall_millis());
     ++self->counts_.rounds;
     if (decisions.empty()) {

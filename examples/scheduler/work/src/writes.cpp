@@ -169,12 +169,23 @@ struct Writing {
     GoneRecord record{decision.given_up, before == picture.gone.end() ? wall_ms : before->second.since_ms};
     Txn txn;
     txn.when(Compare::missing(keys.agent(decision.agent)));
+    // An operator may have forgotten the agent since this picture.
+    txn.when({conclave::Keys::one(keys.gone(decision.agent)), Compare::Target::mod, Compare::Relation::less, picture.gone_changed.value() + 1, {}});
     txn.then(put_of(keys.gone(decision.agent), to_json(record)));
     return txn;
   }
   Maybe operator()(const ForgetGone& decision) const {
     Txn txn;
     txn.then(erase_of(keys.gone(decision.agent)));
+    return txn;
+  }
+  Maybe operator()(const SetKnown& decision) const {
+    const std::string key = keys.known(decision.agent);
+    Txn txn;
+    if (decision.record)
+      txn.then(put_of(key, to_json(*decision.record)));
+    else
+      txn.when(Compare::missing(keys.agent(decision.agent))).then(erase_of(key));
     return txn;
   }
   Maybe operator()(const ForgetReboot& decision) const {
@@ -273,8 +284,9 @@ std::optional<Write> write_of(const Decision& decision, const Picture& picture, 
 Write forget_agent(const Keys& keys, const std::string& agent, std::int64_t wall_ms) {
   Txn txn;
   txn.when(Compare::missing(keys.agent(agent)));
-  // Without this record, the leader would take the agent for one that has just vanished. The leader deletes it later.
-  txn.then(put_of(keys.gone(agent), to_json(GoneRecord{true, wall_ms})));
+  // Without this record, the leader would take the agent for one that has just vanished. The leader deletes it later,
+  // and known/AGENT too, which an agent's login may not write.
+  txn.then(put_of(keys.gone(agent), to_json(GoneRecord{.given_up = true, .since_ms = wall_ms, .forgotten = true})));
   txn.then(erase_of(keys.reboot(agent))).then(erase_of(keys.drain(agent)));
   return Write{std::move(txn), {}};
 }

@@ -121,9 +121,14 @@ def actions_ask_first(browser, park):
     assert not browser.text("#confirm[open]")
 
     press(browser, "#agents .drain")
-    assert all(text in browser.text("#confirm[open]") for text in ("Drain agent a0?", "Its jobs now: work.", "at the deadline are stopped"))
+    assert all(text in browser.text("#confirm[open]") for text in ("Drain agent a0?", "Its jobs now: work.", "at a deadline are stopped"))
     assert "drain" not in park.agents()["a0"]
-    type_into(browser, "#drain-minutes", "")
+    press(browser, "#confirm-yes")
+    browser.until("the drain", lambda: "its jobs with several attempts are stopped 10 min after" in browser.text("#agents"))
+    press(browser, "#agents .undrain")
+    browser.until("its end", lambda: "are stopped" not in browser.text("#agents"))
+    press(browser, "#agents .drain")
+    type_into(browser, "#drain-minutes", "-1")
     press(browser, "#confirm-yes")
     type_into(browser, "#drain-minutes", "45")
     press(browser, "#confirm-yes")

@@ -134,7 +134,7 @@ TEST_CASE("jobs go in the order of their submission, and elements by their numbe
 }
 
 TEST_CASE("a drain has a time and a reason, and nothing else") {
-  CHECK(std::get<DrainRecord>(drain_of("")) == DrainRecord{600'000, ""});
+  CHECK(std::get<DrainRecord>(drain_of("")) == DrainRecord{600'000, "", true});
   CHECK(std::get<DrainRecord>(drain_of(R"({"within_ms": 5, "reason": "x"})")) == DrainRecord{5, "x"});
   CHECK(refusal(drain_of(R"({"within_ms": -5})")) == "400 within_ms: must not be negative");
   CHECK(refusal(drain_of(R"({"within_ms": 1.5})")) == "400 within_ms: must be an integer");

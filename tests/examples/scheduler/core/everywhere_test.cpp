@@ -1,5 +1,6 @@
 #include "conclave/scheduler_core/everywhere.hpp"
 
+#include "conclave/scheduler_core/agents.hpp"
 #include "conclave/scheduler_core/lost_runs.hpp"
 #include "site.hpp"
 
@@ -77,7 +78,7 @@ TEST_CASE("an element waits for an agent that is rebooting or drained, and never
   CHECK(fleet.phases("e") == "a running;b running;c running;");
 }
 
-TEST_CASE("an agent that has just vanished is not left out in silence, and a lost one is not waited for") {
+TEST_CASE("an agent that has just vanished is not left out in silence") {
   Fleet fleet;
   fleet.made.erase(fleet.made.keys.agent("b"));
   fleet.submit(R"(, "labels": {"role": "web"})");
@@ -89,28 +90,54 @@ TEST_CASE("an agent that has just vanished is not left out in silence, and a los
   }
   SECTION("it stays away") {
     fleet.pass_seconds(21);
-    CHECK(fleet.made.picture.jobs.at("e.b").record.reason == "no agent could take it: b is unreachable");
+    CHECK(fleet.made.picture.jobs.at("e.b").record.reason.starts_with("no agent could take it: b is unreachable"));
     CHECK(fleet.failures == std::vector<std::string>{"e.b"});
-    fleet.made.submit(everywhere(R"(, "id": "later")"));
-    fleet.plan();
-    CHECK(fleet.phases("later") == "a running;c running;");
   }
 }
 
-TEST_CASE("an agent that restarts gets its element, and one that was stopped a while ago does not") {
+TEST_CASE("an absent agent gets its element until it is forgotten, whoever leads") {
   Fleet fleet;
-  AgentRecord leaving = fleet.made.picture.agents.at("b").record;
-  leaving.leaving = true;
-  fleet.made.put(fleet.made.keys.agent("b"), to_json(leaving));
+  fleet.made.erase(fleet.made.keys.known("b"));  // the leader must write it
+  AgentRecord record = fleet.made.picture.agents.at("b").record;
+  record.leaving = GENERATE(false, true);
+  fleet.made.put(fleet.made.keys.agent("b"), to_json(record));
   fleet.plan();
   fleet.made.erase(fleet.made.keys.agent("b"));
-  fleet.plan();
-  const int away = GENERATE(1, 20);
-  fleet.pass_seconds(away);
+  fleet.pass_minutes(30);
+  fleet.elect();
+  fleet.pass_minutes(1);
+  CHECK(agents_of(fleet.made.picture).at("b").state == AgentState::absent);
+  std::string expected = "c running;";
+  SECTION("it is only away") { expected = "b pending;c running;"; }
+  SECTION("an operator forgets it") {
+    fleet.made.put(fleet.made.keys.gone("b"), to_json(GoneRecord{.given_up = true, .forgotten = true}));
+  }
+  SECTION("a month passes") { fleet.pass_seconds(std::int64_t{31} * 24 * 3600); }
+  SECTION("it returns with other labels, and leaves again") {
+    fleet.made.agent("b", {0, 0, 1}, {{"role", "db"}});
+    fleet.plan();
+    fleet.made.erase(fleet.made.keys.agent("b"));
+  }
   fleet.submit(R"(, "labels": {"role": "web"})");
-  fleet.made.agent("b", {0, 0, 1}, {{"role", "web"}});
-  fleet.plan();
-  CHECK(fleet.phases("e") == (away == 1 ? "b running;c running;" : "c running;"));
+  CHECK(fleet.phases("e") == expected);
+}
+
+TEST_CASE("a drain stops a job with one attempt only at a deadline that the operator has set") {
+  Fleet fleet;
+  for (const std::uint64_t attempts : {1U, 2U}) {
+    Spec spec = test::spec("with-" + std::to_string(attempts));
+    spec.attempts_max = attempts;
+    fleet.made.submit(spec);
+    fleet.made.give(spec.id, "b");
+  }
+  const auto deadline_ms = GENERATE(std::optional<std::uint64_t>(), std::optional<std::uint64_t>(600'000));
+  fleet.made.put(fleet.made.keys.drain("b"), to_json(drain_within(deadline_ms, "")));
+  const auto is_stopped = [&](const char* job) { return fleet.made.picture.assignments.at(job).record.stop == Stop::give_back; };
+  fleet.pass_minutes(9);
+  CHECK_FALSE((is_stopped("with-1") || is_stopped("with-2")));
+  fleet.pass_minutes(60);
+  CHECK(is_stopped("with-1") == deadline_ms.has_value());
+  CHECK(is_stopped("with-2"));
 }
 
 TEST_CASE("a job for no agent waits and says why, and a new leader first lets the agents return") {

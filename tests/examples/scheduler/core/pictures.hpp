@@ -35,6 +35,7 @@ class Made {
     record.capacity = capacity;
     record.labels = std::move(labels);
     put(keys.agent(name), to_json(record), LeaseId(++leases_));
+    put(keys.known(name), to_json(KnownRecord{record.labels, record.host}));
   }
   void scheduler() { put(keys.election() + "1", R"({"owner": "host:1"})"); }
   void job(const std::string& name, const JobRecord& record) { put(keys.job(name), to_json(record)); }

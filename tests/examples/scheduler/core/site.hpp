@@ -126,6 +126,10 @@ class Site {
                    made.job(lose.job, record);
                  },
                  [&](const ForgetGone& gone) { made.erase(made.keys.gone(gone.agent)); },
+                 [&](const SetKnown& known) {
+                   known.record ? made.put(made.keys.known(known.agent), to_json(*known.record))
+                                : made.erase(made.keys.known(known.agent));
+                 },
                  [&](const ForgetReboot& forget) { made.erase(made.keys.reboot(forget.agent)); },
                  [&](const MarkGone& gone) { made.put(made.keys.gone(gone.agent), to_json(GoneRecord{gone.given_up, now_ms})); },
                  [&](const ForgetSpec& forget) {

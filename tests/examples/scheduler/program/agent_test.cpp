@@ -48,11 +48,10 @@ TEST_CASE("a job runs once although its agent is killed and started again while 
   ParkOptions options = small();
   options.agent_ttl = "10";
   options.slots = "20";
-  options.scheduler_flags = {"--losses", "100"};
   Park park(options);
   const auto runs = [&] { return std::ranges::count(text_of(park.directory() / "ran"), '\n'); };
-  park.submit("many", "echo $CONCLAVE_INDEX >> \"$PARK/ran\"", {"--array", std::to_string(jobs), "--attempts", "3"});
-  for (const std::ptrdiff_t begun : {1, 20}) {
+  park.submit("many", "echo $CONCLAVE_INDEX >> \"$PARK/ran\"", {"--array", std::to_string(jobs)});
+  for (const std::ptrdiff_t begun : {1, 20, 60, 100}) {
     REQUIRE(await(std::chrono::seconds(60), [&] { return runs() >= begun; }));
     park.kill_agent(0);
     park.start_agent(0);
@@ -198,7 +197,7 @@ TEST_CASE("all of a job's output comes from its agent, whatever bytes it has, an
   CHECK((park.verb({"logs", "-f", "loud"}).out == whole));
   park.kill_agent(0);
   REQUIRE(await(std::chrono::seconds(20),
-                [&] { return park.look({"agents"})["agents"].empty() || park.agent_row(0)["state"] != "ready"; }));
+                [&] { return park.agent_row(0)["state"] != "ready"; }));
   const std::string ends = park.verb({"logs", "loud"}).out;
   CHECK(ends.starts_with("first\n"));
   CHECK(ends.find(" bytes left out ...]\n") != std::string::npos);

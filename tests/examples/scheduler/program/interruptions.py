@@ -129,7 +129,7 @@ def a_stop_ends_and_reports_the_jobs(site):
     assert site.events("again") == site.events("once") == ["a", "TERM"]
     assert site.await_phase("once", "dead")["reason"] == "outcome unknown: the agent is shutting down"
     site.await_phase("again", "pending")
-    assert "a" not in site.agents(), "a stop without a drain is no reboot"
+    assert site.agents()["a"]["state"] == "absent", "a stop without a drain is no reboot"
     assert site.step("health") == 0, "nor is it a failure"
     site.finish("again")
     site.start("a")
@@ -175,6 +175,7 @@ def a_drain_waits_and_starts_no_job_twice(site):
     site.run_job("ends")
     drain = site.spawn("drain", [*site.words, "drain", "a", "--wait"])
     wait_for("the drain names the job", lambda: "waiting for ends" in drain.log())
+    assert '"spares_single_attempts":true' in site.cluster.ctl("get", "/conclave/scheduler/main//drain/a").stdout
     site.finish("ends")
     assert drain.process.wait(TIMEOUT) == 0 and site.jobs()["ends"]["phase"] == "succeeded"
     site.verb("undrain", "a")
@@ -294,15 +295,33 @@ def a_job_runs_on_every_agent_and_says_where_it_failed(site):
     site.verb("cancel", "none")
     site.await_phase("none.*", "cancelled")
     assert site["b"].stop(signal.SIGINT) == 0
+    site.await_agent("b", "absent")
+    site.verb("submit", "--wait", "--id", "without-b", "--everywhere", "--", "true", code=1)
+    assert "conclave-scheduler forget b" in site.jobs()["without-b.b"]["reason"]
+    site.verb("forget", "host-b")
+    site.verb("submit", "--wait", "--everywhere", "--", "true")
 
 
-def restored_jobs_wait_for_resume_and_start_no_second_time(site):
+def erase_cluster_id(site):
+    """As in the data of 0.6.0."""
+    site.cluster.ctl("del", "/conclave/scheduler/main//refused/.restore/cluster")
+
+
+def data_without_a_cluster_id_is_held_only_after_a_restore(site):
+    site.verb("submit", "--wait", "--", "true")
+    erase_cluster_id(site)
+    site.verb("submit", "--wait", "--", "true")
+    restored_jobs_wait_for_resume_and_start_no_second_time(site, before_backup=erase_cluster_id)
+
+
+def restored_jobs_wait_for_resume_and_start_no_second_time(site, before_backup=lambda site: None):
     assert site.verb("resume") == "nothing waits after a restore\n"
     site.run_job("running")
     site["a"].pause()
     site.submit("assigned")
     site.await_phase("assigned", "assigned")
     site.submit("pending", "--after", "running")
+    before_backup(site)
     site.cluster.ctl("snapshot", "save", site.path("snapshot"))
     site["a"].resume()
     for name in ("running", "assigned", "pending"):
@@ -338,6 +357,7 @@ def main(programs):
                 on_failure_gets_the_output_without_credentials, a_forgotten_machine_is_not_waited_for,
                 a_service_is_ready_without_the_cluster_but_not_with_wrong_settings),
                (4, a_job_runs_on_every_agent_and_says_where_it_failed, restored_jobs_wait_for_resume_and_start_no_second_time),
+               (4, data_without_a_cluster_id_is_held_only_after_a_restore),
                (4, jobs_outlive_an_outage_and_a_restart_of_their_agent),
                (4, a_result_is_reported_under_the_next_lease, a_job_on_a_lost_machine_is_dead_after_its_limit_or_on_request)]
     for story in stories:

@@ -18,6 +18,7 @@ enum class AgentState : std::uint8_t {
   suspect,   ///< it went without a word and is waited for
   lost,      ///< nobody waits for it any more
   rebooting,  ///< it left for a reboot of its machine and is expected back
+  absent,     ///< it was stopped, or lost a while ago, and nobody has forgotten it
 };
 [[nodiscard]] std::string_view name_of(AgentState state);
 

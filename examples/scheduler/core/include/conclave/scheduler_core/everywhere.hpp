@@ -16,10 +16,8 @@ namespace conclave::scheduler {
 /// The only agent that may run the job. Empty if any may, and for a placeholder.
 [[nodiscard]] std::string_view pinned_agent(const Spec& spec, std::string_view job);
 
-/// The agents that have the job's labels but no element yet. Those that are drained, rebooting or just unreachable count too, and
-/// so do those in `just_left`.
-[[nodiscard]] std::vector<std::string> agents_without_element(const Picture& picture, const Spec& spec,
-                                                              const ByName<Labels>& just_left = {});
+/// The agents that have the job's labels but no element yet. Those that are drained, rebooting or absent count too.
+[[nodiscard]] std::vector<std::string> agents_without_element(const Picture& picture, const Spec& spec);
 
 /// The runs of a schedule take turns on each agent, so that one slow machine does not hold up the others. For each pending element
 /// that must wait, this has the element whose turn it is.

@@ -38,6 +38,9 @@ struct DrainKey {
 struct GoneKey {
   std::string agent;
 };
+struct KnownKey {
+  std::string agent;
+};
 struct RebootKey {
   std::string agent;
 };
@@ -58,8 +61,8 @@ struct RestoreKey {
   bool is_resume = false;
 };
 struct OtherKey {};
-using AnyKey = std::variant<SpecKey, JobKey, AgentKey, AssignKey, DrainKey, GoneKey, RebootKey, RefusedKey, ScheduleKey,
-                            HistoryKey, LeaderKey, FreezeKey, RestoreKey, OtherKey>;
+using AnyKey = std::variant<SpecKey, JobKey, AgentKey, AssignKey, DrainKey, GoneKey, KnownKey, RebootKey, RefusedKey,
+                            ScheduleKey, HistoryKey, LeaderKey, FreezeKey, RestoreKey, OtherKey>;
 
 /// The keys of one scheduler. What is under directory() changes a few times in the life of a job and is what schedulers watch; what
 /// agents tell of their runs is apart, under runs().
@@ -77,6 +80,7 @@ class Keys {
   [[nodiscard]] std::string assign(std::string_view agent, std::string_view job) const { return assignments(agent).append(job); }
   [[nodiscard]] std::string drain(std::string_view agent) const { return under("drain/", agent); }
   [[nodiscard]] std::string gone(std::string_view agent) const { return under("gone/", agent); }
+  [[nodiscard]] std::string known(std::string_view agent) const { return under("known/", agent); }
   [[nodiscard]] std::string reboot(std::string_view agent) const { return under("reboot/", agent); }
   [[nodiscard]] std::string page(std::string_view server) const { return under("page/", server); }
   [[nodiscard]] std::string refused(std::string_view agent) const { return under("refused/", agent); }

@@ -91,14 +91,14 @@ struct Picture {
   ByName<DrainRecord> drains;
   ByName<GoneRecord> gone;
   ByName<Revision> gone_created;  ///< an agent deletes that key when it registers, so this names one absence
+  Revision gone_changed;          ///< the latest write to any of these keys
+  ByName<KnownRecord> known;
   ByName<RefusedRecord> refused;
   ByName<ScheduleRow> schedules;
   ByName<HistoryRow> histories;  ///< read them with history_of()
   ByName<Candidate> schedulers;
   std::optional<FreezeRecord> freeze;
   Restore restore;
-  /// Of agents that went without a word, until they are forgotten. Only a picture that has seen their keys go has them.
-  ByName<Labels> labels_of_vanished;
 
   /// Indexes that apply() maintains, so that a leader's round does not have to visit finished jobs.
   ByName<Job> unfinished;                           ///< those of `jobs` whose phase is not final
@@ -115,6 +115,7 @@ struct Picture {
   /// Whether it comes from a backup, and no operator has resumed the scheduler since.
   [[nodiscard]] bool waits_for_resume(const Spec& spec) const;
   [[nodiscard]] bool waits_for_resume(const ScheduleRow& schedule) const { return restore.waits() && restore.brought_back(schedule.created); }
+  [[nodiscard]] bool is_forgotten(std::string_view agent) const;
   /// The leading scheduler; null if none is running.
   [[nodiscard]] const Candidate* leader() const;
   /// An empty history if none has been written since the schedule was created.

@@ -33,6 +33,8 @@ struct Settings {
   std::uint64_t schedule_runs_kept = 100;
   /// How long an agent may take from the end of its drain to the end of its reboot. It equals locksmith's default deadline.
   milliseconds reboot_wait = std::chrono::minutes(30);
+  /// Keeps the list of known agents from growing without end where each agent has a new name.
+  milliseconds forget_absent_after = std::chrono::days(30);
 };
 
 /// pending -> assigned
@@ -63,6 +65,11 @@ struct MarkGone {
 struct ForgetGone {
   std::string agent;
 };
+/// Changes the list of known agents. Without a record, the agent leaves it.
+struct SetKnown {
+  std::string agent;
+  std::optional<KnownRecord> record;
+};
 /// The agent is no longer expected back from its reboot.
 struct ForgetReboot {
   std::string agent;
@@ -89,7 +96,7 @@ struct ForgetSpec {
   std::string spec;
 };
 using Decision = std::variant<Assign, Lose, Settle, AskToStop, MarkGone, ForgetGone, BeginFreeze, EndFreeze, Extend, ScheduleChange,
-                              ForgetSpec, ForgetReboot, Expand>;
+                              ForgetSpec, ForgetReboot, Expand, SetKnown>;
 
 /// What a leading scheduler should do next. Made when the leadership begins: what it remembers is when it saw what, by its own
 /// clock. Only schedules go by the clock on the wall. All decisions of a round can be carried out in any order, each or not at all;
@@ -102,10 +109,7 @@ class Planner {
   /// `wall_ms`: since 1970.
   [[nodiscard]] std::vector<Decision> plan(const Picture& picture, Instant now, std::int64_t wall_ms = 0);
   /// The agent announced its shutdown and then ended. If both happen between two rounds, no picture shows the announcement.
-  void note_clean_exit(const std::string& agent, Labels labels = {}) {
-    alive_[agent] = true;
-    just_left_[agent] = std::move(labels);
-  }
+  void note_clean_exit(const std::string& agent) { alive_[agent] = true; }
   /// When to plan again if nothing changes; after the last plan().
   [[nodiscard]] Instant wake_at() const { return wake_at_; }
 
@@ -138,7 +142,7 @@ class Planner {
   /// `phase` is cancelled or dead.
   void end_run(const Picture& picture, const Spec& spec, Phase phase, const std::string& why);
   void end_job(const Picture& picture, const std::string& job, Phase phase, const std::string& why, bool runs_on_failure);
-  void watch_exits(const Picture& picture, Instant now);
+  void list_agents(const Picture& picture, std::int64_t wall_ms);
   void run_everywhere(const Picture& picture, Instant now);
   void expand(const Picture& picture, const Spec& spec);
   void apply_overlap(const Picture& picture, const std::string& later, const std::string& earlier);
@@ -162,9 +166,6 @@ class Planner {
   bool first_ = true;
   ByName<bool> alive_;        ///< agents as of the last round; true: leaving
   ByName<Instant> vanished_;  ///< and not given up
-  /// Agents that are shutting down, or did so within the grace period. They may only be restarting.
-  ByName<Labels> just_left_;
-  ByName<Instant> left_since_;
   ByName<Instant> gone_seen_;
   /// By agent: since when it is known not to have registered.
   struct Absence {

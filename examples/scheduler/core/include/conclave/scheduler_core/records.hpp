@@ -77,13 +77,28 @@ struct RunRecord {
 struct DrainRecord {
   std::uint64_t within_ms = 0;  ///< then what still runs is given back
   std::string reason;
+  bool spares_single_attempts = false;  ///< a job with one attempt could not move, so it runs to its end
   bool operator==(const DrainRecord&) const = default;
+};
+
+/// Without a deadline, a drain stops only the jobs that can start again elsewhere.
+[[nodiscard]] inline DrainRecord drain_within(std::optional<std::uint64_t> deadline_ms, std::string reason) {
+  return {.within_ms = deadline_ms.value_or(600'000), .reason = std::move(reason), .spares_single_attempts = !deadline_ms};
+}
+
+/// known/AGENT: the leader's list of all agents, present or not, so that a job that runs everywhere leaves none out.
+struct KnownRecord {
+  Labels labels;
+  std::string host;
+  std::int64_t absent_since_ms = 0;  ///< zero while it is registered
+  bool operator==(const KnownRecord&) const = default;
 };
 
 /// gone/AGENT: it went without a word. `given_up`: nobody waits for it any more.
 struct GoneRecord {
   bool given_up = false;
   std::int64_t since_ms = 0;
+  bool forgotten = false;  ///< by an operator: it will not return
   bool operator==(const GoneRecord&) const = default;
 };
 
@@ -122,6 +137,7 @@ struct SubmittedRecord {
 [[nodiscard]] std::string to_json(const RunRecord& record);
 [[nodiscard]] std::string to_json(const DrainRecord& record);
 [[nodiscard]] std::string to_json(const GoneRecord& record);
+[[nodiscard]] std::string to_json(const KnownRecord& record);
 [[nodiscard]] std::string to_json(const RefusedRecord& record);
 [[nodiscard]] std::string to_json(const FreezeRecord& record);
 [[nodiscard]] std::string to_json(const SubmittedRecord& record);
@@ -133,6 +149,7 @@ struct SubmittedRecord {
 [[nodiscard]] std::optional<RunRecord> run_from_json(std::string_view text);
 [[nodiscard]] std::optional<DrainRecord> drain_from_json(std::string_view text);
 [[nodiscard]] std::optional<GoneRecord> gone_from_json(std::string_view text);
+[[nodiscard]] std::optional<KnownRecord> known_from_json(std::string_view text);
 [[nodiscard]] std::optional<RefusedRecord> refused_from_json(std::string_view text);
 [[nodiscard]] std::optional<FreezeRecord> freeze_from_json(std::string_view text);
 [[nodiscard]] std::optional<SubmittedRecord> submitted_from_json(std::string_view text);

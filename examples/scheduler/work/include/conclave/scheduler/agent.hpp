@@ -112,6 +112,7 @@ class Agent : public std::enable_shared_from_this<Agent> {
   struct Acceptance {
     Accepted accepted = Accepted::given_up;
     Spec spec;
+    bool is_inherited = false;  ///< an earlier process or session accepted it here, and did not start it
   };
 
   static recipes::core::Task<Result<bool>> leave_in_order(Self self, Duration within, recipes::core::Call call);

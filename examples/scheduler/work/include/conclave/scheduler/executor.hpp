@@ -41,6 +41,9 @@ class Executor {
   virtual void listen(OnEnd on_end) = 0;
   /// What goes on or has ended and was not forgotten, also from before this process.
   [[nodiscard]] virtual std::vector<RunId> runs() const = 0;
+  /// Called before a run is accepted. Returns the `now_ms` of the first call since which the run's command has surely not started
+  /// here, also if another process made that call. An executor that keeps nothing can only vouch for the present.
+  [[nodiscard]] virtual std::int64_t reserve(const RunId& /*run*/, std::int64_t now_ms) { return now_ms; }
   /// Its end is told, also if it could not be started.
   virtual void start(const RunOrder& order) = 0;
   /// Asks it to end, and forces it soon after; its end is told as usual, as lost if it came from this.

@@ -70,7 +70,7 @@ class Scheduler : public std::enable_shared_from_this<Scheduler> {
   bool dirty_ = false;
   Instant noticed_{};  ///< when it became so
   Picture picture_;
-  ByName<Labels> clean_exits_;  ///< agents, since the last round; empty unless this scheduler leads
+  std::set<std::string> clean_exits_;  ///< agents, since the last round; empty unless this scheduler leads
   recipes::core::PlacePtr place_;
   Counts counts_;
 };
