@@ -142,9 +142,11 @@ auto entries(Map& map, std::string_view only) {
 
 std::string why_agent_cannot(const Picture& picture, const Spec& spec, std::string_view agent) {
   const AgentRecord* const record = record_of_agent(picture, agent);
-  if (record == nullptr)
-    return std::string(agent) + " is unreachable; if it is gone for good, run `conclave-scheduler forget " + std::string(agent) + "`";
-  Agents alone{{std::string(agent), record}};
+  const std::string name(agent);
+  if (record == nullptr && picture.is_forgotten(agent)) return name + " has been forgotten";
+  if (record == nullptr) return name + " is unreachable; if it is gone for good, run `conclave-scheduler forget " + name + "`";
+  if (!std::ranges::includes(record->labels, spec.labels)) return name + " no longer has the job's labels";
+  Agents alone{{name, record}};
   return keep_suitable(alone, {}, spec);
 }
 

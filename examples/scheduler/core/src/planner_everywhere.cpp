@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "conclave/scheduler_core/agents.hpp"
 #include "conclave/scheduler_core/everywhere.hpp"
 #include "conclave/scheduler_core/overruns.hpp"
 #include "conclave/scheduler_core/placement.hpp"
@@ -44,7 +45,8 @@ void Planner::run_everywhere(const Picture& picture, Instant now) {
     if (why.empty() || picture.freeze) continue;
     const auto known = unable_before.find(name);
     const Instant since = unable_since_[name] = known == unable_before.end() ? now : known->second;
-    if (now < since + settings_.grace)
+    const bool was_waited_for = state_of_agent(picture, pinned_agent(*spec, name), false) == AgentState::lost;
+    if (now < since + settings_.grace && !was_waited_for)
       wake(since + settings_.grace);
     else
       end_element(picture, name, Phase::dead, std::string(no_agent_reason) + why);

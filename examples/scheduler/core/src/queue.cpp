@@ -120,6 +120,8 @@ std::string Waiting::why(const std::string& name) const {
   if (picture_.leader() == nullptr && (is_undecided(record.phase) || record.delay_ms != 0))
     return std::string(no_scheduler_reason) + before;
   if (record.phase != Phase::pending) return {};
+  if (const Spec* const spec = picture_.spec_of(name); spec != nullptr && !pinned_agent(*spec, name).empty())
+    if (std::string why = why_agent_cannot(picture_, *spec, pinned_agent(*spec, name)); !why.empty()) return why;
   if (record.delay_ms != 0) return "will be retried after a backoff of " + std::to_string(record.delay_ms) + " ms" + before;
   if (const auto own = why_of_element_.find(name); own != why_of_element_.end() && picture_.leader() != nullptr) return own->second;
   const auto row = row_of_.find(picture_.spec_of(name));

@@ -99,7 +99,9 @@ struct Deciding {
     };
     if (record.paused) return refuse("it is paused; resume it first");
     const std::vector<StoredRun> others = runs_of(picture, name).unfinished;
-    if (record.overlap == Overlap::skip && !others.empty())
+    // The runs of a job that runs everywhere overlap on each agent by itself.
+    const bool takes_turns = !record.job.everywhere || (!others.empty() && !others.front().spec->everywhere);
+    if (takes_turns && record.overlap == Overlap::skip && !others.empty())
       return refuse(others.front().spec->id + " is still " + std::string(name_of(others.front().result)) +
                     ", and its overlap policy is skip; wait for that job or cancel it");
     if (record.overlap == Overlap::skip && !record.waiting.empty())
@@ -113,7 +115,7 @@ struct Deciding {
     while (picture.specs.contains(stem + std::to_string(number))) ++number;
     change.record.last_run = run.id = stem + std::to_string(number);
     change.run = std::move(run);
-    return ScheduleOutcome{std::move(change), others.empty() ? std::string() : others.back().spec->id};
+    return ScheduleOutcome{std::move(change), others.empty() || !takes_turns ? std::string() : others.back().spec->id};
   }
 };
 

@@ -8,7 +8,7 @@
 namespace conclave::scheduler {
 
 CommandLine::CommandLine()
-    : app("Run jobs on a group of machines. A job runs at least once, or with --attempts 1 at most once.", "conclave-scheduler") {
+    : app("Run jobs on a group of machines. A job starts at most once, unless it has more --attempts.", "conclave-scheduler") {
   app.require_subcommand(1);
   app.fallthrough();
   app.set_version_flag("--version", "conclave-scheduler " CONCLAVE_VERSION, "Print the version and exit");

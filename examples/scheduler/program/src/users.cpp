@@ -42,7 +42,10 @@ int await_drain(const Session& session, const std::string& agent) {
     if (jobs && jobs->empty()) return exit_ok;
     if (!jobs && !recipes::core::may_pass(jobs.error().code) && jobs.error().code != Errc::deadline_exceeded)
       return report(jobs.error());
-    const std::string line = jobs ? "waiting for " + absl::StrJoin(*jobs, ", ") : "waiting for the cluster: " + jobs.error().message();
+    std::string line = jobs ? "waiting for " + absl::StrJoin(*jobs, ", ") : "waiting for the cluster: " + jobs.error().message();
+    if (const auto agents = session.wait_for<Picture>([&](Call call) { return session.board().look_at_agents(std::move(call)); });
+        jobs && agents && agents->gone.contains(agent))
+      line += "; the agent is unreachable, and if its machine is down, `conclave-scheduler abandon " + agent + "` ends the wait";
     if (line != std::exchange(printed, line)) print_notice(line);
     std::this_thread::sleep_for(poll_interval);
   }
@@ -77,7 +80,7 @@ int forget_host(const Session& session, const std::string& host) {
     });
     if (!reply) return report(reply.error());
     if (!recipes::core::txn_succeeded(*reply).value_or(false))
-      return report({Errc::already_exists, "cannot forget agent '" + agent + "': it is registered; stop it first"});
+      return report({Errc::already_exists, "cannot forget agent '" + agent + "': it is registered; stop it first, and if it has died, wait until `conclave-scheduler agents` shows that"});
     if (std::ranges::any_of(picture->assignments, [&](const auto& seat) { return seat.second.agent == agent; }))
       line += "; its jobs may still run there, unless the machine is down: then run `conclave-scheduler abandon " + agent + "`";
   }

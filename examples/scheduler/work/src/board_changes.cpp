@@ -180,6 +180,17 @@ Task<Result<bool>> Board::erase(HubPtr hub, std::string key, Call call) {
   co_return erased == nullptr || erased->deleted > 0;
 }
 
+Task<Result<bool>> Board::drain(HubPtr hub, std::string key, DrainRecord record, Call call) {
+  const Result<std::optional<KeyValue>> row = co_await row_at(hub->store(), key, call);
+  if (!row) co_return fail(row.error());
+  if (const auto before = *row ? drain_from_json((*row)->value) : std::nullopt) {
+    if (record.reason.empty()) record.reason = before->reason;
+    if (record.spares_single_attempts && !before->spares_single_attempts) record = drain_within(before->within_ms, record.reason);
+  }
+  Result<bool> stored = co_await put(hub, std::move(key), to_json(record), std::move(call));
+  co_return stored;
+}
+
 /// No assignment is made while the drain's key exists, so an empty list stays empty.
 Task<Result<std::vector<std::string>>> Board::jobs_to_drain(HubPtr hub, Keys keys, std::string agent, Call call) {
   Result<std::vector<KeyValue>> rows = co_await rows_under(hub->store(), keys.assignments(agent), call);

@@ -196,6 +196,8 @@ TEST_CASE("a scheduled run fails on an agent that stays drained, which keeps onl
   CHECK(fleet.phases(first) == "a succeeded;b succeeded;c dead;");
   CHECK(fleet.phases(fleet.last_run()) == "a running;b running;c pending;");
   CHECK(fleet.summary().history.runs.front().reason.ends_with("(on c; 1 of 3 agents)"));
+  for (const char* const agent : {"a", "b"}) fleet.finish(element_of(fleet.last_run(), agent), Phase::succeeded);
+  CHECK(fleet.phases(fleet.run_by_hand()) == "a running;b running;c pending;");
 }
 
 TEST_CASE("placements that mean nothing are refused, and the stored form has no plain command") {

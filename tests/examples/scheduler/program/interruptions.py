@@ -181,7 +181,9 @@ def a_drain_waits_and_starts_no_job_twice(site):
     site.verb("undrain", "a")
     site.run_job("pay", "--on-failure", 'echo "$CONCLAVE_FAILED_REASON"')
     site.add_agent("b")
-    site.verb("drain", "a", "--within", "0", "--wait")
+    site.verb("drain", "a", "--within", "1", "--reason", "disk")
+    site.verb("drain", "a", "--wait")
+    assert '"reason":"disk"' in site.cluster.ctl("get", "/conclave/scheduler/main//drain/a").stdout
     site.await_phase("pay-failed-1", "succeeded")
     assert site.verb("logs", "pay-failed-1") == "outcome unknown: the agent is drained\n"
     assert site.events("pay") == ["a", "TERM"] and "the run of job pay is lost" in site["a"].log()
@@ -266,7 +268,11 @@ def a_job_on_a_lost_machine_is_dead_after_its_limit_or_on_request(site):
     site.kill("a")
     assert site.await_phase("short", "dead")["reason"] == "outcome unknown: agent a is gone"
     assert site.jobs()["long"]["phase"] in ("accepted", "running")
+    drain = site.spawn("drain", [*site.words, "drain", "a", "--wait"])
+    wait_for("the drain says what ends it", lambda: "conclave-scheduler abandon a" in drain.log())
     assert site.verb("abandon", "a") == "1 runs declared lost\n"
+    assert drain.process.wait(TIMEOUT) == 0
+    site.verb("undrain", "a")
     assert site.await_phase("long", "dead")["reason"] == "outcome unknown: agent a is gone"
     site.start("a")
     wait_for("the returning agent stops the run", lambda: site.events("long") == ["a", "TERM"])

@@ -90,8 +90,9 @@ class Board {
   [[nodiscard]] Task<Result<bool>> remove_schedule(std::string name, Call call) const {
     return remove_schedule(hub_, keys_, std::move(name), std::move(call));
   }
+  /// A repeated drain keeps the deadline and the reason that it does not replace.
   [[nodiscard]] Task<Result<bool>> drain(std::string agent, DrainRecord record, Call call) const {
-    return put(hub_, keys_.drain(agent), to_json(record), std::move(call));
+    return drain(hub_, keys_.drain(agent), std::move(record), std::move(call));
   }
   [[nodiscard]] Task<Result<bool>> undrain(std::string agent, Call call) const {
     return erase(hub_, keys_.drain(agent), std::move(call));
@@ -130,6 +131,7 @@ class Board {
   static Task<Result<bool>> remove_schedule(HubPtr hub, Keys keys, std::string name, Call call);
   static Task<Result<bool>> put(HubPtr hub, std::string key, std::string value, Call call);
   static Task<Result<bool>> erase(HubPtr hub, std::string key, Call call);
+  static Task<Result<bool>> drain(HubPtr hub, std::string key, DrainRecord record, Call call);
   static Task<Result<std::vector<std::string>>> jobs_to_drain(HubPtr hub, Keys keys, std::string agent, Call call);
   static Task<Result<std::uint64_t>> abandon(HubPtr hub, Keys keys, std::string agent, Call call);
   static Task<Result<std::uint64_t>> unfreeze(HubPtr hub, Keys keys, Call call);
