@@ -14,7 +14,9 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import threading
 import time
+import urllib.request
 from collections.abc import Callable, Iterator
 from typing import Any
 
@@ -76,6 +78,22 @@ class Trial:
                 wait_for("etcd changes its members", lambda: self.etcdctl(self.leader, "member", *words), ignore=Failure)
             self.members.flags += ["--initial-cluster-state", "existing"]
 
+    def catch_up(self) -> None:
+        """After a snapshot, etcd 3.7.0 serves only once another entry has come. So both systems get a small write every 100 ms."""
+        put = urllib.request.Request(f"http://{self.addresses[self.leader]}/v3/kv/put", b'{"key": "dGljaw=="}', {"Content-Type": "application/json"})
+        serves = threading.Event()
+
+        def write() -> None:
+            while not serves.wait(0.1):
+                with contextlib.suppress(OSError):
+                    urllib.request.urlopen(put, timeout=1).close()
+
+        threading.Thread(target=write, daemon=True).start()
+        try:
+            systems.seconds_to_first_read(self.victim)
+        finally:
+            serves.set()
+
     def transfer(self, what: str, prepare: Callable[[], object], work: Callable[[], object]) -> None:
         for busy in (False, True):
             prepare()
@@ -97,7 +115,7 @@ class Trial:
     def measure(self) -> Figures:
         run(*self.load("fill"))
         term = self.status(self.leader)["raftTerm"]
-        self.transfer("an empty member's catch-up", self.lose_disk, lambda: systems.seconds_to_first_read(self.victim))
+        self.transfer("an empty member's catch-up", self.lose_disk, self.catch_up)
         exported, own = self.directory / f"{self.members.name}.db", self.directory / "own.snapshot"
         self.transfer("etcdctl snapshot save", lambda: exported.unlink(missing_ok=True), lambda: self.etcdctl(self.leader, "snapshot", "save", exported))
         if not self.is_etcd:

@@ -14,6 +14,7 @@
 #include "conclave/storage/check.hpp"
 #include "conclave/test/catch.hpp"
 #include "conclave/test/scratch_dir.hpp"
+#include "io_hooks.hpp"
 
 using namespace conclave;
 using namespace conclave::storage;
@@ -118,6 +119,24 @@ TEST_CASE("what is known to be committed is applied before the engine gets the l
   const auto storage = open_storage(options);
   REQUIRE(storage.has_value());
   check_found(storage->opened.recovered, 498, 498, terms);
+}
+
+TEST_CASE("a start writes the history of its log only if that would take too much memory") {
+  const conclave::test::ScratchDir scratch;
+  auto options = reading_options(scratch.path());
+  REQUIRE(run_and_die([&] { return live_and_die(options, 1, 500); }) == 0);
+  const bool has_memory = GENERATE(false, true);
+  options.dirty_bytes_max = has_memory ? 256 << 10 : 16 << 10;
+  std::atomic<bool> has_written_early = false;
+  const HookedIo hooks({.written = [&](const std::string& path) {
+    std::array<char, 16> thread{};
+    ::pthread_getname_np(::pthread_self(), thread.data(), thread.size());
+    if (path.contains("db/history/") && std::string_view(thread.data()) != "state") has_written_early = true;
+  }});
+  const auto storage = open_storage(options);
+  if (!storage.has_value()) FAIL(storage.error().message());
+  CHECK(has_written_early != has_memory);
+  check_found(storage->opened.recovered, 0, 498, std::vector<std::uint64_t>(500, 1));
 }
 
 TEST_CASE("a member that dies again and again goes on from its last checkpoint each time") {

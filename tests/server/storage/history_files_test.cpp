@@ -96,14 +96,16 @@ TEST_CASE("a place is told from a row of history, and says the same when it is r
 TEST_CASE("rows of history are where their places say, also for those who open the files again") {
   const conclave::test::ScratchDir scratch;
   const auto directory = scratch.path() / "history";
+  const auto writing = GENERATE(HistoryFiles::Writing::now, HistoryFiles::Writing::behind);
   std::vector<HistoryPlace> places;
   {
     HistoryFiles files = open(directory, std::nullopt);
     for (std::uint64_t key = 1; key <= 40; ++key) {
       places.push_back(files.add(key, row(key)));
-      if (key % 7 == 0) REQUIRE(files.write().has_value());
+      if (key % 7 == 0) REQUIRE(files.write(writing).has_value());
     }
-    REQUIRE(files.write().has_value());
+    REQUIRE(files.write(writing).has_value());
+    CHECK(files.read(places.back()) == row(40));
     REQUIRE(files.flush().has_value());
     for (std::uint64_t key = 1; key <= 40; ++key) CHECK(*files.read(places[key - 1]) == row(key));
   }
@@ -112,6 +114,23 @@ TEST_CASE("rows of history are where their places say, also for those who open t
   REQUIRE(files.write().has_value());
   for (std::uint64_t key = 1; key <= 41; ++key) CHECK(*files.read(places[key - 1]) == row(key));
   CHECK(names_in(directory) == std::set<std::string>{"1-1", "1-41"});
+}
+
+TEST_CASE("a write that fails on its own thread fails the next flush, read or write") {
+  const conclave::test::ScratchDir scratch;
+  const HookedIo hooks({.write = [](const std::string&, std::size_t) { return long{-ENOSPC}; }});
+  HistoryFiles files = open(scratch.path() / "values", std::nullopt);
+  const HistoryPlace place = files.add(1, row(1));
+  REQUIRE(files.write(HistoryFiles::Writing::behind).has_value());
+  Result<void> next;
+  SECTION("flush") { next = files.flush(); }
+  SECTION("read") { next = files.read(place).transform([](const std::string&) {}); }
+  SECTION("write") {
+    static_cast<void>(files.add(2, row(2)));
+    next = files.write(HistoryFiles::Writing::behind);
+  }
+  REQUIRE_FALSE(next.has_value());
+  CHECK(next.error().code == Errc::io_error);
 }
 
 TEST_CASE("files of rows that a crash took back are removed, and their names may be used again") {

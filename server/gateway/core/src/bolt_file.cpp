@@ -14,6 +14,9 @@ constexpr std::size_t bolt_page_bytes = 4096;
 constexpr std::size_t page_head_bytes = 16;
 constexpr std::size_t item_head_bytes = 16;
 constexpr std::size_t output_bytes = 64 * 1024;
+/// Items of more than an eighth of a page would leave much of it empty, so they share leaves of many pages.
+constexpr std::size_t small_item_bytes_max = bolt_page_bytes / 8;
+constexpr std::size_t large_leaf_bytes = 2 * output_bytes;
 constexpr std::uint64_t free_list_page = 2;
 constexpr std::uint64_t first_page = 3;
 
@@ -81,7 +84,7 @@ void BoltFile::plan(Tree& tree) {
   };
   for (std::size_t item = 0; item < tree.bucket.count; ++item) {
     const std::size_t bytes = item_head_bytes + tree.bucket.bytes(item);
-    if (leaf.items > 0 && used + bytes > bolt_page_bytes) close();
+    if (leaf.items > 0 && used + bytes > (bytes <= small_item_bytes_max ? bolt_page_bytes : large_leaf_bytes)) close();
     used += bytes;
     ++leaf.items;
   }

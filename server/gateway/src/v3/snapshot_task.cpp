@@ -14,7 +14,7 @@
 namespace conclave::gateway {
 namespace {
 
-constexpr std::size_t blob_bytes_max = 32 * 1024;
+constexpr std::size_t blob_bytes_max = 128 * 1024;
 
 void put_big_endian(std::string& out, std::uint64_t number) {
   for (int shift = 56; shift >= 0; shift -= 8) out.push_back(static_cast<char>((number >> shift) & 0xffU));
@@ -243,13 +243,16 @@ void SnapshotTask::written(std::size_t credit) {
 
 /// Without a pause the writers' requests would wait for this thread, and for a client on the same machine.
 void SnapshotTask::pace(std::function<void()> step) {
-  constexpr milliseconds pause_beside_writers{1};
+  constexpr std::chrono::microseconds pause_beside_writers{1500};
   constexpr milliseconds quiet_after{100};
   const auto now = std::chrono::steady_clock::now();
   const Revision revision = context_.link.applied_revision();
   if (std::exchange(revision_seen_, revision) != revision) quiet_from_ = now + quiet_after;
-  if (now >= quiet_from_) return step();
-  pause_.expires_after(pause_beside_writers);
+  // The time that the client took for the last step counts as a pause too.
+  const auto due = now >= quiet_from_ ? now : std::max(now, last_step_ + pause_beside_writers);
+  last_step_ = due;
+  if (due == now) return step();
+  pause_.expires_at(due);
   pause_.async_wait([weak = weak_from_this(), step = std::move(step)](const std::error_code& failed) {
     if (const auto self = weak.lock(); !failed && self != nullptr && self->out_ != nullptr) step();
   });

@@ -76,6 +76,7 @@ class SnapshotTask final : public StreamTask, public std::enable_shared_from_thi
   asio::steady_timer memory_timer_{context_.link.io()};
   Revision revision_seen_;
   std::chrono::steady_clock::time_point quiet_from_;
+  std::chrono::steady_clock::time_point last_step_;
 };
 
 }  // namespace conclave::gateway

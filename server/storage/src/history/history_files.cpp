@@ -69,8 +69,8 @@ Result<void> HistoryFiles::find(std::optional<std::uint64_t> newest) {
 }
 
 HistoryPlace HistoryFiles::add(std::uint64_t key, ByteView row) {
-  if (std::exchange(last_key_, key) != key && end_ >= file_bytes_ && added_.size() == 0) out_ = File();  // write() has flushed it
-  if (!out_.is_open() && added_.size() == 0) {
+  if (std::exchange(last_key_, key) != key && end_ >= file_bytes_ && added_.size() == 0) out_.reset();  // write() flushes it
+  if (out_ == nullptr && added_.size() == 0) {
     CONCLAVE_ASSERT_MSG(files_.empty() || files_.back() < key, "rows of history that do not ascend");
     files_.push_back(key);
     end_ = 0;
@@ -80,33 +80,54 @@ HistoryPlace HistoryFiles::add(std::uint64_t key, ByteView row) {
   return place;
 }
 
-Result<void> HistoryFiles::write() {
+Result<void> HistoryFiles::open_for_appends(std::uint64_t number) {
+  return File::open(path_of(number), File::Mode::write_direct).transform([&](File out) {
+    out_ = std::make_shared<const File>(std::move(out));
+  });
+}
+
+Result<void> HistoryFiles::await_write() {
+  if (!behind_->work) return {};
+  auto written = behind_->work->get();
+  behind_->work.reset();
+  return written;
+}
+
+Result<void> HistoryFiles::write(Writing writing) {
   if (added_.size() == 0) return {};
-  if (!out_.is_open()) {
+  if (auto done = await_write(); !done.has_value()) return done;
+  if (out_ == nullptr) {
     auto fresh = File::open(path_of(files_.back()), File::Mode::create_empty);
     if (!fresh.has_value()) return fail(fresh.error());
-    auto out = File::open(path_of(files_.back()), File::Mode::write_direct);
-    if (!out.has_value()) return fail(out.error());
-    out_ = std::move(*out);
+    if (auto done = open_for_appends(files_.back()); !done.has_value()) return done;
     begun_ = true;
   }
-  const auto bytes = added_.blocks();
-  if (auto done = out_.write_at(end_, bytes); !done.has_value()) return done;
-  end_ += bytes.size();
-  written_ = true;
+  const ByteView bytes = added_.blocks();
+  const std::uint64_t offset = std::exchange(end_, end_ + bytes.size());
+  const bool is_full = end_ >= file_bytes_;
+  written_ = !is_full;
+  const auto append = [out = out_, offset, bytes, is_full] {
+    return out->write_at(offset, bytes).and_then([&] { return is_full ? out->sync_data() : Result<void>(); });
+  };
+  Result<void> written;
+  if (writing == Writing::behind) {
+    std::swap(added_, behind_->bytes);
+    behind_->work.emplace(append);
+  } else {
+    written = append();
+  }
   added_.clear();
-  if (end_ < file_bytes_) return {};
-  written_ = false;
-  return out_.sync_data();
+  return written;
 }
 
 /// Crash argument: a checkpoint of the table begins after this, and refers to nothing that was not written before.
 Result<void> HistoryFiles::flush() {
+  if (auto done = await_write(); !done.has_value()) return done;
   if (const File patched = std::exchange(patched_, {}); patched.is_open()) {
     if (auto done = patched.sync_data(); !done.has_value()) return done;
   }
   if (std::exchange(written_, false)) {
-    if (auto done = out_.sync_data(); !done.has_value()) return done;
+    if (auto done = out_->sync_data(); !done.has_value()) return done;
   }
   if (std::exchange(begun_, false)) {
     if (auto done = sync_directory(directory_); !done.has_value()) return done;
@@ -117,7 +138,7 @@ Result<void> HistoryFiles::flush() {
 Result<void> HistoryFiles::end_file() {
   CONCLAVE_ASSERT(added_.size() == 0);
   auto flushed = flush();
-  out_ = File();
+  out_.reset();
   return flushed;
 }
 
@@ -130,6 +151,7 @@ Result<std::string> HistoryFiles::read(const HistoryPlace& place) {
 
 /// Some files at a time, because a member has few descriptors to spare.
 Result<void> HistoryFiles::read_all(std::span<const HistoryPlace> places, Reading reading, const Take& take) {
+  if (auto done = await_write(); !done.has_value()) return done;
   std::vector<std::size_t> order(places.size());
   std::iota(order.begin(), order.end(), std::size_t{0});
   std::ranges::sort(order, {}, [&](std::size_t index) { return places[index].file; });
@@ -155,7 +177,7 @@ Result<void> HistoryFiles::read_all(std::span<const HistoryPlace> places, Readin
 
 Result<void> HistoryFiles::verify(std::span<const HistoryPlace> places, const std::function<void(std::size_t, const Error&)>& damaged) {
   // Else later rows would go to a file that has been deleted.
-  if (out_.is_open() && !out_.is_linked().value_or(false)) {
+  if (out_ != nullptr && !out_->is_linked().value_or(false)) {
     if (auto done = open_for_patches(files_.back()); !done.has_value()) return done;
   }
   const auto ignore = [](std::size_t, ByteView) {};
@@ -178,8 +200,7 @@ Result<void> HistoryFiles::open_for_patches(std::uint64_t number) {
   begun_ = true;
   in_.erase(number);
   if (const auto at = std::ranges::lower_bound(files_, number); at == files_.end() || *at != number) files_.insert(at, number);
-  if (!is_appended_to(number)) return {};
-  return File::open(path_of(number), File::Mode::write_direct).transform([&](File out) { out_ = std::move(out); });
+  return is_appended_to(number) ? open_for_appends(number) : Result<void>();
 }
 
 /// Crash argument: a torn write leaves the neighbours in its blocks as they were, and this place as damaged as it was.

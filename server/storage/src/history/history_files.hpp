@@ -5,11 +5,13 @@
 #include <filesystem>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
 #include <vector>
 
+#include "async_work.hpp"
 #include "conclave/base/result.hpp"
 #include "direct_buffer.hpp"
 #include "file.hpp"
@@ -41,8 +43,12 @@ class HistoryFiles {
 
   /// Where the row will lie. `key` is not below any before.
   [[nodiscard]] HistoryPlace add(std::uint64_t key, ByteView row);
+  enum class Writing : std::uint8_t {
+    now,
+    behind,  ///< on another thread, while the caller prepares the next rows; a later write, read or flush reports its error
+  };
   /// Writes what was added.
-  [[nodiscard]] Result<void> write();
+  [[nodiscard]] Result<void> write(Writing writing = Writing::now);
   /// Makes everything durable that was written. Before a checkpoint of the table that refers to it.
   [[nodiscard]] Result<void> flush();
   /// Flushes, and lets the next row begin a new file. All that was added must be written.
@@ -70,7 +76,7 @@ class HistoryFiles {
   [[nodiscard]] Result<bool> zero_some(std::size_t bytes);
 
   [[nodiscard]] const std::deque<std::uint64_t>& numbers() const { return files_; }
-  [[nodiscard]] bool is_appended_to(std::uint64_t number) const { return out_.is_open() && files_.back() == number; }
+  [[nodiscard]] bool is_appended_to(std::uint64_t number) const { return out_ != nullptr && files_.back() == number; }
   /// The next row begins a new file when the newest is so long.
   [[nodiscard]] std::uint64_t file_bytes() const { return file_bytes_; }
   /// Nothing in this file is referred to any more; it must not be appended to.
@@ -82,6 +88,12 @@ class HistoryFiles {
   [[nodiscard]] std::vector<std::filesystem::path> take_erased(std::uint64_t pinned = UINT64_MAX);
 
  private:
+  struct WriteBehind {
+    DirectBuffer bytes;
+    std::optional<AsyncWork<Result<void>>> work;  // last, because its destructor waits for the thread that reads `bytes`
+  };
+  [[nodiscard]] Result<void> await_write();
+  [[nodiscard]] Result<void> open_for_appends(std::uint64_t number);
   [[nodiscard]] std::filesystem::path path_of(std::uint64_t number) const;
   [[nodiscard]] Result<void> find(std::optional<std::uint64_t> newest);
   [[nodiscard]] Result<void> open_for_patches(std::uint64_t number);
@@ -94,8 +106,9 @@ class HistoryFiles {
   std::deque<std::uint64_t> files_;  // their numbers, ascending
   std::vector<std::uint64_t> erased_;
   std::deque<HistoryPlace> dead_;  // of one file, without checksums
-  File out_;               // the newest of files_; none before the first row is written
-  std::uint64_t end_ = 0;  // of it
+  std::shared_ptr<const File> out_;  // the newest of files_; none before the first row is written
+  std::uint64_t end_ = 0;            // of it
+  std::unique_ptr<WriteBehind> behind_ = std::make_unique<WriteBehind>();
   std::uint64_t file_bytes_ = 0;
   DirectBuffer added_;
   bool begun_ = false;    // since the last flush: its name may not be durable

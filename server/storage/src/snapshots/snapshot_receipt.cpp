@@ -41,6 +41,8 @@ Result<void> SnapshotReceipt::write(std::size_t piece_bytes) {
   }
   rows_.clear();
   if (!has_all()) return {};
+  // Else finish() could blame the sender for a failed write.
+  if (auto done = table_.values().files().flush(); !done.has_value()) return done;
   if (auto finished = finish(); !finished.has_value()) bad_ = finished.error();
   return {};
 }

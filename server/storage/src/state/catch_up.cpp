@@ -14,6 +14,9 @@ namespace conclave::storage {
 namespace {
 
 constexpr std::size_t read_together_bytes = std::size_t{1} << 20;  // of entries that are read together
+/// The newest history is written while the member already serves, up to so many times the bound of a running writer. From eight times
+/// on, the engine would slow down its writers.
+constexpr std::size_t unwritten_factor = 6;
 
 }  // namespace
 
@@ -52,7 +55,9 @@ Result<void> catch_up(const LogIndex& log, Index settled, const engine::BatchCod
     for (mvcc::StateDelta& delta : deltas) writer.hand_over(std::move(delta));
     if (auto looked = disk.look(writer.owed_bytes()); !looked.has_value()) return looked;
     writer.merge(disk.room());
-    for (Result<bool> more = writer.fits(disk.room()) && writer.is_due(dirty_bytes_max); more.has_value() && *more;) {
+    if (!writer.fits(disk.room())) return {};
+    const bool writes_all = writer.are_rows_due(dirty_bytes_max);
+    for (Result<bool> more = true; *more && (writes_all || writer.backlog_bytes() > unwritten_factor * dirty_bytes_max);) {
       more = writer.write_early(dirty_bytes_max);
       if (!more.has_value()) return fail(more.error());
     }

@@ -212,7 +212,7 @@ Result<void> StateTable::import(std::vector<std::pair<std::string, std::string>>
     value = codec::encode_row(*row).value;
     codec::mark_references(value);
   }
-  if (auto done = values_.write(session_); !done.has_value()) return done;
+  if (auto done = values_.write(session_, HistoryFiles::Writing::behind); !done.has_value()) return done;
   return write(std::move(puts));
 }
 

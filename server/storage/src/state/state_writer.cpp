@@ -259,8 +259,10 @@ Result<void> StateWriter::write_history() {
 }
 
 bool StateWriter::is_due(std::size_t bytes_max) const {
-  return history_bytes_ > bytes_max / 4 || rows_.cost() > rows_factor * bytes_max;
+  return history_bytes_ > bytes_max / 4 || are_rows_due(bytes_max);
 }
+
+bool StateWriter::are_rows_due(std::size_t bytes_max) const { return rows_.cost() > rows_factor * bytes_max; }
 
 Result<bool> StateWriter::write_early(std::size_t bytes_max) {
   // Rows that are not too many stay, also where history is: the more of them wait together, the fewer are written.

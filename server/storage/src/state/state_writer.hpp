@@ -45,6 +45,8 @@ class StateWriter {
   /// So much is merged that writing must not wait for a checkpoint: history beyond a quarter of `bytes_max` or rows beyond twice
   /// as much.
   [[nodiscard]] bool is_due(std::size_t bytes_max) const;
+  /// The same of the rows alone.
+  [[nodiscard]] bool are_rows_due(std::size_t bytes_max) const;
   /// Writes a chunk of what is_due() means; false: nothing is left that should not wait.
   [[nodiscard]] Result<bool> write_early(std::size_t bytes_max);
   /// The same of history alone, which leaves all other rows as they are.

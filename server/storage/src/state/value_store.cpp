@@ -224,8 +224,8 @@ Result<bool> ValueStore::import(mvcc::Row& row) {
   return refers;
 }
 
-Result<void> ValueStore::write(WtSession& session) {
-  if (auto written = files_.write(); !written) return written;
+Result<void> ValueStore::write(WtSession& session, HistoryFiles::Writing writing) {
+  if (auto written = files_.write(writing); !written) return written;
   const std::vector<std::pair<std::string, std::string>> rows(unwritten_.begin(), unwritten_.end());
   unwritten_.clear();
   return own_rows::write(session, cursor_, rows, {});

@@ -49,7 +49,7 @@ class ValueStore {
   [[nodiscard]] bool lacks_imported_values() const { return !awaited_.empty(); }
   [[nodiscard]] bool empty() const { return usage_.empty(); }
   /// Writes what store() and import() were given.
-  [[nodiscard]] Result<void> write(WtSession& session);
+  [[nodiscard]] Result<void> write(WtSession& session, HistoryFiles::Writing writing = HistoryFiles::Writing::now);
   /// A reference if the value is stored, else the version itself.
   [[nodiscard]] Result<mvcc::KeyValuePtr> refer_to(const mvcc::KeyValuePtr& kv);
   [[nodiscard]] Result<bool> has(const mvcc::KeyValue& kv);

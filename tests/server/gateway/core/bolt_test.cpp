@@ -98,6 +98,17 @@ class BoltReader {
 
 }  // namespace
 
+TEST_CASE("values of any size waste little of a file of bbolt") {
+  const std::size_t size = GENERATE(100U, 600U, 2100U, 4100U, 10'240U, 200'000U);
+  Items items;
+  for (std::size_t i = 0; i < (2 << 20) / size; ++i) items.emplace(std::to_string(1'000'000 + i), std::string(size, 'v'));
+  BoltFile file({bucket_with("key", items)});
+  std::string bytes;
+  while (file.next(bytes)) continue;
+  CHECK((BoltReader(bytes).buckets().at("key") == items));
+  CHECK(bytes.size() < items.size() * (size + 23) * 21 / 20);
+}
+
 TEST_CASE("a file of bbolt gives back every bucket, however many pages it takes") {
   const std::size_t count = GENERATE(0U, 1U, 60U, 500U, 40'000U);
   Items many;
@@ -121,7 +132,9 @@ TEST_CASE("a bucket of up to 3,000 leaves keeps bbolt's invariants") {
   const std::size_t key_bytes_max = GENERATE(64U, 256U, 1024U);
   const std::size_t children_max = 4080 / (16 + key_bytes_max);
   Items items;
-  for (std::size_t leaves = 0; leaves <= 3000; items.emplace(std::to_string(1'000'000 + leaves++), std::string(2040, 'v'))) {
+  for (std::size_t leaves = 0; leaves <= 3000; ++leaves) {
+    // Seven of these fill a page.
+    while (items.size() < 7 * leaves) items.emplace(std::to_string(1'000'000 + items.size()), std::string(489, 'v'));
     // Beyond the small sizes, those around a full level of branches and a sample of the others.
     if (leaves > 160 && leaves % (children_max > 3 ? children_max * children_max : 729) > 1 && leaves % 250 != 0) continue;
     CAPTURE(key_bytes_max, leaves);
