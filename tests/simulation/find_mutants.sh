@@ -12,7 +12,7 @@ missed=0
 miss() { printf '%-26s %s\n' "$name" "$1"; missed=$((missed + 1)); }
 for name in "${bugs[@]}"; do
   # The table of the page names the world that finds each bug.
-  world=$(awk -F ' *[|] *' -v bug="\`$name\`" '$2 == bug { print $3 }' "$PAGE")
+  world=$(awk -F ' *[|] *' -v bug="\`$name\`" '$2 ~ /^[a-z]+$/ && index($3, bug) { print $2 }' "$PAGE")
   [ -n "$world" ] || { miss "IS NOT IN THE TABLE OF docs/internals/simulation.md"; continue; }
   output=$(CONCLAVE_PLANT=$name timeout "$BOUND_SECONDS" "$PROGRAM" --world "$world" --seeds "$SEEDS" --until-failure 2>&1)
   status=$?
