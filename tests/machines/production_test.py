@@ -153,7 +153,7 @@ class Production(ProductionPage):
         (self.folder / "cluster/root.password").write_text(guest.run("cat /root/new-root.password"))
         self.shell(RENEW)
         for member in self.guests:
-            self.install_bundle(member, blocks("operate/setup.md", "After either change")[0].replace("systemctl restart conclaved", ""))
+            self.install_bundle(member, blocks("reference/setup.md", "After either change")[0].replace("systemctl restart conclaved", ""))
         self.check_healthy()
 
     def start_programs(self, guest):

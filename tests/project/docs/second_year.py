@@ -8,7 +8,7 @@ from fleet import Machine, Operator, blocks, main
 from harness import eventually, wait_for
 
 _, PACKAGES, CREATE, _, _, ADD_SHOP, _, _ = blocks("start/production.md")
-ADD_MAILER, ADD_SITE, _, ADD_N4, REMOVE, *_ = blocks("operate/setup.md")
+ADD_N4, REMOVE, _, ADD_MAILER, ADD_SITE = blocks("operate/setup.md")
 [RESTORE] = (block for block in blocks("operate/restore.md") if "--config" in block)
 INSTALL_OVER = "conclavectl setup install bundle --replace && rm -r bundle"
 
