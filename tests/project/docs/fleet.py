@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""fleet.py BIN_DIRECTORY: runs the commands of start/production.md, operate/setup.md and use/fleet.md, as they stand there, up to a reboot.
+"""fleet.py BIN_DIRECTORY: runs the commands of start/production.md, both setup.md and use/fleet.md, as they stand there, up to a reboot.
 
 Each machine is a set of namespaces with its own address, host name, processes, /etc, /run and /var/lib. fleet_commands.py stands in
 for apt and systemctl. A block with "#>" lines must print what they show, by the rules of page.py.
@@ -137,7 +137,9 @@ def follow_production_page(own, members):
 
 
 def follow_setup_page(own, members, n4):
-    _, _, aliases, add, remove, new_ca, password, backup_key, replace = blocks("operate/setup.md")
+    add, remove, add_operator, _, _ = blocks("operate/setup.md")
+    aliases, new_ca, password, backup_key, replace = blocks("reference/setup.md")
+    own.run(add_operator)
     n4.run(blocks("start/production.md")[1])
     own.as_root(aliases + "\n" + add)
     own.deliver(members)
@@ -198,24 +200,25 @@ def check_logins(own):
                 own.fails(command, "permission denied")
 
 
-def deploy_without_root(own, members, add_operator, script, by_hand):
+def deploy_without_root(own, members, action, add_operator, script, by_hand):
     for machine in members:
-        machine.run("""mkdir -p /etc/locksmith/actions.d; cd /etc/locksmith/actions.d
-                       printf '#!/bin/sh\\necho "$2" >/var/lib/version\\n' >deploy; chmod +x deploy""")
+        machine.run("mkdir -p /var/lib/web/releases/1.4; ln -s releases/1.3 /var/lib/web/current")
+        # The machines share /srv with the host, and their web service is no unit.
+        machine.run(action.replace("/srv/web", "/var/lib/web").replace("systemctl restart web", "true"))
     own.run(add_operator)
     own.run("cp -a cluster/users/deploy .; locksmithctl --connection deploy group set trial=0s")
     own.run(script)
-    assert [machine.run("cat /var/lib/version") for machine in members] == ["1.4\n"] * len(members)
+    assert [machine.run("readlink /var/lib/web/current") for machine in members] == ["releases/1.4\n"] * len(members)
     own.run(by_hand)
 
 
 def follow_fleet_page(own, members, balancer):
-    add, programs, service, balance, check, enable, request, waiting, resume, finished, *deploy = blocks("use/fleet.md")
+    add, programs, service, balance, dns, check, enable, request, waiting, resume, finished, *deploy = blocks("use/fleet.md")
     n1, n2, n3 = members
     login = "".join(re.findall(r"^export .*\n", check, re.M))
     own.as_root(add)
     own.deliver(members, programs + "\n" + service)
-    own.deliver([balancer], balance)
+    own.deliver([balancer], balance + "\n" + dns)
     assert "write" not in own.as_root("conclavectl user show balancer")
 
     def await_serving(*machines):
@@ -227,6 +230,8 @@ def follow_fleet_page(own, members, balancer):
         wait_for(f"locksmithctl shows {pattern}", lambda: re.search(pattern, n3.run("locksmithctl machines || true")), details=lambda: n3.run("locksmithctl machines"))
 
     await_serving(*members)
+    lookup = "dig @10.0.0.4 +short web.service.conclave. || true"
+    wait_for("DNS has all instances", lambda: set(n1.run(lookup).split()) == {machine.address for machine in members})
     n1.run(check)
     for machine in members:
         machine.run(enable)
@@ -271,7 +276,7 @@ def follow_fleet_page(own, members, balancer):
 
 
 def follow_pages(site):
-    require("haproxy", "curl")
+    require("haproxy", "curl", "dig")
     *members, balancer, n4 = (Machine(site, name, number) for number, name in enumerate(("n1", "n2", "n3", "lb", "n4"), 1))
     own = Operator(site, "own", 100)
     follow_production_page(own, members)
