@@ -14,7 +14,7 @@ PROGRAM, *FRAGMENTS, SERVICE, SERVICE_TEST = re.findall(r"^```go\n(.*?)^```", PA
 FROM_CLONE, FROM_PROXY = re.findall(r"\| `([^`]*\$CONCLAVE[^`]*)` \|", PAGE)
 # One program has all fragments, because linking takes most of this test's time.
 FRAME = """package main
-import ("context"; "fmt"; "log"; "os"; "os/exec"; "time"; "conclave.invalid/conclave")
+import ("context"; "errors"; "fmt"; "log"; "os"; "os/exec"; "time"; "conclave.invalid/conclave")
 func main() {
     ctx := context.Background()
     client, err := conclave.Connect(ctx, os.Args[1])
@@ -94,8 +94,8 @@ class Install(TestCase):
         limits = {"limits/low": "1", "limits/high": "9"}
         self.assertEqual((failed.stdout, self.written()), ("true 2 9\n", {"visits": "|", **limits}))  # those examples hold nothing
         result = self.run_program()
-        self.assertEqual((result.returncode, result.stderr, result.stdout), (0, "", "false 2 9\nhello\nweb-1 UP\n"))
-        self.assertEqual(self.written(), {"rendered": "yes", "visits": "||", "plan": "ready", "sent": "hello", **limits})
+        self.assertEqual((result.returncode, result.stderr, result.stdout), (0, "", "hello\nfalse 2 9\nweb-1 UP\n"))
+        self.assertEqual(self.written(), {"rendered": "yes", "visits": "||", "plan": "ready", "sent": "hello", "paid": "5", **limits})
 
 
 if __name__ == "__main__":
