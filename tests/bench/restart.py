@@ -100,6 +100,23 @@ def writing(members: Any) -> Iterator[Callable[[Any], None]]:
             yield put_at_conclave
 
 
+def restart_of_all(name: str, options: argparse.Namespace) -> Figures:
+    def one_restart() -> float:
+        members.kill()
+        began = time.monotonic()
+        for member in members.nodes.values():
+            member.launch()
+        while time.monotonic() < began + STEP_SECONDS:
+            with contextlib.suppress(OSError, http.client.HTTPException):
+                post(f"{url_of(members, members['n1'])}/v3/kv/put", b'{"key":"aw=="}')
+                return time.monotonic() - began
+            time.sleep(0.005)
+        raise Failure(f"{name} acknowledged no put")
+
+    with systems.cluster(name, options) as members:
+        return {"kill -9 of all to the first write, little data, s": statistics.median(one_restart() for _ in range(EMPTY_STARTS))}
+
+
 def silent_leader(heartbeat_ms: int, election_ms: int, name: str, options: argparse.Namespace) -> Figures:
     unit = "" if name == "etcd" else "ms"
     members: Any = systems.cluster(name, options)
@@ -124,6 +141,7 @@ def silent_leader(heartbeat_ms: int, election_ms: int, name: str, options: argpa
 
 CASES: dict[str, Callable[[str, argparse.Namespace], Figures]] = {
     "empty": empty_start,
+    "all": restart_of_all,
     "250MB": functools.partial(after_kill, "250 MB", 25_000, 10_240),
     "1GB": functools.partial(after_kill, "1 GB", 100_000, 10_240),
     "small-keys": functools.partial(after_kill, "1,000,000 small keys", 1_000_000, 256),
