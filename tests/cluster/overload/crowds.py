@@ -3,24 +3,18 @@ import dataclasses
 import functools
 import json
 import os
-import pathlib
 import re
 import signal
-import struct
-import subprocess
-import tempfile
 import urllib.error
 import uuid
 
 from bench.memory.cap import make_group
-from harness import TIMEOUT, Certificates, Cluster, Group, Process, TestCase, processor_seconds, resident, skip, wait_for
+from harness import TIMEOUT, Certificates, Cluster, Group, Process, TestCase, native, processor_seconds, resident, skip, wait_for
 from harness.cache import locked
 from harness.golang import TREE, build_go_program
 
 MIB = 1 << 20
 TIMES = int(os.environ.get("TIMES", 1))
-NATIVE_KINDS = {"ClientHello": 1, "WriteRequest": 16, "ReadRequest": 17, "Ask": 18}
-NATIVE_HELLO = {"magic": 0x636c7643, "version_min": 1, "version_max": 1, "features": 31}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -35,17 +29,8 @@ def http_call(path, body=None):
     return Call("http", request=f"{'POST' if body else 'GET'} {path} HTTP/1.1\r\nHost: x\r\nContent-Length: {len(text)}\r\n\r\n{text}".encode())
 
 
-def native_frame(table, fields):
-    with tempfile.TemporaryDirectory() as folder:
-        pathlib.Path(folder, "frame.json").write_text(json.dumps(fields))
-        subprocess.run(["flatc", "--binary", "--root-type", f"conclave.wire.{table}", TREE / "common/protocol/schema/client.fbs", "frame.json"],
-                       cwd=folder, check=True, timeout=TIMEOUT)
-        payload = pathlib.Path(folder, "frame.bin").read_bytes()
-    return struct.pack("<IB3xQ", len(payload), NATIVE_KINDS[table], 1) + payload
-
-
 def native_call(table, fields):
-    return Call("native", request=native_frame("ClientHello", NATIVE_HELLO) + native_frame(table, fields))
+    return Call("native", request=native.frame("ClientHello", native.HELLO) + native.frame(table, fields))
 
 
 def value(number, size):

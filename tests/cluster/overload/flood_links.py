@@ -3,7 +3,7 @@ import collections
 import socket
 import struct
 
-from crowds import NATIVE_HELLO, native_frame
+from harness import native
 
 UNREAD_BYTES = 16 << 10  # no more of a response is read
 
@@ -157,33 +157,25 @@ class NativeLink(Link):
     """docs/internals/protocol.md. A watch that was created counts as held."""
 
     calls_max = 100_000
-    REPLY, REPLY_ROWS, WATCH_CREATED = 32, 38, 20
     hello = None
 
     def __init__(self, address):
         super().__init__(address)
-        NativeLink.hello = NativeLink.hello or native_frame("ClientHello", NATIVE_HELLO)
+        NativeLink.hello = NativeLink.hello or native.frame("ClientHello", native.HELLO)
         self.output += self.hello
         self.next_id = 1
 
     def call(self, request, body):
         self.next_id += 1
-        self.output += struct.pack("<IB3xQ", len(body), request.frame_kind, self.next_id) + body
+        self.output += native.HEADER.pack(len(body), request.frame_kind, self.next_id) + body
         self.held.add(self.next_id)
-
-    @staticmethod
-    def body_type(reply):
-        """Field 5 of the FlatBuffer's root table."""
-        table = struct.unpack_from("<I", reply)[0]
-        offsets = table - struct.unpack_from("<i", reply, table)[0]
-        return reply[table + struct.unpack_from("<H", reply, offsets + 4 + 2 * 5)[0]]
 
     def parse(self):
         while len(self.input) >= 16:
-            size, kind, call = struct.unpack_from("<IB3xQ", self.input)
-            self.reads = size < UNREAD_BYTES and kind != self.REPLY_ROWS
+            size, kind, call = native.HEADER.unpack_from(self.input)
+            self.reads = size < UNREAD_BYTES and kind != native.REPLY_ROWS
             if not self.reads or len(self.input) < 16 + size:
                 return
-            if kind == self.REPLY and self.body_type(self.input[16:16 + size]) != self.WATCH_CREATED:
+            if kind == native.REPLY and native.reply_type(self.input[16:16 + size]) != "WatchCreated":
                 self.held.discard(call)
             del self.input[:16 + size]

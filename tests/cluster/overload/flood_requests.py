@@ -6,17 +6,11 @@ import base64
 import copy
 import dataclasses
 import functools
-import json
-import pathlib
-import re
 import struct
-import subprocess
-import tempfile
 
-from crowds import NATIVE_KINDS
-from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory
-from harness import TIMEOUT, encode
-from harness.golang import TREE
+from google.protobuf import json_format
+from harness import encode, native
+from harness.methods import grpc_methods, json_paths, page_paths
 
 SERIAL = "NNNNNNNN/"  # each call has its own number here; nine bytes, so that their base64 does not depend on what follows
 SERIAL_NUMBER = int.from_bytes(SERIAL[:8].encode(), "little")
@@ -71,31 +65,6 @@ METHODS = {
 }
 
 
-@functools.cache
-def grpc_methods():
-    """Each method's descriptor, and the class of its request."""
-    pool, methods = descriptor_pool.DescriptorPool(), []
-    factory = message_factory.MessageFactory(pool)
-    for folder in (TREE / "server/gateway/messages", TREE / "server/grpc/messages"):
-        with tempfile.NamedTemporaryFile() as out:
-            subprocess.run(["protoc", f"-I{folder}", "--include_imports", f"-o{out.name}", *sorted(folder.rglob("*.proto"))], check=True, timeout=TIMEOUT)
-            files = descriptor_pb2.FileDescriptorSet.FromString(out.read()).file
-        for file in files:
-            pool.Add(file)
-            for service in file.service:
-                methods += [(f"/{file.package}.{service.name}/{method.name}", method,
-                             factory.GetPrototype(pool.FindMessageTypeByName(method.input_type[1:]))) for method in service.method]
-    return methods
-
-
-def json_paths():
-    """By the name in gRPC."""
-    table = (TREE / "server/gateway/src/v3/methods.cpp").read_text()
-    schema = (TREE / "server/gateway/messages/conclave/recipes.proto").read_text()
-    return {**{name: "/v3" + path for name, path in re.findall(r'"(/[\w.]+/\w+)",\s*\{?"(/[^"]+)"', table)},
-            **{f"/conclave.recipes.v1.Recipes/{name}": f"/recipes/v1/{path}" for name, path in re.findall(r"rpc (\w+)\(.*// (\S+)", schema)}}
-
-
 def small_message(method, kind):
     fields = {field.name: encode(FIELDS[field.name]) if field.type == field.TYPE_BYTES else FIELDS[field.name]
               for field in kind.DESCRIPTOR.fields if field.name in FIELDS}
@@ -123,7 +92,7 @@ def large_messages(small, part_of=lambda whole: whole):
 
 
 def messages():
-    for path, method, kind in grpc_methods():
+    for path, method, kind, _ in grpc_methods():
         small = small_message(method, kind)
         yield path, path, method, small
         for field, large in large_messages(small):
@@ -143,9 +112,7 @@ def grpc_requests():
 
 def page_requests():
     """The v2 API and the pages."""
-    sources = "".join(file.read_text() for part in ("gateway", "monitoring") for file in (TREE / "server" / part / "src").rglob("*.cpp"))
-    paths = sorted(set(re.findall(r'"(/(?:v2|ui|metrics|version|health|livez|readyz)[\w/]*)"', sources)))
-    paths += ["/v2/keys/flood", "/v2/keys/quiet?wait=true", "/v2/keys/quiet?wait=true&stream=true"]
+    paths = [*page_paths(), "/v2/keys/flood", "/v2/keys/quiet?wait=true", "/v2/keys/quiet?wait=true&stream=true"]
     padding, form = (("x-padding", "x" * 12_000),), (("content-type", "application/x-www-form-urlencoded"),)
     for path in paths:
         yield Request(f"GET {path}", path=path, verb="GET")
@@ -165,9 +132,8 @@ def http_requests():
 
 # --- The native protocol
 
-ROOTS = {"WriteRequest": ("CommandBody", "body"), "ReadRequest": ("Query", "query"), "Ask": ("AskBody", "body")}
 LARGE_KEYS = {"kind": "prefix", "begin": LARGE_PREFIX}
-# As METHODS. Texts become lists of bytes where the schema asks for that.
+# As METHODS.
 TABLES = {
     "RangeOp": {"keys": LARGE_KEYS},
     "PutOp": {"key": "flood"},
@@ -190,17 +156,9 @@ TABLES = {
 }
 
 
-@functools.cache
-def native_schema():
-    """The fields of each table with their types, and the members of each union."""
-    text = re.sub(r"//.*", "", "".join((TREE / "common/protocol/schema" / name).read_text() for name in ("common.fbs", "client.fbs")))
-    return ({name: dict(re.findall(r"(\w+): (\[?\w+\]?)", body)) for name, body in re.findall(r"table (\w+) \{(.*?)\}", text, re.S)},
-            {name: re.findall(r"(\w+) =", body) for name, body in re.findall(r"union (\w+) \{(.*?)\}", text, re.S)})
-
-
 def large_tables(table, small):
     """As large_messages()."""
-    for name, kind in native_schema()[0][table].items():
+    for name, kind in native.schema()[0][table].items():
         if kind in ("string", "[ubyte]"):
             yield name, {**small, name: long_text(name, small.get(name, ""))}
         elif kind == "[ulong]":
@@ -211,29 +169,14 @@ def large_tables(table, small):
             yield from ((field, {**small, name: [large]}) for field, large in large_tables(kind[1:-1], small[name][0]))
 
 
-def for_flatc(kind, value):
-    tables = native_schema()[0]
-    if isinstance(value, list):
-        return [for_flatc(kind[1:-1], item) for item in value]
-    if isinstance(value, dict):
-        return {name: for_flatc(value.get(f"{name}_type") or tables[kind].get(name), item) for name, item in value.items()}
-    return list(value.encode()) if kind == "[ubyte]" else value
-
-
 @functools.cache
 def native_requests():
     requests = []
-    for root, (union, field) in ROOTS.items():
+    for root in native.ROOTS:
         bodies = {}
-        for table in native_schema()[1][union]:
+        for table in native.operations(root):
             small = TABLES.get(table, {})
             for suffix, body in [("", small), *((f" with a large {name}", large) for name, large in large_tables(table, small))]:
-                bodies[f"{root}.{table}{suffix}"] = for_flatc(root, {f"{field}_type": table, field: body})
-        with tempfile.TemporaryDirectory() as folder:
-            files = [pathlib.Path(folder, f"{number}.json") for number in range(len(bodies))]
-            for file, body in zip(files, bodies.values()):
-                file.write_text(json.dumps(body))
-            subprocess.run(["flatc", "--binary", "--root-type", f"conclave.wire.{root}", TREE / "common/protocol/schema/client.fbs", *files],
-                           cwd=folder, check=True, timeout=TIMEOUT)
-            requests += [Request(name, file.with_suffix(".bin").read_bytes(), frame_kind=NATIVE_KINDS[root]) for name, file in zip(bodies, files)]
+                bodies[f"{root}.{table}{suffix}"] = native.request(root, table, body)
+        requests += [Request(name, payload, frame_kind=native.KINDS[root]) for name, payload in zip(bodies, native.payloads(root, bodies.values()))]
     return requests
