@@ -3,7 +3,6 @@
 readonly ETCD_AND_LOAD="etcd-server golang-go golang-etcd-server-dev"
 # For each benchmark: the targets to build, a colon, and the Debian packages to install.
 declare -grA BENCHMARKS=(
-  [access]="conclaved conclavectl conclave-bench :"
   [backup]="conclaved conclavectl conclave-bench conclave-restore :"
   [clients]="conclaved conclavectl conclave_shared : golang-go node"
   [cloud]="conclaved conclavectl conclave_shared conclave-slow-disk conclave-bench conclave-handover-bench : $ETCD_AND_LOAD nftables iproute2 procps"
@@ -16,13 +15,12 @@ declare -grA BENCHMARKS=(
   [kubernetes]="conclaved conclavectl : $ETCD_AND_LOAD"
   [memory]="conclaved conclave-bench :"
   [micro]="conclave-micro : libbenchmark-dev"
+  [operations]="conclaved conclavectl : etcd-server etcd-client python3-grpcio python3-protobuf time"
   [python]="conclaved conclavectl conclave_shared : etcd-server python3-etcd3 zookeeper python3-kazoo"
-  [queue]="conclaved conclave-queue-bench :"
   [recovery]="conclaved conclavectl conclave-restore : $ETCD_AND_LOAD etcd-client"
   [restart]="conclaved conclavectl conclave_shared : $ETCD_AND_LOAD"
   [run]="conclave-bench :"
   [scheduler]="conclaved conclavectl conclave-scheduler-bench :"
-  [served]="conclaved conclavectl : $ETCD_AND_LOAD"
 )
 
 verb_bench() {
@@ -41,9 +39,8 @@ verb_bench() {
   case $name in
     run) exec build/bin/conclave-bench "$@" ;;
     micro) exec build/bin/conclave-micro "$@" ;;
-    queue) CONCLAVED=build/bin/conclaved exec build/bin/conclave-queue-bench ;;
     clients) PYTHONPATH=$PWD/tests/clients/scenarios:$PYTHONPATH exec python3 -m bench.clients "$@" ;;
-    python) exec /usr/bin/python3 -m bench.python "$@" ;;  # Debian's Python, because the other clients are modules of it.
+    python | operations) exec /usr/bin/python3 -m "bench.$name" "$@" ;;  # Debian's Python, because the clients are modules of it.
     *) exec python3 -m "bench.$name" "$@" ;;
   esac
 }

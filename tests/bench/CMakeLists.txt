@@ -15,8 +15,6 @@ endfunction()
 conclave_bench_program(conclave-least-chain chain)
 # A scheduler, agents that only pretend to work, and a user.
 conclave_bench_program(conclave-scheduler-bench scheduler/src conclave_recipes conclave_scheduler)
-# Queue items one by one and in batches.
-conclave_test_program(conclave-queue-bench queue/main.cpp LIBS conclave_recipes conclave_testing)
 # The time in which a lock or a queue item changes hands.
 conclave_test_program(conclave-handover-bench cloud/native/main.cpp LIBS conclave_recipes)
 
@@ -32,5 +30,7 @@ endif()
 conclave_test(bench self_test RELEASE IDLE LAYERS load)
 conclave_script_test(bench_compare self_test/compare_test.py RELEASE)
 set_property(TEST bench_compare PROPERTY ENVIRONMENT_MODIFICATION "PYTHONPATH=path_list_append:${conclave_SOURCE_DIR}/tests")
+# Fails if an operation of any protocol has no row in ./dev bench operations.
+conclave_command_test(bench_operations IMPORTS . COMMAND /usr/bin/python3 -m bench.operations --list)
 conclave_script_test(bench_least_chain self_test/least_chain.sh RELEASE ARGS $<TARGET_FILE:conclave-least-chain> "${CMAKE_CURRENT_BINARY_DIR}")
 conclave_script_test(bench_slow_disk self_test/slow_disk.sh RELEASE ARGS $<TARGET_FILE:conclave-slow-disk> "${CMAKE_CURRENT_BINARY_DIR}")

@@ -41,7 +41,7 @@ var scripts = map[string]func(Options){
 	"failures-fill": fillBulk, "failures-steady": recorded(startSteady), "failures-many": recorded(holdManyLeases),
 	"failures-flood": recorded(startFlood), "failures-list": recorded(startLists),
 	"resume-fill": writeHistory, "resume": resumeWatches,
-	"served-lock": handOverLock, "served-queue": handOverItems, "served-first-lock": holdFirstLock, "served-lock-rate": countHandovers,
+	"served-lock": handOverLock, "served-queue": handOverItems, "served-first-lock": holdFirstLock,
 }
 
 var readsKeys = map[string]bool{"get": true, "get-serializable": true, "mixed": true, "range": true}

@@ -5,9 +5,7 @@ package main
 import (
 	"fmt"
 	"log"
-	"os"
 	"strconv"
-	"sync/atomic"
 	"time"
 
 	recipes "conclave/recipes/v1"
@@ -92,22 +90,4 @@ func holdFirstLock(o Options) {
 	fmt.Println("held")
 	awaitEndOfInput()
 	release()
-}
-
-// countHandovers prints how often a second one lock changes hands.
-func countHandovers(o Options) {
-	var turns atomic.Int64
-	o.prefix = strconv.Itoa(os.Getpid()) // an earlier run has left its lock held
-	for i := 0; i < o.clients; i++ {
-		go func(c caller) {
-			for turn := 0; ; turn++ {
-				release := c.lock(turn)
-				release()
-				turns.Add(1)
-			}
-		}(newCaller(o))
-	}
-	before := turns.Load()
-	time.Sleep(o.duration)
-	fmt.Println(float64(turns.Load()-before) / o.duration.Seconds())
 }
