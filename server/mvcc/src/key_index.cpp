@@ -35,11 +35,6 @@ std::size_t KeyIndex::offset_of(const Block& block, ByteView key) const {
   return static_cast<std::size_t>(found - block.begin());
 }
 
-KeyIndex::Position KeyIndex::normal(Position position) const {
-  if (position.block < blocks_.size() && position.offset == blocks_[position.block].size()) return {position.block + 1, 0};
-  return position;
-}
-
 KeyIndex::Found KeyIndex::look_up(ByteView key) const {
   const auto found = by_key_.find(wanted(key));
   return Found(found == by_key_.end() ? nullptr : &slots_[found->slot]);
@@ -181,8 +176,6 @@ std::size_t KeyIndex::count(const KeySelector& keys) const {
   for (std::size_t block = begin.block; block < end.block; ++block) total += blocks_[block].size();
   return total - begin.offset;
 }
-
-KeyIndex::Position KeyIndex::next(Position position) const { return normal({position.block, position.offset + 1}); }
 
 KeyIndex::Position KeyIndex::previous(Position position) const {
   if (position.offset > 0) return {position.block, position.offset - 1};

@@ -77,7 +77,13 @@ class KeyIndex {
   [[nodiscard]] bool at_end(Position position) const { return position.block == blocks_.size(); }
   /// Must not be at the end.
   [[nodiscard]] const KeyValuePtr& at(Position position) const { return slots_[blocks_[position.block][position.offset]]; }
-  [[nodiscard]] Position next(Position position) const;
+  [[nodiscard]] Position next(Position position) const { return normal({position.block, position.offset + 1}); }
+  /// For a walk in ascending order: has the processor load a version that comes soon after `position`, which must not be the end.
+  void expect_after(Position position) const {
+    constexpr std::size_t keys_ahead = 8;
+    const Block& block = blocks_[position.block];
+    if (position.offset + keys_ahead < block.size()) __builtin_prefetch(slots_[block[position.offset + keys_ahead]].get(), 1);
+  }
   /// Must not be the first position.
   [[nodiscard]] Position previous(Position position) const;
 
@@ -122,7 +128,10 @@ class KeyIndex {
   [[nodiscard]] Wanted wanted(ByteView key) const { return {key, hash_of(key), slots_.data()}; }
   [[nodiscard]] std::size_t block_of(ByteView key) const;
   [[nodiscard]] std::size_t offset_of(const Block& block, ByteView key) const;
-  [[nodiscard]] Position normal(Position position) const;
+  [[nodiscard]] Position normal(Position position) const {
+    if (position.block < blocks_.size() && position.offset == blocks_[position.block].size()) return {position.block + 1, 0};
+    return position;
+  }
   /// Gives the version a slot.
   [[nodiscard]] Slot keep(KeyValuePtr kv);
   void insert(KeyValuePtr kv);

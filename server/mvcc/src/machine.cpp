@@ -72,8 +72,12 @@ std::optional<LeaseInfo> Machine::lease(LeaseId id, bool with_keys) const {
   if (lease == nullptr) return std::nullopt;
   LeaseInfo info = info_of(*lease, stamp());
   const KeyIndex& keys = lease->keys();
-  for (auto place = keys.first(); with_keys && !keys.at_end(place); place = keys.next(place))
+  if (!with_keys) return info;
+  info.keys.reserve(keys.size());
+  for (auto place = keys.first(); !keys.at_end(place); place = keys.next(place)) {
+    keys.expect_after(place);
     info.keys.emplace_back(keys.at(place)->key());
+  }
   return info;
 }
 

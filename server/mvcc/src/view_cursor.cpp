@@ -1,9 +1,13 @@
 #include "view_cursor.hpp"
 
-#include <algorithm>
-#include <optional>
+#include <compare>
 
 namespace conclave::mvcc {
+namespace {
+
+constinit const KeyValuePtr no_version;
+
+}  // namespace
 
 ViewCursor::ViewCursor(const KeyView& view, const KeySelector& selection)
     : view_(view), selection_(selection), now_(view.keys.lower_bound(selection.begin)) {
@@ -11,33 +15,29 @@ ViewCursor::ViewCursor(const KeyView& view, const KeySelector& selection)
   settle();
 }
 
-ViewCursor::Sources ViewCursor::sources() const {
-  Sources found;
-  if (!view_.keys.at_end(now_)) found.now = &view_.keys.at(now_);
-  if (view_.history != nullptr && chain_ != view_.history->chains().end()) found.chain = chain_->get();
-  return found;
-}
-
 void ViewCursor::settle() {
-  const Sources next = sources();
-  std::optional<ByteView> lowest;
-  const auto consider = [&](ByteView key) { lowest = lowest ? std::min(*lowest, key) : key; };
-  if (next.now != nullptr) consider((*next.now)->key());
-  if (next.chain != nullptr) consider(next.chain->key());
-  done_ = !lowest || past_selection(selection_, *lowest);
+  is_in_keys_ = !view_.keys.at_end(now_);
+  is_in_chain_ = view_.history != nullptr && chain_ != view_.history->chains().end();
+  if (is_in_keys_ && is_in_chain_) {
+    const auto order = view_.keys.at(now_)->key() <=> (*chain_)->key();
+    is_in_keys_ = std::is_lteq(order);
+    is_in_chain_ = std::is_gteq(order);
+  }
+  done_ = !is_in_keys_ && !is_in_chain_;
   if (done_) return;
 
-  key_ = *lowest;
-  value_ = next.now != nullptr && (*next.now)->key() == key_ ? *next.now : nullptr;
-  if (next.chain != nullptr && next.chain->key() == key_) {
-    if (const Chain::Change* change = next.chain->first_after(view_.at)) value_ = change->prev;
-  }
+  value_ = is_in_keys_ ? &view_.keys.at(now_) : &no_version;
+  key_ = is_in_keys_ ? (*value_)->key() : (*chain_)->key();
+  done_ = past_selection(selection_, key_);
+  if (const Chain::Change* change = is_in_chain_ ? (*chain_)->first_after(view_.at) : nullptr) value_ = &change->prev;
 }
 
 void ViewCursor::next() {
-  const Sources here = sources();
-  if (here.now != nullptr && (*here.now)->key() == key_) now_ = view_.keys.next(now_);
-  if (here.chain != nullptr && here.chain->key() == key_) ++chain_;
+  if (is_in_keys_) {
+    view_.keys.expect_after(now_);
+    now_ = view_.keys.next(now_);
+  }
+  if (is_in_chain_) ++chain_;
   settle();
 }
 

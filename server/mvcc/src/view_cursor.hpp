@@ -8,21 +8,17 @@
 namespace conclave::mvcc {
 
 /// Walks a selection of a view in ascending order. Every key that may have been there is a step; one that was not has no value.
+/// The view must not change meanwhile.
 class ViewCursor {
  public:
   ViewCursor(const KeyView& view, const KeySelector& selection);
 
   [[nodiscard]] bool done() const { return done_; }
   [[nodiscard]] ByteView key() const { return key_; }
-  [[nodiscard]] const KeyValuePtr& value() const { return value_; }  ///< null: was not there
+  [[nodiscard]] const KeyValuePtr& value() const { return *value_; }  ///< null: was not there
   void next();
 
  private:
-  struct Sources {
-    const KeyValuePtr* now = nullptr;
-    const Chain* chain = nullptr;
-  };
-  [[nodiscard]] Sources sources() const;
   void settle();
 
   const KeyView& view_;
@@ -30,7 +26,9 @@ class ViewCursor {
   KeyIndex::Position now_;
   ChainIndex::const_iterator chain_;
   ByteView key_;
-  KeyValuePtr value_;
+  const KeyValuePtr* value_ = nullptr;  // in the view, because a copy would change the count of owners twice
+  bool is_in_keys_ = false;             // whether `now_` is at the key
+  bool is_in_chain_ = false;            // whether `chain_` is
   bool done_ = false;
 };
 
