@@ -28,14 +28,15 @@ KeyValueFields StreamedResponse::fields_of(const mvcc::KeyValue& kv, bool keys_o
 std::string StreamedResponse::open_list(const Message& message, const std::string& name) const {
   if (encoding_ == Encoding::protobuf) return message.SerializeAsString();
   std::string text = to_json(message);
-  text.pop_back();  // the closing brace; the header is always there, so a comma may follow
-  return text.append(",\"").append(name).append("\":[");
+  text.pop_back();  // the closing brace; only a part of a streamed range has no field before its rows
+  return text.append(text == "{" ? "\"" : ",\"").append(name).append("\":[");
 }
 
 StreamedResponse::Segments StreamedResponse::plan(Message& message, const DeferredRows& rows) const {
   const bool is_json = encoding_ == Encoding::json;
   if (auto* const txn = dynamic_cast<etcdserverpb::TxnResponse*>(&message); txn != nullptr && txn->responses_size() != 0)
     return plan_txn(*txn, rows);
+  if (auto* const part = dynamic_cast<etcdserverpb::RangeStreamResponse*>(&message)) return plan_part(*part, rows);
   const auto list = rows.find(&message);
   if (list == rows.end() || list->second.kvs.empty()) return {{is_json ? to_json(message) : message.SerializeAsString()}};
   const bool is_range = dynamic_cast<etcdserverpb::RangeResponse*>(&message) != nullptr;
@@ -66,6 +67,19 @@ StreamedResponse::Segments StreamedResponse::plan_txn(etcdserverpb::TxnResponse&
     std::ranges::move(inner, std::back_inserter(all));
   }
   if (is_json) all.push_back({"]}"});
+  return all;
+}
+
+StreamedResponse::Segments StreamedResponse::plan_part(etcdserverpb::RangeStreamResponse& part, const DeferredRows& rows) const {
+  Segments all = plan(*part.mutable_range_response(), rows);
+  std::string head;
+  if (encoding_ == Encoding::json) {
+    head = R"({"range_response":)";
+    all.push_back({"}"});
+  } else {
+    append_length(head, etcdserverpb::RangeStreamResponse::kRangeResponseFieldNumber, size_of(all));
+  }
+  all.front().text.insert(0, head);
   return all;
 }
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "call_memory.hpp"
+#include "conclave/gateway_core/streamed_response.hpp"
 #include "watch_message.hpp"
 
 namespace conclave::gateway {
@@ -68,6 +69,12 @@ void GrpcStream::send_encoded(const Bytes& message) {
   const bool is_shared = message.size() >= SharedTexts::shared_bytes_min;
   if (!(is_shared ? call_->write_in_pieces(message.size(), pieces_of(message)) : call_->write(std::string(message.view()))))
     close();
+}
+
+void GrpcStream::send_rows(google::protobuf::Message& message, const DeferredRows& rows, mvcc::ResponsePtr result) {
+  if (closing()) return;
+  const auto pieces = std::make_shared<StreamedResponse>(Encoding::protobuf, message, rows, std::move(result));
+  if (!call_->write_in_pieces(pieces->size(), [pieces](std::size_t bytes) { return pieces->next(bytes); })) close();
 }
 
 void GrpcStream::send_events(const etcdserverpb::WatchResponse& rest, std::vector<codec::EventList> frames) {

@@ -2,6 +2,7 @@
 
 #include "call_memory.hpp"
 #include "conclave/gateway_core/message_json.hpp"
+#include "conclave/gateway_core/streamed_response.hpp"
 #include "timeline_header.hpp"
 #include "watch_message.hpp"
 
@@ -90,6 +91,15 @@ void JsonStream::send_encoded(const Bytes& message) {
   if (closing()) return;
   begin_line();
   if (!write_shared(*exchange_, message)) close();
+}
+
+/// The line is built whole, because its size in JSON is not known before.
+void JsonStream::send_rows(google::protobuf::Message& message, const DeferredRows& rows, mvcc::ResponsePtr result) {
+  constexpr std::size_t piece_bytes = std::size_t{32} << 10U;
+  StreamedResponse pieces(Encoding::json, message, rows, std::move(result));
+  std::string line = "{\"result\":";
+  while (!pieces.done()) line.append(pieces.next(piece_bytes));
+  send_encoded(context_.texts.share(std::move(line.append("}\n"))));
 }
 
 void JsonStream::send_events(const etcdserverpb::WatchResponse& rest, std::vector<codec::EventList> frames) {

@@ -32,6 +32,7 @@ class JsonStream final : public StreamSession {
   [[nodiscard]] Bytes encode(const google::protobuf::Message& message) const override;
   [[nodiscard]] Encoding encoding() const override { return Encoding::json; }
   void send_encoded(const Bytes& message) override;
+  void send_rows(google::protobuf::Message& message, const DeferredRows& rows, mvcc::ResponsePtr result) override;
   void send_events(const etcdserverpb::WatchResponse& rest, std::vector<codec::EventList> frames) override;
   void finish() override;
   void fail(const ApiError& why) override;

@@ -97,6 +97,7 @@ void lease_time_to_live(const CallContext& context, const RequestPtr<etcdserverp
         if (info != nullptr && info->remaining.count() != 0) {
           response.set_ttl(whole_seconds(info->remaining));
           response.set_grantedttl(whole_seconds(info->granted));
+          response.mutable_keys()->Reserve(static_cast<int>(info->keys.size()));
           for (const std::string& key : info->keys) response.add_keys(key);
         }
         caller->respond(response);

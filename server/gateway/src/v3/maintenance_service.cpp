@@ -1,7 +1,7 @@
 #include <algorithm>
 
 #include "conclave/base/alarms.hpp"
-#include "conclave/base/crc32c.hpp"
+#include "conclave/gateway_core/kv_hash.hpp"
 #include "services.hpp"
 #include "state_reader.hpp"
 
@@ -70,26 +70,21 @@ class HashJob : public std::enable_shared_from_this<HashJob> {
   using Done = std::function<void(const Head& head, std::uint32_t hash)>;
   HashJob(const CallContext& context, CallerPtr caller, Revision at, Done done)
       : caller_(std::move(caller)),
-        reader_(std::make_shared<StateReader>(context, caller_->identity(), at)),
+        reader_(std::make_shared<StateReader>(context, caller_->identity(), at, page_bytes)),
         done_(std::move(done)) {}
 
   void read_next() {
     reader_->next([self = shared_from_this()](const std::expected<StateReader::Page, ApiError>& page) {
       if (!page.has_value()) return self->caller_->refuse(page.error());
-      self->add(page->rows);
+      self->hash_ = hash_rows(page->rows.kvs, self->hash_);
       if (page->last) return self->done_(page->head, self->hash_);
       self->read_next();
     });
   }
 
  private:
-  void add(const mvcc::RangeResult& rows) {
-    mvccpb::KeyValue message;
-    for (const mvcc::KeyValuePtr& kv : rows.kvs) {
-      write(*kv, message);
-      hash_ = crc32c(message.SerializeAsString(), hash_);
-    }
-  }
+  /// Each page takes a turn of two threads.
+  static constexpr std::uint64_t page_bytes = std::uint64_t{1} << 20U;
 
   CallerPtr caller_;
   std::shared_ptr<StateReader> reader_;

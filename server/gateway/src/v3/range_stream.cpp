@@ -5,6 +5,7 @@
 
 #include "call_memory.hpp"
 #include "conclave/gateway_core/kv_request.hpp"
+#include "page_read.hpp"
 
 namespace conclave::gateway {
 namespace {
@@ -49,14 +50,16 @@ void RangeStream::read_part() {
   const auto on_reply = [self = shared_from_this()](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
     if (self->out_ == nullptr) return;
     if (const auto* refused = refused_in(body)) return self->out_->fail(api_error(*refused));
-    const mvcc::Response* response = response_in(body);
-    if (response == nullptr) return self->out_->fail(unexpected_reply());
-    self->send_part(self->context_.head(header, response->revision), std::get<mvcc::RangeResult>(response->body));
+    const auto* result = std::get_if<mvcc::ResponsePtr>(&body);
+    if (result == nullptr) return self->out_->fail(unexpected_reply());
+    self->send_part(self->context_.head(header, (*result)->revision), *result);
   };
-  context_.link.ask_patiently(identity_, [keep, op] { return read_of(keep, op, keep->serializable()); }, on_reply);
+  const auto make = [keep, op] { return page_read_of(keep, op, keep->serializable()); };
+  context_.link.ask_patiently(identity_, make, on_reply, EngineLink::Rows::streamed);
 }
 
-void RangeStream::send_part(const Head& head, const mvcc::RangeResult& rows) {
+void RangeStream::send_part(const Head& head, const mvcc::ResponsePtr& result) {
+  const auto& rows = std::get<mvcc::RangeResult>(result->body);
   if (!whole_) whole_ = {head, rows.count};
   const auto sent = static_cast<std::int64_t>(rows.kvs.size());
   const bool is_last = !rows.more || rest_.count_only() || rest_.limit() == sent;
@@ -67,11 +70,12 @@ void RangeStream::send_part(const Head& head, const mvcc::RangeResult& rows) {
     part.set_more(rows.more);
     part.set_count(static_cast<std::int64_t>(whole_->count));
   }
-  add_rows(rows, part, nullptr);
-  out_->send(message);
+  DeferredRows deferred;
+  add_rows(rows, part, &deferred);
+  out_->send_rows(message, deferred, result);
   if (out_ == nullptr) return;
   if (is_last) return std::exchange(out_, nullptr)->finish();
-  rest_.set_key(rows.next_key);
+  rest_.set_key(rows.next_key.substr(result->hidden_key_bytes));
   if (rest_.limit() > 0) rest_.set_limit(rest_.limit() - sent);
   if (rest_.revision() <= 0) rest_.set_revision(static_cast<std::int64_t>(head.revision.value()));
   rest_.set_serializable(true);  // this member has reached the revision

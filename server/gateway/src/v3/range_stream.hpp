@@ -30,7 +30,7 @@ class RangeStream final : public StreamTask, public std::enable_shared_from_this
   };
 
   void read_part();
-  void send_part(const Head& head, const mvcc::RangeResult& rows);
+  void send_part(const Head& head, const mvcc::ResponsePtr& result);
 
   const CallContext& context_;
   Identity identity_;

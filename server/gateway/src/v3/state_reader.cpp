@@ -1,9 +1,11 @@
 #include "state_reader.hpp"
 
+#include "page_read.hpp"
+
 namespace conclave::gateway {
 namespace {
 
-constexpr std::uint64_t bytes_at_a_time = 256 * 1024;
+constexpr std::uint64_t page_rows = 4096;
 
 }  // namespace
 
@@ -22,10 +24,11 @@ void StateReader::read_page(Done done) {
   mvcc::RangeOp op;
   op.keys = {mvcc::KeySelector::Kind::from, *keep, {}};
   op.at = at_;
-  op.limit_bytes = bytes_at_a_time;
+  op.limit = page_rows;
+  op.limit_bytes = page_bytes_;
   // After the first page this member has reached the revision, so later pages need no quorum read.
   context_.link.ask_patiently(
-      identity_, [keep, op, serializable = begun_] { return read_of(keep, op, serializable); },
+      identity_, [keep, op, serializable = begun_] { return page_read_of(keep, op, serializable); },
       [self = shared_from_this(), done = std::move(done)](const engine::ReplyHeader& header, const engine::ReplyBody& body) {
         if (const auto* refused = refused_in(body)) return done(std::unexpected(api_error(*refused)));
         const mvcc::Response* response = response_in(body);

@@ -13,8 +13,8 @@ namespace conclave::gateway {
 class StateReader : public std::enable_shared_from_this<StateReader> {
  public:
   /// If `at` is zero, it reads the current revision. `context` must outlive it.
-  StateReader(const CallContext& context, Identity identity, Revision at)
-      : context_(context), identity_(std::move(identity)), at_(at) {
+  StateReader(const CallContext& context, Identity identity, Revision at, std::uint64_t page_bytes = 256 * 1024)
+      : context_(context), identity_(std::move(identity)), at_(at), page_bytes_(page_bytes) {
     identity_.whole_store = true;
   }
 
@@ -33,6 +33,7 @@ class StateReader : public std::enable_shared_from_this<StateReader> {
   const CallContext& context_;
   Identity identity_;
   Revision at_;
+  std::uint64_t page_bytes_;
   std::string from_;
   bool begun_ = false;
 };

@@ -23,6 +23,8 @@ class MessageSink {
   virtual void send_encoded(const Bytes& message) = 0;
   /// Sends `rest` with these events as one message.
   virtual void send_events(const etcdserverpb::WatchResponse& rest, std::vector<codec::EventList> frames) = 0;
+  /// Sends a message whose rows are encoded straight from `result`.
+  virtual void send_rows(google::protobuf::Message& message, const DeferredRows& rows, mvcc::ResponsePtr result) = 0;
   /// Records the flow-control credit of the messages sent so far. StreamTask::written() gets it back once they have been written.
   virtual void owe(std::size_t credit) = 0;
   /// Calls StreamTask::written() without credit, when the streams that asked before have had their turn.

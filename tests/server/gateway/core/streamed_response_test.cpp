@@ -32,6 +32,25 @@ mvcc::ResponsePtr mixed_result(const std::string& home, etcdserverpb::TxnRequest
   return std::make_shared<const mvcc::Response>(mvcc::Response{Revision(9), std::move(result), home.size()});
 }
 
+template <class Message>
+void check_pieces(Encoding encoding, StreamedResponse streamed, std::size_t piece, const Message& built) {
+  const std::size_t announced = streamed.size();
+  std::string bytes;
+  while (!streamed.done()) bytes += streamed.next(piece);
+
+  Message parsed;
+  if (encoding == Encoding::protobuf) {
+    CHECK(bytes.size() == announced);
+    REQUIRE(parsed.ParseFromString(bytes));
+  } else {
+    Problem problem;
+    const JsonDocument document = JsonDocument::parse(bytes, {}, problem);
+    read_message(document.root(problem), parsed);
+    REQUIRE_FALSE(problem);
+  }
+  CHECK(google::protobuf::util::MessageDifferencer::Equals(parsed, built));
+}
+
 }  // namespace
 
 TEST_CASE("a streamed response says the same as the message that is built whole") {
@@ -48,22 +67,24 @@ TEST_CASE("a streamed response says the same as the message that is built whole"
   auto skeleton = answer_of<etcdserverpb::TxnResponse>(head);
   DeferredRows rows;
   write(std::get<mvcc::TxnResult>(result->body), ask, head.revision, skeleton, &rows);
-  StreamedResponse streamed(encoding, skeleton, rows, result);
-  const std::size_t announced = streamed.size();
-  std::string bytes;
-  while (!streamed.done()) bytes += streamed.next(piece);
+  check_pieces(encoding, StreamedResponse(encoding, skeleton, rows, result), piece, built);
+}
 
-  etcdserverpb::TxnResponse parsed;
-  if (encoding == Encoding::protobuf) {
-    CHECK(bytes.size() == announced);
-    REQUIRE(parsed.ParseFromString(bytes));
-  } else {
-    Problem problem;
-    const JsonDocument document = JsonDocument::parse(bytes, {}, problem);
-    read_message(document.root(problem), parsed);
-    REQUIRE_FALSE(problem);
-  }
-  CHECK(google::protobuf::util::MessageDifferencer::Equals(parsed, built));
+TEST_CASE("a streamed part of a range says the same as the message that is built whole") {
+  const std::string home = GENERATE("", "home/");
+  const std::uint64_t count = GENERATE(0U, 17U);
+  const bool is_last = GENERATE(false, true);
+  const auto encoding = GENERATE(Encoding::protobuf, Encoding::json);
+  etcdserverpb::RangeStreamResponse skeleton;
+  skeleton.mutable_range_response()->set_count(is_last ? 40 : 0);
+  etcdserverpb::RangeStreamResponse built = skeleton;
+  add_rows({some_rows("", count), 40, true, {}, false}, *built.mutable_range_response());
+
+  const mvcc::RangeResult page{some_rows(home, count), 40, true, {}, false};
+  const auto result = std::make_shared<const mvcc::Response>(mvcc::Response{Revision(9), page, home.size()});
+  DeferredRows rows;
+  add_rows(std::get<mvcc::RangeResult>(result->body), *skeleton.mutable_range_response(), &rows);
+  check_pieces(encoding, StreamedResponse(encoding, skeleton, rows, result), 1000, built);
 }
 
 }  // namespace conclave::gateway

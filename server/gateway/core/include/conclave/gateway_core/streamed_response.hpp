@@ -35,6 +35,7 @@ class StreamedResponse {
   [[nodiscard]] static std::size_t size_of(const Segments& segments);
   [[nodiscard]] Segments plan(google::protobuf::Message& message, const DeferredRows& rows) const;
   [[nodiscard]] Segments plan_txn(etcdserverpb::TxnResponse& txn, const DeferredRows& rows) const;
+  [[nodiscard]] Segments plan_part(etcdserverpb::RangeStreamResponse& part, const DeferredRows& rows) const;
   [[nodiscard]] std::string open_list(const google::protobuf::Message& message, const std::string& name) const;
   [[nodiscard]] KeyValueFields fields_of(const mvcc::KeyValue& kv, bool keys_only) const;
   /// The next row, or a slice of one with a large value.
