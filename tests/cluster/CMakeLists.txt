@@ -67,6 +67,6 @@ foreach(part transfers slow_readers)
 endforeach()
 # DISK, because files in memory would count against the members' limit.
 conclave_script_test(overload_crowds overload/crowds_test.py RELEASE TIMEOUT 900 BUSY MEMORY DISK PYTHON_PACKAGE IMPORTS . ARGS "${bin}")
-conclave_script_test(overload_floods overload/floods_test.py RELEASE_CASES each_method TIMEOUT 1800 BUSY MEMORY DISK IMPORTS . ARGS "${bin}")
+conclave_script_test(overload_floods overload/floods_test.py RELEASE_CASES "each_method|v2_listings" TIMEOUT 1800 BUSY MEMORY DISK IMPORTS . ARGS "${bin}")
 
 add_subdirectory(upgrade)

@@ -152,6 +152,19 @@ class Floods(FloodTest):
     def test_pages_that_are_not_read_are_refused(self):
         self.flood(Http2Link, [Request("GET /metrics", path="/metrics", verb="GET")], range(4000, 4000), 32)
 
+    def test_v2_listings_of_many_pages_that_do_not_fit_are_refused(self):
+        def listing():
+            self.check_bystander()
+            self.bystander.request("GET", "/v2/keys/many")
+            return json.load(self.bystander.getresponse()).get("node", {}).get("nodes")
+
+        self.bystander.request("PUT", "/v2/keys/many?dir=true")
+        self.bystander.getresponse().read()
+        self.put_all([f"_conclave/v2/n/many/{number:05}" for number in range(30_000)], value=encode("v"))
+        self.flood(Http2Link, [Request("GET /v2/keys/many", path="/v2/keys/many", verb="GET")], range(500, 500), 32)
+        self.assertEqual(len(wait_for("a listing fits again", listing)), 30_000)
+        self.check_member("the listings")
+
     def test_each_method_alone(self):
         for link, requests in ((Http2Link, grpc_requests() + http_requests()), (Http1Link, http_requests()), (NativeLink, native_requests())):
             for request in requests:

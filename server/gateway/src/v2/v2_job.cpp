@@ -105,6 +105,8 @@ void V2Job::list(const engine::ReplyHeader& header, const mvcc::RangeResult& pag
     return exchange_->reply({200, v2::listing_json(listing, request_.recursive, snapshot_->now_ms), "application/json",
                              v2_fields(context_, header, snapshot_->revision)});
   }
+  // The engine's charge for a page ends with its response, but the scan keeps the rows, even if they are overwritten meanwhile.
+  if (!context_.memory.keep_for_call(scan_memory_, scan_->bytes())) return refuse(failure_of({Errc::overloaded, {}, {}}, 0));
   const auto keep = std::make_shared<Keep>();
   mvcc::RangeOp next = scan_->next_page(*keep);
   next.at = Revision(snapshot_->revision);

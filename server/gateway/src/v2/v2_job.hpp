@@ -46,6 +46,7 @@ class V2Job : public std::enable_shared_from_this<V2Job> {
   std::uint64_t first_revision_ = 0;
   std::optional<v2::Snapshot> snapshot_;
   std::optional<v2::ListingScan> scan_;
+  net::ClientMemory::Claim scan_memory_ = context_.memory.reserve();
   int listing_restarts_ = 0;
 };
 
