@@ -7,11 +7,12 @@ v2_load_test.py BIN_DIRECTORY
 import contextlib
 import http.client
 import json
+import socket
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-from harness import TIMEOUT, Cluster, Member, TestCase, main, wait_for
+from harness import TIMEOUT, Cluster, Member, TestCase, encode, main, native, wait_for
 
 
 def send(member: Member, method: str, path: str, form: str | None = None) -> tuple[int, Any]:
@@ -41,6 +42,7 @@ class V2Load(TestCase):
         self.check_a_post_whose_name_is_taken_fails()
         self.check_a_listing_is_limited_only_by_what_it_returns()
         self.check_every_expired_key_is_removed_once()
+        self.check_keys_expire_in_more_namespaces_than_are_scanned_at_once()
 
     def compete(self, method: str) -> list[Any]:
         """Writes to one path from 200 callers at all members, and returns the responses in commit order."""
@@ -91,6 +93,30 @@ class V2Load(TestCase):
             list(pool.map(lambda i: send(self.leader, "PUT", f"/ttl/{i}", f"ttl=1&value={'v' * 4000}"), range(1200)))
         wait_for("only one key is left", lambda: len(send(self.leader, "GET", "/ttl")[1].get("node", {}).get("nodes", [])) == 1)
         self.assertEqual(json.loads(self.leader.get("/v2/stats/store")[1])["expireCount"], 1200)
+
+    def add_users(self, homes: list[str]) -> None:
+        """Over one connection, because a run of conclavectl for each would take long."""
+        changes = [{"user": home.rstrip("/"), **change} for home in homes for change in
+                   ({"verb": "user_add", "no_password": True}, {"verb": "user_home", "keys": {"kind": "prefix", "begin": home}})]
+        with socket.create_connection(("127.0.0.1", self.leader.client), TIMEOUT) as link, link.makefile("rb") as frames:
+            link.sendall(native.frame("ClientHello", native.HELLO))
+            for call, payload in enumerate(native.payloads("Ask", (native.request("Ask", "AccessChange", change) for change in changes)), 2):
+                link.sendall(native.HEADER.pack(len(payload), native.KINDS["Ask"], call) + payload)
+                kind = None
+                while kind != native.REPLY:
+                    size, kind, _ = native.HEADER.unpack(frames.read(native.HEADER.size))
+                    reply = frames.read(size)
+                self.assertNotEqual(native.reply_type(reply), "Refused", reply)
+
+    def check_keys_expire_in_more_namespaces_than_are_scanned_at_once(self) -> None:
+        count = 250
+        homes = [f"home{number}/" for number in range(count)]
+        self.add_users(homes)
+        # An entry of the index of expiry times whose time has passed, and one whose time has not.
+        due, stays = (f"_conclave/v2/t{millis:020}/key" for millis in (1, 1 << 60))
+        for first in range(0, count, 50):
+            self.cluster.call(0, "/v3/kv/txn", {"success": [{"request_put": {"key": encode(home + key)}} for home in homes[first:first + 50] for key in (due, stays)]})
+        wait_for("one key is left in each", lambda: self.cluster.ctl("get", "--prefix", "home", "--keys-only").stdout.split() == sorted(home + stays for home in homes))
 
     def check_a_listing_is_limited_only_by_what_it_returns(self) -> None:
         for i in range(15):

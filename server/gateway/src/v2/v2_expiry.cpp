@@ -11,8 +11,8 @@ constexpr Duration expiry_interval = milliseconds(500);
 // These limit the memory of the deletions in flight, each of which carries its node's value for the event.
 constexpr std::size_t batch_keys_max = 1'000;
 constexpr std::size_t in_flight_bytes_max = std::size_t{4} << 20U;
-// These limit the work of each tick. With many users, nodes in namespaces expire later instead.
-constexpr std::size_t namespaces_per_tick = 200;
+constexpr std::size_t batches_max = 200;  // of different namespaces
+// A long list of users is read less often, because it is copied.
 constexpr std::size_t rules_per_tick = 1'000;
 
 std::size_t count_rules(const mvcc::AccessList& list) {
@@ -33,10 +33,10 @@ void V2Expiry::schedule() {
   timer_.async_wait([this](std::error_code cancelled) {
     if (cancelled) return;
     scan({});
-    for (std::size_t i = 0; i < namespaces_per_tick && !pending_prefixes_.empty(); ++i)
-      scan(pending_prefixes_.extract(pending_prefixes_.begin()).value());
+    if (leads_ && pending_homes_.empty()) pending_homes_ = homes_;
+    scan_pending_homes();
     if (ticks_until_list_ > 0) --ticks_until_list_;
-    if (leads_ && pending_prefixes_.empty() && ticks_until_list_ == 0) list_namespaces();
+    if (leads_ && ticks_until_list_ == 0) list_namespaces();
     schedule();
   });
 }
@@ -47,9 +47,19 @@ void V2Expiry::list_namespaces() {
                       const auto* list = std::get_if<mvcc::AccessList>(&body);
                       if (list == nullptr) return;
                       ticks_until_list_ = count_rules(*list) / rules_per_tick;
+                      homes_.clear();
                       for (const auto& user : list->users)
-                        if (!user.row.home.empty()) pending_prefixes_.insert(user.row.home);
+                        if (!user.row.home.empty()) homes_.insert(user.row.home);
                     });
+}
+
+void V2Expiry::scan_pending_homes() {
+  while (batches_.size() < batches_max && !pending_homes_.empty()) scan(pending_homes_.extract(pending_homes_.begin()).value());
+}
+
+void V2Expiry::end_batch(const std::string& prefix) {
+  batches_.erase(prefix);
+  scan_pending_homes();
 }
 
 /// Finds the expired nodes through the index keys, which sort by expiry time.
@@ -65,7 +75,7 @@ void V2Expiry::scan(const std::string& prefix) {
     median_clock_ = header.median_clock;
     leads_ = header.leader == header.member;
     const mvcc::RangeResult* due = range_in(body);
-    if (due == nullptr || due->kvs.empty() || !leads_) return static_cast<void>(batches_.erase(prefix));
+    if (due == nullptr || due->kvs.empty() || !leads_) return end_batch(prefix);
     batches_.at(prefix) = {.open = due->kvs.size(), .has_more = due->more};
     for (const auto& kv : due->kvs) expire(prefix, v2::due_of(kv->key().substr(prefix.size()), kv->mod_revision().value()));
   };
@@ -111,8 +121,9 @@ void V2Expiry::finish(const std::string& prefix, bool removed) {
   batch.has_removed = batch.has_removed || removed;
   if (--batch.open != 0) return;
   const bool goes_on = batch.has_more && batch.has_removed;
+  if (!goes_on) return end_batch(prefix);
   batches_.erase(prefix);
-  if (goes_on) scan(prefix);
+  scan(prefix);
 }
 
 }  // namespace conclave::gateway

@@ -30,6 +30,8 @@ class V2Expiry {
 
   void schedule();
   void list_namespaces();
+  void scan_pending_homes();
+  void end_batch(const std::string& prefix);
   /// `prefix` is the namespace; it is empty for the shared tree.
   void scan(const std::string& prefix);
   void expire(const std::string& prefix, const v2::Due& due);
@@ -43,7 +45,8 @@ class V2Expiry {
   MemberId leader_;
   milliseconds median_clock_{};  // of the last response
   bool leads_ = false;
-  std::set<std::string> pending_prefixes_;  // namespaces to scan before the list is read again
+  std::set<std::string> homes_;          // the users' namespaces
+  std::set<std::string> pending_homes_;  // those that the current pass has still to scan
   std::size_t ticks_until_list_ = 0;
   std::map<std::string, Batch> batches_;  // by namespace
   std::size_t in_flight_bytes_ = 0;
