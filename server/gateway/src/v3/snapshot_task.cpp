@@ -15,6 +15,8 @@ namespace conclave::gateway {
 namespace {
 
 constexpr std::size_t blob_bytes_max = 128 * 1024;
+/// A page shares its values with the store. The sooner all are read, the fewer have changed and must come from the disk.
+constexpr std::uint64_t key_page_bytes = std::uint64_t{2} << 20;
 
 void put_big_endian(std::string& out, std::uint64_t number) {
   for (int shift = 56; shift >= 0; shift -= 8) out.push_back(static_cast<char>((number >> shift) & 0xffU));
@@ -101,7 +103,7 @@ void SnapshotTask::read_from(std::uint64_t offset) {
 void SnapshotTask::on_piece(const engine::CopyPiece& piece) {
   if (piece.offset >= piece.total_bytes) {
     if (out_ != nullptr)
-      revision_.is_zero() ? begin_file() : read_keys(std::make_shared<StateReader>(context_, identity_, revision_));
+      revision_.is_zero() ? begin_file() : read_keys(std::make_shared<StateReader>(context_, identity_, revision_, key_page_bytes));
     return;
   }
   index_ = piece.last.index;
