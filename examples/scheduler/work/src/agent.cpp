@@ -167,10 +167,14 @@ Task<Result<Agent::SessionPtr>> Agent::enroll(Self self) {
     co_return fail(Errc::already_exists, "another agent is registered under this name");
   }
   Result<bool> marked = co_await mark_cluster(store, self->keys_, call);
+  // A cluster that was replaced and still has its id was rolled back.
+  if (marked && self->first_ && self->last_registration_.cluster == read->header.cluster)
+    marked = co_await mark_rollback(store, self->keys_, self->last_registration_.at_ms, call);
   if (!marked) co_return fail(std::move(marked.error()));
   Result<bool> remembered = co_await remember(self, call);
   if (!remembered) co_return fail(std::move(remembered.error()));
   self->first_ = false;
+  self->last_registration_ = {read->header.cluster, store.wall_millis()};
   auto session = std::make_shared<Session>();
   session->lease = *lease;
   session->guard = {(*lease)->id(), key, kv.create_revision};

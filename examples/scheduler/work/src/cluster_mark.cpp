@@ -50,4 +50,18 @@ Task<Result<bool>> mark_cluster(Store& store, Keys keys, Call call) {
   co_return true;
 }
 
+Task<Result<bool>> mark_rollback(Store& store, Keys keys, std::int64_t after_ms, Call call) {
+  const Result<Picture> picture = co_await picture_of(store, keys, {keys.restore()}, call);
+  if (!picture) co_return fail(picture.error());
+  const Restore::Moment& noticed = picture->restore.noticed;
+  if (noticed.at_ms > after_ms) co_return true;
+  Txn txn;
+  txn.when(noticed.revision.is_zero() ? Compare::missing(keys.restore_noticed())
+                                      : Compare::mod_revision_is(keys.restore_noticed(), noticed.revision));
+  txn.then(PutOp{keys.restore_noticed(), to_json(MomentRecord{store.wall_millis()})});
+  const Result<Reply> reply = co_await execute(store, Write{std::move(txn), {}}, std::move(call));
+  if (!reply) co_return fail(reply.error());
+  co_return true;
+}
+
 }  // namespace conclave::scheduler

@@ -349,6 +349,29 @@ def restored_jobs_wait_for_resume_and_start_no_second_time(site, before_backup=l
     site.await_phase("running", "succeeded")
 
 
+def a_rollback_of_the_disk_counts_as_a_restore(site):
+    member = site.cluster[0]
+    site["a"].pause()
+    site.submit("once")
+    site.await_phase("once", "assigned")
+    member.pause()
+    shutil.copytree(member.directory, site.path("image"))
+    member.resume()
+    site["a"].resume()
+    for _ in range(10):  # so that the first writes after the rollback do not make up for the lost revisions
+        site.cluster.ctl("put", "filler", "x")
+    site.finish("once")
+    site.await_phase("once", "succeeded")
+    site.cluster.kill(member)
+    shutil.rmtree(member.directory)
+    shutil.move(site.path("image"), member.directory)
+    member.start()
+    wait_for("the job is held", lambda: "conclave-scheduler resume" in site.jobs()["once"].get("why", ""), details=site.jobs)
+    site.verb("submit", "--wait", "--", "true")
+    site.verb("resume")
+    assert site.await_phase("once", "dead")["reason"].startswith("outcome unknown") and site.events("once") == ["a", "end"]
+
+
 def play(programs, ttl, *parts):
     with Site(programs, ttl) as site:
         for part in parts:
@@ -364,6 +387,7 @@ def main(programs):
                 a_service_is_ready_without_the_cluster_but_not_with_wrong_settings),
                (4, a_job_runs_on_every_agent_and_says_where_it_failed, restored_jobs_wait_for_resume_and_start_no_second_time),
                (4, data_without_a_cluster_id_is_held_only_after_a_restore),
+               (4, a_rollback_of_the_disk_counts_as_a_restore),
                (4, jobs_outlive_an_outage_and_a_restart_of_their_agent),
                (4, a_result_is_reported_under_the_next_lease, a_job_on_a_lost_machine_is_dead_after_its_limit_or_on_request)]
     for story in stories:

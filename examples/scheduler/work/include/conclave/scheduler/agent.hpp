@@ -175,6 +175,11 @@ class Agent : public std::enable_shared_from_this<Agent> {
   SessionPtr left_;  ///< that it stepped aside from: its lease ends by itself, after what runs on it
   Counts counts_;
   bool first_ = true;                            ///< whoever had the name before: it is this process's now
+  struct Registration {
+    ClusterId cluster;
+    std::int64_t at_ms = 0;
+  };
+  Registration last_registration_;
   std::optional<std::uint64_t> refused_before_;  ///< of earlier processes of this name; not known before it is registered
   std::uint64_t announced_ = 0;                  ///< refusals of this process that the store knows of
   bool announcing_ = false;
