@@ -7,9 +7,10 @@ import time
 from collections.abc import Callable
 from typing import Any
 
-from drivers import UNKNOWN, Call, Driver
+from drivers import UNKNOWN, Call
 from hosts import Host
 from machines import Machine
+from program import Program
 
 TTL_SECONDS = 10  # the clients' default
 # Each key below CHECKED is written at most once. So one read of the store gives its whole history, whatever was compacted or restored.
@@ -45,8 +46,9 @@ class Shared:
 class Client:
     """Each activity repeats in a thread of its own, and goes on after any error. The driver records every call."""
 
-    def __init__(self, driver: Driver, host: Host, shared: Shared) -> None:
+    def __init__(self, driver: Program, host: Host, shared: Shared) -> None:
         self.driver, self.host, self.shared, self.name = driver, host, shared, driver.name
+        self._ended: list[Program] = []
         self.endpoints: list[Machine] | None = None  # None: the present members, from a connection file or a balancer
         self.successes: dict[str, list[tuple[float, float]]] = {}  # by activity: when each successful round began and ended
         self.witness: Call | None = None  # a lock that it never releases
@@ -74,6 +76,14 @@ class Client:
         for name, activity in activities.items():
             threading.Thread(target=self._repeat, args=(name, activity), daemon=True).start()
 
+    def restart(self, driver: Program) -> None:
+        """The activities go on with this program, whose predecessor must have ended."""
+        self._ended.append(self.driver)
+        self.driver = driver
+
+    def calls(self) -> list[Call]:
+        return [call for driver in (*self._ended, self.driver) for call in driver.calls()]
+
     def watch(self, **request: Any) -> None:
         self._watches.append((request, None))
 
@@ -93,7 +103,7 @@ class Client:
         return call
 
     def _repeat(self, name: str, activity: Callable[[], bool]) -> None:
-        while not self.shared.stopping.is_set() and self.driver.runs():
+        while not self.shared.stopping.is_set():
             began = time.monotonic()
             if activity():
                 self.successes[name].append((began, time.monotonic()))
@@ -136,7 +146,7 @@ class Client:
     def _keep_witness(self) -> bool:
         if self.witness and self.call("held", self.witness).response.get("held"):
             return True
-        if self.witness:
+        if self.witness and not self.witness.driver.has_ended:
             self.lost_holds.append(time.monotonic())
             self.call("release", self.witness)
         hold = self.call("lock", name=f"witness/{self.name}")

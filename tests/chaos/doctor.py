@@ -8,7 +8,7 @@ from typing import Any
 
 from faults import Faults
 from harness import CommandFailed, wait_for
-from journal import DISTURBED, REPLACING, Loss
+from journal import DISTURBED, FORGOT, QUORUM_ROLLED_BACK, REPLACING
 from liveness import CannotGoOn, Liveness
 from machines import Machine
 from safety import Safety
@@ -62,7 +62,8 @@ class Doctor:
             except CommandFailed as error:  # the cluster may have changed since the advice
                 self.journal.note(str(error))
             self._liveness.wait(LOOK_AGAIN_SECONDS)
-        self.journal.end(REPLACING, "wipe", "rollback", "joining")
+        self._restart_programs()
+        self.journal.end(REPLACING, QUORUM_ROLLED_BACK, FORGOT, "no-evidence", "new-addresses", "wipe", "rollback", "joining")
         for machine in self.cluster.nodes.values():
             if machine in self.cluster.members or not machine.runs():
                 self.journal.end("return", host=machine.name)
@@ -105,7 +106,17 @@ class Doctor:
         since = max((call.invoked for call in self.world.calls() if call.request["op"] == "put" and 0 < int(call.response.get("revision", 0)) <= kept), default=0)
         if self.cluster.backup and cause != "eviction":  # "Healthy" promises that a restore would give the current revision
             since = max([since, *self.journal.healthy])
-        self.journal.losses.append(Loss(since, until, cause))
+        self.journal.give_up(since, until)
+
+    def _restart_programs(self) -> None:
+        """The manual demands it after a rollback, and of those that know too few addresses of a restored cluster."""
+        periods = self.journal.current()
+        has_moved = "new-addresses" in periods and self.world.site.knows == "all"
+        for client in self.world.clients.values():
+            if {QUORUM_ROLLED_BACK, FORGOT} <= periods or has_moved and not client.endpoints:
+                self.world.restart_program(client)
+        if has_moved:
+            self.world.first_members = set(self.cluster.members)
 
     def _hold_to_its_word(self, began: float) -> None:
         self.journal.healthy.append(began)

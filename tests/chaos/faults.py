@@ -5,7 +5,7 @@ import time
 
 from clients import Client
 from harness.disk import ALL_FILES
-from journal import DISTURBED, Loss
+from journal import DISTURBED
 from machines import Machine
 from start_modes import FromSetup
 from world import NotPossible, World
@@ -114,7 +114,7 @@ class Faults:
             machine.repair_disk()
             machine.roll_back()
         # A member's image can lack writes that the others had acknowledged a moment before.
-        self.journal.losses.append(Loss(min(self._imaged[machine] for machine in chosen) - 1, time.monotonic(), "rollback"))
+        self.world.note_rollback(since=min(self._imaged[machine] for machine in chosen) - 1)
         for machine in chosen:
             self.world.boot(machine)
 

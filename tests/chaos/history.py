@@ -4,6 +4,7 @@ import heapq
 import json
 import math
 import pathlib
+import re
 import subprocess
 from collections.abc import Iterable, Iterator
 from typing import Any, NamedTuple
@@ -12,6 +13,8 @@ from drivers import UNKNOWN
 from harness import TIMEOUT
 from journal import Loss
 from observer import Row
+
+ORDER_VIOLATIONS_MAX = 50
 
 
 class Operation(NamedTuple):
@@ -41,6 +44,8 @@ class Watch(NamedTuple):
     prefix: str
     start: int
     events: list[tuple[str, int, str]]  # key, revision and value
+    opened: float = 0
+    ended: float = 0  # or the time of the check
 
 
 class Violation(NamedTuple):
@@ -48,6 +53,7 @@ class Violation(NamedTuple):
     who: str
     text: str
     at: float | None
+    since: float | None = None  # the earliest time of its cause, if the oracle knows that
 
 
 def may_be_lost(losses: Iterable[Loss], invoked: float, completed: float) -> bool:
@@ -65,21 +71,37 @@ class History:
         self._operations = sorted(operations, key=lambda one: one.invoked)
 
     def violations(self) -> Iterator[Violation]:
-        writes = [one for one in self._operations if one.op != "get" and one.key not in self._ignored]
+        writes = [one for one in self._operations if one.op != "get"]
         for write, why in zip(writes, self._ask("once", writes=[self._as_request(write) for write in writes]), strict=True):
             if why:
                 self._ignored.add(write.key)  # so that the other checkers go on to what else is wrong
                 rule = "denied-write" if write.outcome == "failed" or not write.swapped else "repeated-write" if self._is_stored(write) else "lost-write"
-                yield Violation(rule, write.who, f"{write.op} of {write.key} ended with '{write.error or 'success'}'; {why}", min(write.completed, write.invoked + TIMEOUT))
-        rows = sorted((row.created, key, row.value) for key, row in self._store.items() if key not in self._ignored)
-        revisions = [revision for revision, _, _ in rows]
-        if why := self._ask("order", rows=rows, operations=list(self._in_order(revisions)))[0]:
-            yield Violation("wrong-history", "cluster", why, None)
+                text = f"{write.op} of {write.key} ended with '{write.error or 'success'}'; {why}"
+                yield Violation(rule, write.who, text, min(write.completed, write.invoked + TIMEOUT), write.invoked)
         watches = [{"prefix": watch.prefix, "start": watch.start, "events": [event for event in watch.events if event[0] not in self._ignored]}
                    for watch in self._watches]
-        for watch, why in zip(self._watches, self._ask("watches", rows=rows, watches=watches), strict=True):
+        for watch, why in zip(self._watches, self._ask("watches", rows=self._rows(), watches=watches), strict=True):
             if why:
-                yield Violation("wrong-watch", watch.who, f"the watch of {watch.prefix} from revision {watch.start}: {why}", None)
+                yield Violation("wrong-watch", watch.who, f"the watch of {watch.prefix} from revision {watch.start}: {why}", watch.ended, watch.opened)
+        yield from self._check_order()
+
+    def _check_order(self) -> Iterator[Violation]:
+        """The checker stops at the first wrong call. That one may have an excuse, so the check goes on without its key."""
+        for _ in range(ORDER_VIOLATIONS_MAX):
+            rows = self._rows()
+            why, = self._ask("order", rows=rows, operations=list(self._in_order([revision for revision, _, _ in rows])))
+            if not why:
+                return
+            words = set(re.split(r"[\s=,:[]+", why))
+            call = next((one for one in self._operations if {str(round(one.invoked * 1e6)), one.key} <= words), None)
+            if not call:
+                break
+            self._ignored.add(call.key)
+            yield Violation("wrong-history", call.who, f"{call.op} of {call.key}: {why.partition(': client 0')[0]}", call.completed, call.invoked)
+        yield Violation("wrong-history", "cluster", why, None)
+
+    def _rows(self) -> list[tuple[int, str, str]]:
+        return sorted((row.created, key, row.value) for key, row in self._store.items() if key not in self._ignored)
 
     def _is_stored(self, write: Operation) -> bool:
         return write.key in self._store and self._store[write.key].value == write.value

@@ -13,8 +13,11 @@ from verdicts import Finding, judge
 DISTURBED = "disturbed"  # from a fault until the doctor finds the cluster healthy
 UNSERVED = "unserved"  # a client has no sound quorum within its reach
 REPLACING = "replacing"  # a recovery or restore is under way
+GIVEN_UP = "given-up"  # the writes of this time may be lost
+ROLLED_BACK_BESIDE_PEER = "rolled-back-beside-a-peer"  # the same, but a member that has them was in reach
+QUORUM_ROLLED_BACK = "quorum-rolled-back"  # from the rollback of a majority of the disks until the programs have been restarted
+FORGOT = "forgot"  # from a probe that a machine has lost without a recovery or restore, until the cluster is healthy
 
-FORGOT = "forgot"  # between two probes at a machine, of which the second did not find the first, without a recovery or restore
 NOTES_MAX = 3  # for the findings of one rule and host; result.json has all
 
 
@@ -27,11 +30,10 @@ class Period:
 
 
 class Loss(NamedTuple):
-    """The operator was told that writes between these times may be lost."""
+    """Writes between these times may be lost."""
 
     since: float
     until: float
-    cause: str  # recovery, restore or rollback
 
 
 class Journal:
@@ -39,7 +41,6 @@ class Journal:
         self.site, self.began = site, time.monotonic()
         self.periods: list[Period] = []
         self.steps: list[tuple[float, str]] = []
-        self.losses: list[Loss] = []
         self.healthy: list[float] = []  # when each examination began that ended with "Healthy"
         self._found: list[tuple[Finding, float]] = []  # each with its lookback
         self._reported: set[tuple[str, str, str, float | None]] = set()
@@ -56,6 +57,12 @@ class Journal:
             if period.name in names and host in (None, period.host) and period.end == math.inf:
                 period.end = time.monotonic()
 
+    def mark(self, name: str, lasts: bool, host: str = "") -> None:
+        if lasts:
+            self.begin(name, host)
+        else:
+            self.end(name, host=host)
+
     @contextlib.contextmanager
     def period(self, name: str, host: str = "") -> Iterator[None]:
         self.begin(name, host)
@@ -64,15 +71,20 @@ class Journal:
         finally:
             self.end(name, host=host)
 
+    def give_up(self, since: float, until: float, name: str = GIVEN_UP) -> None:
+        self.periods.append(Period(name, "", since, until))
+
+    @property
+    def losses(self) -> list[Loss]:
+        return [Loss(period.begin, period.end) for period in self.periods if period.name in (GIVEN_UP, ROLLED_BACK_BESIDE_PEER)]
+
     def current(self, host: str = "") -> set[str]:
         return {period.name for period in self.periods if period.host == host and period.end == math.inf}
 
     def facts(self, who: str, since: float, until: float) -> frozenset[str]:
-        """The site's features, the periods in that time (own:NAME too, for those of `who`), and after:NAME for all that have begun."""
-        begun = [period for period in self.periods if period.begin <= until]
-        during = [period for period in begun if period.end >= since]
-        return frozenset([*self.site.features(), *(f"after:{period.name}" for period in begun), *(period.name for period in during),
-                          *(f"own:{period.name}" for period in during if period.host == who)])
+        """The site's features, its periods in that time, and own:NAME for those of `who`. Another host's period excuses nothing."""
+        during = [period for period in self.periods if period.begin <= until and period.end >= since and period.host in ("", who)]
+        return frozenset([*self.site.features(), *(f"own:{period.name}" if period.host else period.name for period in during)])
 
     def unserved_since(self, who: str, at: float) -> float:
         """The beginning of the client's outage at that time, or that time if it had none."""
@@ -83,7 +95,7 @@ class Journal:
         return Finding(rule, who, text, at, self.facts(who, at - lookback, at))
 
     def report(self, rule: str, who: str, text: str, at: float | None = None, lookback: float = 0) -> None:
-        """The history is checked repeatedly, so a finding counts only once."""
+        """`lookback` is for how long before `at` the cause may lie. The history is checked repeatedly, so a finding counts only once."""
         if (rule, who, text, at) in self._reported:
             return
         self._reported.add((rule, who, text, at))

@@ -1,4 +1,5 @@
 """The oracles that watch a run as it goes: clients make progress, no process dies, and two sides do not both go on serving."""
+import re
 import time
 from collections.abc import Callable
 
@@ -10,6 +11,15 @@ from world import World
 
 SPLIT_SECONDS = 10
 POLL_SECONDS = 0.1
+# A member must stop instead of serving after these steps. Each has the cause that the member must then name.
+REFUSALS = {"fill": "No space left", "return": "this member was removed|needs machine version", "wipe": "wrong member"}
+
+
+def is_refusal(facts: frozenset[str], code: int, last_lines: str) -> bool:
+    """Only a member without --members cannot rejoin after a wipe, and only an old release lacks a machine version."""
+    if "wrong member" in last_lines and "start=kubeadm" not in facts or "needs machine version" in last_lines and "release=mixed" not in facts:
+        return False
+    return code == 1 and any(f"own:{step}" in facts and re.search(cause, last_lines) for step, cause in REFUSALS.items())
 
 
 class CannotGoOn(Exception):
@@ -30,14 +40,21 @@ class Liveness:
     def look(self) -> None:
         for machine in self.world.cluster.nodes.values():
             if machine.should_run and not machine.runs():
-                last_lines = " | ".join(machine.output().splitlines()[-2:])
-                self.journal.report("died", machine.name, f"exit code {machine.process.returncode}: {last_lines}", time.monotonic(), self.world.ttl)
+                now, code, last_lines = time.monotonic(), machine.process.returncode, " | ".join(machine.output().splitlines()[-2:])
+                if is_refusal(self.journal.facts(machine.name, now - self.world.ttl, now), code, last_lines):
+                    self.journal.note(f"{machine.name} has refused to serve: {last_lines}")
+                else:
+                    self.journal.report("died", machine.name, f"exit code {code}: {last_lines}", now, self.world.ttl)
                 self.journal.begin(DISTURBED)
                 self.world.kill(machine)
         for client in self.world.clients.values():
             if not client.driver.runs():
                 self.journal.report("died", client.name, f"exit code {client.driver.process.returncode}: {client.driver.log()[-500:]}")
                 raise CannotGoOn
+            if (call := client.driver.replaced) and not self.world.has(client, "pause"):
+                since = self.journal.unserved_since(client.name, call.completed - self.world.ttl - self.world.timeout)
+                self.journal.report("ended-client", client.name, f"{call.error}: {call.response['message']}", call.completed, call.completed - since)
+                self.world.restart_program(client)  # as its supervisor would
         self.world.note_unserved()
         self._note_witnesses()
         sides = self.world.observer.split()
@@ -51,12 +68,10 @@ class Liveness:
     def _note_witnesses(self) -> None:
         cluster = self.world.cluster
         returned = [machine for machine in cluster.nodes.values() if machine not in cluster.members and self.world.has(machine, "return") and machine.runs()]
-        for known in (machine.members_at_loss for machine in returned):
-            witnesses = [machine for machine in known if machine in cluster.members]
-            is_quorum = 2 * len(set(known).intersection(returned)) > len(known)
-            if is_quorum and witnesses and all(self.world.has(machine, "down", "power-off", "pause") for machine in witnesses):
-                return self.journal.begin("witnesses-down")
-        self.journal.end("witnesses-down")
+        quorums = [known for machine in returned if 2 * len(set(known := machine.members_at_loss).intersection(returned)) > len(known)]
+        awake = [machine for machine in cluster.members if not self.world.has(machine, "down", "power-off", "pause")]
+        self.journal.mark("old-quorum-alone", bool(quorums) and not awake)
+        self.journal.mark("witnesses-down", any(set(known).intersection(cluster.members) and set(known).isdisjoint(awake) for known in quorums))
 
     def _never_knew(self, old: Machine, new: Machine) -> bool:
         """Whether the cluster has left `old` behind, and `new` has joined it since."""
@@ -120,7 +135,7 @@ class Liveness:
             return {client: names for client in due if (names := client.behind(began))}
 
         for client, names in self.find_overdue(late).items():
-            errors = [call.response.get("message") for call in client.driver.calls() if call.error not in (None, "cancelled") and call.completed > began]
+            errors = [call.response.get("message") for call in client.calls() if call.error not in (None, "cancelled") and call.completed > began]
             self.journal.report("stalled", client.name, f"no progress for {time.monotonic() - began:.0f} s with: {', '.join(names)}; last error: {errors[-1] if errors else 'none'}",
                                 time.monotonic())
             self.journal.begin("stalled", client.name)

@@ -24,6 +24,7 @@ from stage import ETCD, driver_command, report_missing_etcd_client
 
 START_SECONDS, STEP_SECONDS = 600, 120  # only for a run that hangs
 TEXT_MAX = 300
+OUTCOMES = {"passed": "passed", "limit": "met a limit of safety", "expected": "met a known fault", "failed": "failed"}
 KEPT = (".log", ".chaos", ".svg", ".json")
 
 
@@ -97,11 +98,11 @@ class Campaign:
         result, groups = job.result(), collections.defaultdict(list)
         for finding in result["findings"]:
             groups[finding["verdict"], finding["name"]].append(finding)
-        outcome = next((worst for worst in ("failed", "expected") if any(verdict == worst for verdict, _ in groups)), "passed")
+        outcome = next((worst for worst in ("failed", "expected", "limit") if any(verdict == worst for verdict, _ in groups)), "passed")
         self.outcomes[outcome] += 1
         self.entries.update(groups.keys())
         self.covered |= pairs.pairs_of(job.script.site, result["verbs"])
-        print(f"{job.folder.name}: {outcome.replace('expected', 'met a known fault')} in {time.monotonic() - job.began:.0f} s")
+        print(f"{job.folder.name}: {OUTCOMES[outcome]} in {time.monotonic() - job.began:.0f} s")
         for (verdict, name), (first, *more) in groups.items():
             if verdict != "excused":
                 honesty = ', although the doctor said "Healthy"' if "healthy" in first["facts"] and first["rule"] in ("stalled", "two-sides") else ""
@@ -109,7 +110,7 @@ class Campaign:
                       + (f" (and {len(more)} more)" if more else ""))
         for note in result["notes"]:
             print(f"  {note}")
-        if outcome == "passed" and not self._options.keep:
+        if outcome in ("passed", "limit") and not self._options.keep:
             shutil.rmtree(job.folder)
         else:
             folder, options = os.path.relpath(job.folder), self._options
@@ -195,8 +196,8 @@ def main() -> int:
     for (verdict, name), runs in sorted(campaign.entries.items()):
         print(f"{verdict}: {name}, in {runs} of the runs")
     outcomes = campaign.outcomes
-    print(f"{'Interrupted after' if is_interrupted else 'In'} {time.monotonic() - began:.0f} s: {outcomes['passed']} passed, "
-          f"{outcomes['expected']} met a known fault, {outcomes['failed']} failed")
+    print(f"{'Interrupted after' if is_interrupted else 'In'} {time.monotonic() - began:.0f} s: "
+          + ", ".join(f"{outcomes[outcome]} {words}" for outcome, words in OUTCOMES.items()))
     return 130 if is_interrupted else int(outcomes["failed"] > 0 or not outcomes)
 
 

@@ -100,6 +100,6 @@ class Observer:
             missed = {other for other, probe in before.items() if seen.get(PROBES + other.name, 0) < probe.number}
             last, now = self._latest.get(machine), time.monotonic()
             if last and seen.get(PROBES + machine.name, 0) < last.number and REPLACING not in self._journal.facts("", last.at, now):
-                self._journal.periods.append(Period(FORGOT, machine.name, last.at, now))
+                self._journal.periods.append(Period(FORGOT, "", last.at))
             self._latest[machine] = Probe(number, now, missed)
             self.served[machine].append(now)

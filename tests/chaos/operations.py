@@ -80,7 +80,7 @@ class Operations:
         self._doctor.accept_loss(cluster.restorable(source), time.monotonic(), "restore" if cluster.backup else "snapshot")
         cluster.members = self.world.select("all") + [self.world.new_machine() for _ in gone]
         if 2 * len(gone) >= len(cluster.members):
-            self.journal.begin("half-away")
+            self.journal.begin("half-restored")
         if 2 * len(self.world.first_members.intersection(cluster.members)) <= len(self.world.first_members):
             self.journal.begin("new-addresses")
         for machine in cluster.members:
@@ -94,7 +94,7 @@ class Operations:
         for machine in cluster.members:
             self.world.boot(machine)
             machine.options.pop("restore-from", None)
-        self.journal.end("restore", "half-away", "new-addresses", "wipe", "rollback")
+        self.journal.end("restore", "wipe", "rollback")
 
     def _write_directory(self, machine: Machine, source: object) -> None:
         machine.programs = self.world.programs.new  # restore.md: conclaved must be as new as conclave-restore

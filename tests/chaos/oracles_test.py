@@ -1,6 +1,8 @@
 """oracles_test.py BIN_DIR: the oracles find what is wrong and accept what is right, and scripts and excuses are well formed."""
 import math
 import pathlib
+import time
+from typing import NamedTuple
 from unittest import mock
 
 import pairs
@@ -10,10 +12,11 @@ from drivers import UNKNOWN
 from harness import TestCase, main
 from history import History, Operation, Watch
 from journal import FORGOT, Journal, Loss, Period
-from liveness import Liveness
+from liveness import Liveness, is_refusal
 from observer import Row
 from safety import Hold, check_holds, check_items
 from script import VERBS, Script, ScriptError
+from world import World
 
 DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
 A, B = Operation("go", "put", "a", "1", 1, 2), Operation("cpp", "put", "b", "2", 3, 4, revision=10**9)
@@ -41,11 +44,13 @@ class Histories(TestCase):
         self.assertEqual(self.check(A, unknown), [])
         self.assertEqual(self.check(A, unknown, store={"a": STORE["a"]}), [])
 
-    def test_only_a_named_loss_may_take_a_write(self):
+    def test_a_lost_write_counts_once_and_only_a_named_loss_may_take_one_that_was_seen(self):
         self.assertEqual(self.check(A, B, store={}), ["lost-write"] * 2)
-        self.assertEqual(self.check(A, B, store={}, losses=[Loss(2.5, 5, "restore")]), ["lost-write"])
-        self.assertEqual(self.check(A, B, store={}, losses=[Loss(0, 2.5, "restore")]), ["lost-write"])
-        self.assertEqual(self.check(A, B, read("a", 3, 4, STORE["a"]), store={}, events=EVENTS, losses=[Loss(0, 5, "restore")]), [])
+        self.assertEqual(self.check(A, B, read("a", 3, 4, STORE["a"]), store={}, events=EVENTS, losses=[Loss(0, 5)]), ["lost-write"] * 2)
+        self.assertEqual(self.check(A, B, read("a", 3, 4, STORE["a"]), store={}, losses=[Loss(2.5, 5)]), ["lost-write"] * 2)
+        unknown = B._replace(error=UNKNOWN, revision=0, completed=math.inf)
+        self.assertEqual(self.check(A, unknown, store={"a": STORE["a"]}, events=EVENTS, losses=[Loss(2.5, 5)]), [])
+        self.assertEqual(self.check(A, unknown, store={"a": STORE["a"]}, events=EVENTS, losses=[Loss(0, 2.5)]), ["wrong-watch"])
 
     def test_a_definite_error_has_no_effect(self):
         self.assertEqual(self.check(A._replace(error="lost"), B), ["denied-write"])
@@ -66,6 +71,10 @@ class Histories(TestCase):
                       [A._replace(invoked=5, completed=6), B], [A]):
             self.assertEqual(self.check(*wrong), ["wrong-history"], wrong)
 
+    def test_each_stale_read_is_found_with_its_client_and_time(self):
+        found = History(self.programs / "check_history", STORE, [A, B, read("a", 2.5, 3), read("b", 7, 8)], [], []).violations()
+        self.assertEqual([(one.who, one.since, one.at) for one in found], [("js", 2.5, 3), ("js", 7, 8)])
+
     def test_a_watch_may_lag_but_not_skip_repeat_or_invent(self):
         self.assertEqual(self.check(A, B, events=EVENTS[:1]), [])
         for wrong in EVENTS[1:], EVENTS[:1] * 2, EVENTS[::-1], [("a", 7, "other")]:
@@ -79,9 +88,9 @@ class Histories(TestCase):
         self.assertEqual(rules(check_holds("x", [first._replace(revisions=[10]), second])), ["not-fenced"])
 
     def test_an_item_is_queued_or_done_once(self):
-        self.assertEqual(rules(check_items([A, B], "1", ["2"], [])), [])
-        self.assertEqual(rules(check_items([A, B], "", ["2", "2"], [])), ["lost-item", "repeated-write"])
-        self.assertEqual(rules(check_items([A, B._replace(error="unavailable")], "2", [], [Loss(0, 5, "restore")])), ["denied-write"])
+        self.assertEqual(rules(check_items([A, B], "1", ["2"])), [])
+        self.assertEqual(rules(check_items([A, B], "", ["2", "2"])), ["lost-item", "repeated-write"])
+        self.assertEqual(rules(check_items([A, B._replace(error="unavailable")], "1 2", [])), ["denied-write"])
 
 
 class Scripts(TestCase):
@@ -105,39 +114,128 @@ class Scripts(TestCase):
             self.assertRegex((DOCS / "internals/chaos.md").read_text(), f"`{verb}[ `]")
 
 
-class Excuses(TestCase):
-    def test_the_manual_has_the_sentence_of_each(self):
-        for excuse in verdicts.EXCUSES:
-            self.assertTrue(excuse.sentence and excuse.sentence in " ".join((DOCS / excuse.page).read_text().split()), excuse.name)
+class Case(NamedTuple):
+    """A finding at 100 s, and what the test had done."""
 
-    def test_an_excuse_needs_its_circumstances(self):
-        finding = verdicts.Finding("ended-watch", "cpp", "compacted", 0, frozenset({"replacing"}))
-        self.assertEqual(verdicts.judge(finding)[0], "excused")
-        self.assertEqual(verdicts.judge(finding._replace(facts={"after:replacing"}))[0], "failed")
-        self.assertEqual(verdicts.judge(finding._replace(text="another error"))[0], "failed")
+    rule: str
+    who: str
+    text: str
+    period: str  # from 99 to 101 s; own:NAME is one of `who`
+    site: str = ""
+    also: tuple[str, ...] = ()  # periods of the site, which last
+
+    def judge(self, begin=99, end=101, host=None):
+        journal = Journal(Script.parse(f"site {self.site}").site)
+        owner = self.who if self.period.startswith("own:") else ""
+        journal.periods = [Period(self.period.removeprefix("own:"), host or owner, begin, end), *(Period(name, "", 0) for name in self.also)]
+        return verdicts.judge(journal.finding(self.rule, self.who, self.text, 100))
+
+
+def two_holders(jump):
+    violation, = check_holds("x", [Hold("go", 5, 1, 4, []), Hold("js", 5 + jump, 3, 4, [])])
+    return violation.text
+
+
+# For each excuse: a case that it covers, and changes of that case which must fail.
+CASES = {
+    "writes-that-were-given-up": (Case("lost-write", "go", "", "given-up"), [{"rule": "repeated-write"}, {"period": "replacing"}]),
+    "holder-learns-late": (Case("two-holders", "js", two_holders(10**9), "replacing"), [{"text": two_holders(3)}, {"rule": "falling-token"}]),
+    "quorum-forgets": (Case("two-holders", "js", "", "quorum-rolled-back", also=("forgot", "no-evidence")),
+                       [{"also": ("forgot",)}, {"also": ("no-evidence",)}, {"rule": "not-fenced"}]),
+    "old-quorum-that-nobody-reaches": (Case("wrong-history", "go", "", "old-quorum-alone"), [{"rule": "two-sides", "who": "cluster"}, {"who": "bank"}]),
+    "history-was-replaced": (Case("ended-watch", "cpp", "compacted", "replacing"), [{"text": "another error"}, {"period": "disturbed"}]),
+    "watch-away-for-long": (Case("ended-watch", "cpp", "compacted", "own:unserved", "history=short", ("disturbed",)), [{"site": ""}, {"also": ()}]),
+    "etcd-quiet-watch-reconnects": (Case("ended-watch", "etcd", "follow k/quiet: compacted", "own:stopped-endpoint", also=("history-full",)),
+                                    [{"who": "cpp"}, {"also": ()}, {"text": "follow k/busy/: compacted"}]),
+    "etcd-watch-needs-a-leader": (Case("ended-watch", "etcd", "no leader", "disturbed"), [{"who": "python"}, {"text": "closed"}]),
+    "etcd-lease-at-a-silent-member": (Case("lost-lease", "etcd", "", "own:silent-endpoint"), [{"who": "go"}, {"period": "own:stopped-endpoint"}]),
+    "etcd-behind-a-balancer": (Case("stalled", "etcd", "", "own:stuck-endpoint", "knows=balancer"), [{"who": "js"}, {"site": ""}]),
+    "etcd-calls-a-former-member": (Case("failed-call", "etcd", "request timed out", "own:former-endpoint"), [{"who": "go"}, {"text": "permission denied"}]),
+    "etcd-burst-at-a-small-member": (Case("failed-call", "etcd", "put large/any/1: too many requests", "own:burst", "memory=256"),
+                                     [{"who": "cpp"}, {"site": ""}, {"text": "put k/busy/1: too many requests"}]),
+}
+
+
+def host(name):
+    made = mock.Mock(endpoints=None)
+    made.name = name
+    return made
+
+
+def world_of(site):
+    """No process runs in it."""
+    with mock.patch.dict("world.START_MODES", members=mock.Mock()):
+        world = World(Script.parse(f"site {site}").site, mock.Mock(), pathlib.Path(), False)
+    world.cluster.members = [host(f"n{number + 1}") for number in range(int(world.site.members))]
+    world.cluster.nodes = {machine.name: machine for machine in world.cluster.members}
+    world.cluster.backup = world.site.backup == "on"
+    return world
+
+
+@mock.patch.object(verdicts, "EXPECTED", [])
+@mock.patch.object(Journal, "note", mock.Mock())
+class Excuses(TestCase):
+    def test_there_are_few_and_guarantees_md_has_the_words_of_each(self):
+        page = " ".join((DOCS / "concepts/guarantees.md").read_text().split())
+        limits = page.partition("## Limits")[2].partition("The guarantees also rest")[0]
+        self.assertLessEqual(len(verdicts.EXCUSES), 12)
+        for excuse in verdicts.EXCUSES:
+            self.assertTrue(excuse.quotes, excuse.name)
+            for quote in excuse.quotes:
+                is_of_safety = not verdicts.INTERRUPTIONS.issuperset(excuse.rules)
+                self.assertTrue(f"| {quote} |" in limits if is_of_safety else quote in page, f"{excuse.name}: {quote}")
+
+    def test_each_covers_its_case_and_no_near_miss(self):
+        self.assertEqual(list(CASES), [excuse.name for excuse in verdicts.EXCUSES])
+        for name, (case, changes) in CASES.items():
+            with self.subTest(name):
+                self.assertEqual(case.judge(), ("excused" if case.rule in verdicts.INTERRUPTIONS else "limit", name))
+                misses = [case.judge(end=99.5), case.judge(begin=100.5), case.judge(host="n1"), *(case._replace(**change).judge() for change in changes)]
+                self.assertEqual([verdict for verdict, _ in misses], ["failed"] * len(misses))
+
+    def test_only_the_rollback_of_a_quorum_without_a_peer_or_a_backup_excuses_anything(self):
+        for site, disks, down, verdict in (("", 1, 0, "failed"), ("", 1, 2, "failed"), ("members=4", 2, 2, "failed"), ("backup=on", 3, 0, "failed"),
+                                           ("", 2, 0, "failed"), ("", 2, 1, "limit"), ("members=1", 1, 0, "limit")):
+            world, written = world_of(site), time.monotonic()
+            for machine, fault in zip(world.cluster.members, ["rollback"] * disks + ["down"] * down):
+                world.journal.begin(fault, machine.name)
+            world.note_rollback(since=written - 1)
+            world.journal.begin(FORGOT)
+            world.journal.report("two-holders", "go", two_holders(3))
+            world.journal.report("lost-write", "go", "k", written)
+            self.assertEqual([verdicts.judge(finding)[0] for finding in world.journal.findings], [verdict] * 2, (site, disks, down))
+
+    def test_only_its_own_silent_member_excuses_a_lost_lease_of_etcds_client(self):
+        for paused, verdict in ("n1", "excused"), ("n2", "failed"), ("go", "failed"):
+            world, client = world_of("knows=one"), host("etcd")
+            client.endpoints = world.cluster.members[:1]
+            world.journal.begin("pause", paused)
+            world.note_endpoints(client)
+            self.assertEqual(verdicts.judge(world.journal.finding("lost-lease", "etcd", ""))[0], verdict, paused)
+
+    def test_a_member_may_exit_only_for_the_cause_that_it_was_given(self):
+        self.assertTrue(is_refusal({"own:fill"}, 1, "No space left on device"))
+        self.assertTrue(is_refusal({"own:wipe", "start=kubeadm"}, 1, "wrong member"))
+        for miss in (({"own:fill"}, -6, "No space left"), ({"own:return"}, 1, "No space left"), ({"own:wipe", "start=members"}, 1, "wrong member"),
+                     ({"own:return", "release=new"}, 1, "needs machine version")):
+            self.assertFalse(is_refusal(*miss), miss)
 
     def test_a_known_fault_is_neither_excused_nor_a_failure(self):
-        finding = verdicts.Finding("lost-write", "cpp", "k", 0, frozenset({"release=mixed"}))
-        with mock.patch.object(verdicts, "EXPECTED", [verdicts.Entry("known", "lost-write", when=["release=mixed"])]):
-            self.assertEqual(verdicts.judge(finding), ("expected", "known"))
-            self.assertEqual(verdicts.judge(finding._replace(facts={"release=new"})), ("failed", "lost-write"))
+        case = Case("lost-write", "cpp", "k", "disturbed", "release=mixed")
+        with mock.patch.object(verdicts, "EXPECTED", [verdicts.Entry("known", ["lost-write"], "cpp", "disturbed", ["release=mixed"])]):
+            self.assertEqual(case.judge(), ("expected", "known"))
+            self.assertEqual(case._replace(site="").judge(), ("failed", "lost-write"))
 
     def test_a_finding_is_judged_with_what_the_observer_learns_later_about_its_time(self):
-        for began, verdict in (-1, "excused"), (1, "failed"):
+        for began, verdict in (-1, "limit"), (1, "failed"):
             journal = Journal(Script.parse("site members=1\n").site)
-            journal.begin("rollback")
-            journal.report("ended-watch", "cpp", "compacted: rolled back")
+            journal.begin("quorum-rolled-back")
+            journal.begin("no-evidence")
+            journal.report("falling-token", "cpp", "")
             (finding,) = journal.findings
             self.assertEqual(verdicts.judge(finding)[0], "failed")
-            journal.periods.append(Period(FORGOT, "n1", finding.at + began, finding.at + 2))
+            journal.periods.append(Period(FORGOT, "", finding.at + began))
             self.assertEqual(verdicts.judge(journal.findings[0])[0], verdict)
-
-    def test_only_a_short_or_full_history_excuses_the_end_of_a_quiet_watch(self):
-        finding = verdicts.Finding("ended-watch", "etcd", "follow k/quiet: compacted", 0, frozenset({"history=short"}))
-        self.assertIsNotNone(verdicts.excuse_for(finding))
-        self.assertIsNotNone(verdicts.excuse_for(finding._replace(facts={"history=default", "history-full"})))
-        self.assertIsNone(verdicts.excuse_for(finding._replace(who="cpp")))
-        self.assertIsNone(verdicts.excuse_for(finding._replace(facts={"history=default", "disturbed", "own:unserved"})))
 
 
 class Progress(TestCase):

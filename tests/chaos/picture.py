@@ -6,7 +6,7 @@ import verdicts
 from world import World
 
 LEFT, TOP, WIDTH, ROW = 150, 170, 1300, 13
-COLOURS = {"failed": "#c00", "expected": "#d80", "excused": "#888"}
+COLOURS = {"failed": "#c00", "expected": "#d80", "limit": "#a5c", "excused": "#888"}
 HARMLESS = {"healthy", "restart", "replace", "burst", "publish", "joining", "added-watches", "crowd", "move-backup", "use-safe-copy"}
 
 
@@ -31,7 +31,7 @@ class Picture:
         for second in range(0, duration + 1, 10 * (duration // 300 + 1)):
             self._text(self._x(self._journal.began + second), self._y + ROW, f"{second} s")
         self._text(4, ROW, " ".join(self._world.site.features()))
-        self._text(4, self._y + 2.5 * ROW, "green: a success; red bar: a fault; blue bar: another step; dot: a finding (red: failed, orange: expected, grey: excused)")
+        self._text(4, self._y + 2.5 * ROW, "green: a success; red bar: a fault; blue bar: another step; dot: a finding (red: failed, orange: expected, purple: a limit of safety, grey: excused)")
         return (f'<svg xmlns="http://www.w3.org/2000/svg" width="{LEFT + WIDTH + 100}" height="{self._y + 3 * ROW}" font-family="sans-serif" font-size="11">'
                 '<rect width="100%" height="100%" fill="white"/>\n' + "\n".join(self._shapes) + "</svg>\n")
 

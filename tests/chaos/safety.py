@@ -8,10 +8,12 @@ from typing import NamedTuple
 
 from clients import CHECKED, DONE, SHARED
 from drivers import UNKNOWN, Call
-from history import History, Operation, Violation, Watch, may_be_lost
-from journal import DISTURBED, Loss
+from history import History, Operation, Violation, Watch
+from journal import DISTURBED
+from program import EXITED, REPLACED
 from world import World
 
+REVISION_JUMP = 10**9  # the least by which a recovery or restore raises the revision
 KEY_OPS = ("get", "put", "swap")
 SETTLE_SECONDS = 3  # for which a fault can still fail a call after the cluster is healthy and every client has made progress
 
@@ -30,16 +32,17 @@ def check_holds(name: str, holds: list[Hold]) -> Iterator[Violation]:
     for earlier, later in itertools.pairwise(confirmed):
         both = f"{name}: {later.who} got token {later.token}, and {earlier.who} had token {earlier.token}"
         if later.acquired < earlier.held_until:
-            yield Violation("two-holders", later.who, both, later.acquired)
+            jump = " before the revisions jumped" if later.token - earlier.token >= REVISION_JUMP else ""
+            yield Violation("two-holders", later.who, both + jump, later.acquired, earlier.acquired)
         # etcd's recipes take up a key again that a failed release has left.
         elif later.token < earlier.token or later.token == earlier.token and later.who != "etcd":
-            yield Violation("falling-token", later.who, both, later.acquired)
+            yield Violation("falling-token", later.who, both, later.acquired, earlier.acquired)
     for (_, earlier), (revision, later) in itertools.pairwise(sorted((revision, hold) for hold in holds for revision in hold.revisions)):
         if later.token < earlier.token:
             yield Violation("not-fenced", later.who, f"{name}: token {later.token} wrote revision {revision} after token {earlier.token}", later.acquired)
 
 
-def check_items(pushes: list[Operation], queued: str, done: Iterable[str], losses: list[Loss]) -> Iterator[Violation]:
+def check_items(pushes: list[Operation], queued: str, done: Iterable[str]) -> Iterator[Violation]:
     """`queued` has the values in the queue, and was read before `done`, which has the body of each acknowledged item."""
     times = collections.Counter(done)
     for push in pushes:
@@ -49,8 +52,8 @@ def check_items(pushes: list[Operation], queued: str, done: Iterable[str], losse
             yield Violation("repeated-write", push.who, f"{body} was acknowledged {times[body]} times", push.invoked)
         elif exists and push.outcome == "failed":
             yield Violation("denied-write", push.who, f"push of {body} ended with '{push.error}', but has happened", push.completed)
-        elif not exists and not push.error and not may_be_lost(losses, push.invoked, push.completed):
-            yield Violation("lost-item", push.who, f"{body} is neither in the queue nor done", push.completed)
+        elif not exists and not push.error:
+            yield Violation("lost-item", push.who, f"{body} is neither in the queue nor done", push.completed, push.invoked)
 
 
 class Safety:
@@ -59,7 +62,8 @@ class Safety:
     def __init__(self, world: World) -> None:
         self.world, self.journal = world, world.journal
         self._now = time.monotonic()
-        self._watches = [Watch(call.driver.name, call.request["key"], int(call.request["revision"]), list(call.updates))
+        self._watches = [Watch(call.driver.name, call.request["key"], int(call.request["revision"]), list(call.updates), call.invoked,
+                               min(call.completed, self._now))
                          for call in world.calls() if call.request["op"] == "follow"]
         self._queued = " ".join(row.value for row in world.read(f"/conclave/queue/{SHARED}//").values())
         self._store = world.read(CHECKED)
@@ -70,10 +74,10 @@ class Safety:
         operations += self._acknowledgements()
         done = [row.value for key, row in self._store.items() if key.startswith(DONE)]
         violations = [*History(self.world.programs.tools / "check_history", self._store, operations, self._watches, self.journal.losses).violations(),
-                      *check_items([self._operation(call) for call in self._of("push") if call.request["name"] == SHARED], self._queued, done, self.journal.losses),
+                      *check_items([self._operation(call) for call in self._of("push") if call.request["name"] == SHARED], self._queued, done),
                       *(violation for name, holds in self._holds().items() for violation in check_holds(name, holds))]
-        for violation in violations:
-            self.journal.report(*violation, lookback=self.world.ttl)
+        for rule, who, text, at, since in violations:
+            self.journal.report(rule, who, text, at, self.world.ttl if at is None or since is None else at - since)
         self.journal.note(f"checked {len(operations)} calls on keys, {sum(len(watch.events) for watch in self._watches)} events and {len(done)} items")
 
     def _of(self, *ops: str) -> list[Call]:
@@ -81,7 +85,7 @@ class Safety:
 
     def _operation(self, call: Call) -> Operation:
         request = call.request
-        response, completed = (call.response, call.completed) if call.completed < self._now else ({"error": UNKNOWN}, math.inf)
+        response, completed = (call.response, call.completed) if call.completed < self._now and call.error != EXITED else ({"error": UNKNOWN}, math.inf)
         value = (response if request["op"] == "get" else request).get("value", request.get("body"))
         return Operation(call.driver.name, request["op"], request.get("key", ""), value and value.rstrip(), call.invoked, completed, response.get("error"),
                          int(response.get("revision", 0)), response.get("swapped", True))
@@ -114,6 +118,8 @@ def check_interruptions(world: World) -> None:
     journal, lookback = world.journal, world.ttl + world.timeout
     for call in world.calls():
         op, who, text = call.request["op"], call.driver.name, f"{call.error}: {call.response.get('message')}"
+        if call.error in (EXITED, REPLACED):  # Liveness.look reports the end of a client, and restarts its program
+            continue
         if op in ("follow", "watch", "observe") and call.done.is_set():
             journal.report("ended-watch", who, f"{op} {call.request.get('key') or call.request['name']}: {text}", call.completed,
                            call.completed - journal.unserved_since(who, call.completed - lookback))

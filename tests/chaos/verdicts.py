@@ -1,8 +1,11 @@
-"""Sorts findings into those that the manual excuses, those of a known fault, and failures."""
+"""Sorts findings into those that guarantees.md excuses, those of a known fault, and failures."""
 import pathlib
 import re
 import tomllib
 from typing import Any, NamedTuple
+
+# These findings are interruptions. Every other rule is one of safety, which only an unavoidable limit can excuse.
+INTERRUPTIONS = {"stalled", "failed-call", "lost-lease", "ended-watch", "ended-client"}
 
 
 class Finding(NamedTuple):
@@ -16,22 +19,19 @@ class Finding(NamedTuple):
 
 
 class Entry(NamedTuple):
-    """An excuse or a known fault. The patterns are regular expressions; only `text` may match in part.
-
-    `page` and `sentence` quote the manual. Journal.facts says which facts there are.
-    """
+    """An excuse or a known fault. The patterns are regular expressions; only `text` may match in part. Journal.facts says which facts there are."""
 
     name: str
-    rule: str
-    who: str = ".*"
+    rules: list[str]
+    who: str  # the hosts that it covers
+    during: str  # the time that it covers: a period of the site, or own:PERIOD for one of that host
+    when: list[str] = []  # further facts
     text: str = ""
-    when: list[str] = []  # each must match one of the finding's facts
-    page: str = ""
-    sentence: str = ""
+    quotes: list[str] = []  # from guarantees.md
 
     def covers(self, finding: Finding) -> bool:
-        return bool(re.fullmatch(self.rule, finding.rule) and re.fullmatch(self.who, finding.who) and re.search(self.text, finding.text)
-                    and all(any(re.fullmatch(pattern, fact) for fact in finding.facts) for pattern in self.when))
+        return bool(finding.rule in self.rules and re.fullmatch(self.who, finding.who) and re.search(self.text, finding.text)
+                    and all(any(re.fullmatch(pattern, fact) for fact in finding.facts) for pattern in (self.during, *self.when)))
 
 
 def _read(name: str) -> list[Entry]:
@@ -47,8 +47,8 @@ def excuse_for(finding: Finding) -> Entry | None:
 
 
 def judge(finding: Finding) -> tuple[str, str]:
-    """Returns excused, expected or failed, and the name of the entry or else of the rule."""
-    for verdict, entries in ("excused", EXCUSES), ("expected", EXPECTED):
+    """Returns excused, limit (an excused violation of safety), expected or failed, and the name of the entry or else of the rule."""
+    for verdict, entries in ("excused" if finding.rule in INTERRUPTIONS else "limit", EXCUSES), ("expected", EXPECTED):
         for entry in entries:
             if entry.covers(finding):
                 return verdict, entry.name

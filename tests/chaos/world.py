@@ -2,15 +2,17 @@
 import contextlib
 import itertools
 import pathlib
+import time
 from typing import Any, NamedTuple
 
 from clients import TTL_SECONDS, Client, Shared
-from drivers import Call, Driver
+from drivers import Call
 from harness import Group, Process, wait_for
 from hosts import BALANCER_ADDRESS, Host
-from journal import REPLACING, UNSERVED, Journal
+from journal import QUORUM_ROLLED_BACK, REPLACING, ROLLED_BACK_BESIDE_PEER, UNSERVED, Journal
 from machines import MACHINES_MAX, METRICS_PORT, Machine, address_of
 from observer import Connection, Observer, Row
+from program import Program
 from script import LANGUAGES, Site
 from start_modes import START_MODES
 
@@ -37,7 +39,7 @@ class World:
         self.others = Group[Process](folder)
         self.observer = Observer(self.cluster, self.journal, self.shared.stopping)
         self.clients: dict[str, Client] = {}
-        self.first_members: set[Machine] = set()  # whose addresses the clients were started with
+        self.first_members: set[Machine] = set()  # whose addresses the clients were last started with
 
     def start(self) -> None:
         self.cluster.members = [self.cluster.new_machine() for _ in range(int(self.site.members))]
@@ -50,10 +52,33 @@ class World:
             self.observer.observe(machine)
         if self.site.knows == "balancer":
             self._start_balancer()
-        for connecting in [self._connect(language, command) for language, command in self.programs.drivers.items()]:
-            connecting.wait()
+        for language in self.programs.drivers:
+            self._add_client(language)
         for client in self.clients.values():
+            wait_for(f"{client.name} connects", lambda: client.driver.check_runs() and client.driver.is_connected, details=client.calls)
             client.start()
+
+    def restart_program(self, client: Client) -> None:
+        self.journal.note(f"restarting {client.name}")
+        self.journal.begin(UNSERVED, client.name)
+        client.driver.end()
+        client.restart(self._start_program(client.name, client.host))
+        self._connect(client)
+
+    def note_rollback(self, since: float) -> None:
+        """Fewer than a quorum of the disks must do no harm, and a backup or a peer must keep even a quorum from serving old data."""
+        members = self.cluster.members
+        rolled_back = [machine for machine in members if self.has(machine, "rollback")]
+        if 2 * len(rolled_back) <= len(members):
+            return
+        self.journal.begin(QUORUM_ROLLED_BACK)
+        if self.cluster.backup:
+            return
+        if any(peer.host.reaches(machine.host) for peer in members if not self.has(peer, *UNSOUND) for machine in rolled_back):
+            self.journal.give_up(since, time.monotonic(), ROLLED_BACK_BESIDE_PEER)
+        else:
+            self.journal.give_up(since, time.monotonic())
+            self.journal.begin("no-evidence")
 
     def new_machine(self) -> Machine:
         machine = self.cluster.new_machine()
@@ -99,17 +124,30 @@ class World:
 
     def note_unserved(self) -> None:
         """Such a period lasts until the client has made progress again."""
-        serving = {machine for quorum in self.sound_quorums() for machine in quorum}
-        if serving and serving.isdisjoint(self.first_members):
-            self.journal.begin("only-new-members")
-        else:
-            self.journal.end("only-new-members")
         for client in self.clients.values():
             if not self.is_served(client):
                 self.journal.begin(UNSERVED, client.name)
+            if client.name == "etcd":  # conclave's own clients must cope with all of these
+                self.note_endpoints(client)
+
+    def note_endpoints(self, client: Client) -> None:
+        """Gives the client a period for each trouble of a machine that it calls."""
+        members = self.cluster.members
+        called = client.endpoints or members
+        present = [machine for machine in called if machine in members]
+        is_cut = any(not machine.host.reaches(other.host) for machine in present for other in members)
+        troubles = {
+            "silent": is_cut or any(self.has(machine, "power-off", "lose", "pause") or not machine.host.reaches(client.host) for machine in present),
+            "stuck": is_cut or any(self.has(machine, "hang", "fill") for machine in present),
+            "stopped": any(self.has(machine, "down", "restart") for machine in present),
+            # A machine whose key was revoked cannot learn that it was removed, so it keeps running.
+            "former": any(self.has(machine, "replace") or self.site.start == "setup" and machine not in members and self.has(machine, "return")
+                          for machine in client.endpoints or self.cluster.nodes.values())}
+        for trouble, lasts in troubles.items():
+            self.journal.mark(f"{trouble}-endpoint", lasts, client.name)
 
     def calls(self) -> list[Call]:
-        return [call for client in self.clients.values() for call in client.driver.calls()]
+        return [call for client in self.clients.values() for call in client.calls()]
 
     def read(self, prefix: str) -> dict[str, Row]:
         connection = Connection(self.cluster, self.cluster.members[0], 30)
@@ -147,20 +185,27 @@ class World:
         absent = MACHINES_MAX - len(self.cluster.members)
         wait_for("HAProxy has checked all addresses", lambda: haproxy.check_runs() and haproxy.log().count("is DOWN") >= absent)
 
-    def _connect(self, language: str, command: list[str]) -> Call:
+    def _add_client(self, language: str) -> None:
         number, members = LANGUAGES.index(language), self.cluster.members
         host = Host(language, f"10.0.0.{201 + number}")
-        driver = Driver(self.others, language, host.wrap(*command), language)
-        driver.start()
-        client = self.clients[language] = Client(driver, host, self.shared)
+        client = self.clients[language] = Client(self._start_program(language, host), host, self.shared)
         if self.site.knows == "one":
             client.endpoints = [members[number % len(members)]]
         elif self.site.knows == "all" and language == "etcd":  # it reads no connection file
             client.endpoints = list(members)
+        self._connect(client)
+
+    def _start_program(self, language: str, host: Host) -> Program:
+        driver = Program(self.others, language, host.wrap(*self.programs.drivers[language]))
+        driver.start()
+        return driver
+
+    def _connect(self, client: Client) -> None:
+        language, driver = client.name, client.driver
         options: dict[str, Any] = {**self.cluster.login} if language == "etcd" else {"connection": f"{self.cluster.application}/connection.toml"}
         if client.endpoints:
             options["endpoints"] = self.cluster.endpoints(client.endpoints, driver.is_native)
         elif self.site.knows == "balancer":
             options["endpoints"] = f"{BALANCER_ADDRESS}:{self.cluster.etcd_port}"
-        return driver.send("connect", owner=language, ttl_ms=1000 * self.ttl, timeout_ms=1000 * self.timeout, keepalive_ms=10000,
-                           follow_restore=True, follow_leader=self.site.knows == "all", **options)
+        driver.connect(owner=language, ttl_ms=1000 * self.ttl, timeout_ms=1000 * self.timeout, keepalive_ms=10000,
+                       follow_leader=self.site.knows == "all", **options)
