@@ -15,6 +15,8 @@ from program import Program
 TTL_SECONDS = 10  # the clients' default
 # Each key below CHECKED is written at most once. So one read of the store gives its whole history, whatever was compacted or restored.
 CHECKED, BUSY, QUIET, DONE = "k/", "k/busy/", "k/quiet", "k/done/"  # QUIET also names an election
+CHANGING = "changing/"  # these keys are overwritten and deleted
+WRITES_PER_KEY = 20  # and then a key is changed only seldom, so that its last state must outlast the later faults
 SHARED = "shared/東京"  # a guard contains the name, and travels in a header
 SHARED_ACTIVITIES = ("shared lock", "election", "queue")  # another client can hold these up
 
@@ -27,6 +29,7 @@ class Shared:
     numbers: "itertools.count[int]" = dataclasses.field(default_factory=itertools.count)
     latest_key: str = f"{BUSY}none"  # of an acknowledged write
     slot: int = 0  # all try to create this key
+    changes: int = 0  # about so many writes have gone to the changing keys
     due: float = 0  # the test waits for a round of each activity that begins after this time
     _hurry: threading.Condition = dataclasses.field(default_factory=threading.Condition)
 
@@ -61,14 +64,15 @@ class Client:
 
     def start(self) -> None:
         activities: dict[str, Callable[[], bool]] = {
-            "keys": self._use_keys, "own lock": lambda: self._hold("lock", f"own/{self.name}"), "claims lock": self._keep_witness,
-            "watch": self._keep_watching, "election": lambda: self._hold("campaign", self._election())}
+            "keys": self._use_keys, "changes": self._change_keys, "own lock": lambda: self._hold("lock", f"own/{self.name}"),
+            "claims lock": self._keep_witness, "watch": self._keep_watching, "election": lambda: self._hold("campaign", self._election())}
         if self.name != "etcd":  # its recipes have other keys, and it has no queue
             activities |= {"shared lock": lambda: self._hold("lock", SHARED), "queue": self._work}
         if self.watches_keys:
             activities["registration"] = self._register  # the others register to see their watch of the service deliver
             self.watch(op="follow", key=BUSY)
             self.watch(op="follow", key=QUIET)
+            self.watch(op="follow", key=CHANGING)
         else:
             self.watch(op="watch", name=self.name)
             self.watch(op="observe", name=QUIET)
@@ -107,7 +111,7 @@ class Client:
             began = time.monotonic()
             if activity():
                 self.successes[name].append((began, time.monotonic()))
-                self.shared.rest({"keys": 0.6, "claims lock": 1, "queue": 0}.get(name, 4), began)
+                self.shared.rest({"keys": 0.6, "changes": 1, "claims lock": 1, "queue": 0}.get(name, 4), began)
             else:
                 self.shared.rest(0.6, began)
 
@@ -133,6 +137,17 @@ class Client:
         if not write.error:
             self.shared.latest_key = write.request["key"]
         return write
+
+    def _change_keys(self) -> bool:
+        def key() -> str:
+            newest = self.shared.changes // WRITES_PER_KEY
+            return f"{CHANGING}{newest if random.random() < 0.8 else random.randint(0, newest)}"
+
+        def write() -> Call:
+            self.shared.changes += 1
+            return self.call("delete", key=key()) if random.random() < 0.3 else self.call("put", key=key(), value=self.unique())
+
+        return self._succeeds(write) and self._succeeds(lambda: self.call("get", key=key()))
 
     def _hold(self, op: str, name: str) -> bool:
         gives_up = {"cancel_after_ms": random.uniform(0, 40)} if not self.watches_keys and random.random() < 0.1 else {}

@@ -67,6 +67,10 @@ class Deployment(Group[Machine], abc.ABC):
     def retire(self, machine: Machine) -> None:
         """Follows the removal of this member."""
 
+    def connection_of(self, host: str, unit: str) -> pathlib.Path:
+        """The connection file of this systemd unit on a machine of the fleet. `distribute` keeps it up to date."""
+        return self.application / "connection.toml"
+
     def new_machine(self) -> Machine:
         machine = Machine(self, self.programs, self._tools, self.site.memory == "256")
         if self.site.start == "kubeadm":

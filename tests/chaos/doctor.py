@@ -112,10 +112,14 @@ class Doctor:
         """The manual demands it after a rollback, and of those that know too few addresses of a restored cluster."""
         periods = self.journal.current()
         has_moved = "new-addresses" in periods and self.world.site.knows == "all"
+        has_forgotten = {QUORUM_ROLLED_BACK, FORGOT} <= periods
         for client in self.world.clients.values():
-            if {QUORUM_ROLLED_BACK, FORGOT} <= periods or has_moved and not client.endpoints:
+            if has_forgotten or has_moved and not client.endpoints:
                 self.world.restart_program(client)
-        if has_moved:
+        if has_forgotten or "new-addresses" in periods:  # these always read the connection file
+            for box in self.world.boxes.values():
+                box.restart()
+        if "new-addresses" in periods:
             self.world.first_members = set(self.cluster.members)
 
     def _hold_to_its_word(self, began: float) -> None:

@@ -2,7 +2,7 @@
 import random
 from collections.abc import Iterator
 
-from script import CHOICES, IMPLIED, LANGUAGES, Script, Site, Step
+from script import CHOICES, IMPLIED, LANGUAGES, WORKERS, Script, Site, Step
 
 WEIGHTS = {"members": (2, 1, 8, 1, 2), "release": (3, 1), "memory": (3, 1), "knows": (2, 1, 2), "backup": (1, 2), "users": (2, 1)}
 EPISODES = 4
@@ -18,6 +18,8 @@ class Draw:
     def script(self) -> Script:
         lines = []
         for episode in self.random.choices([self.outage, self.disaster, self.maintenance, self.load], (3, 2, 2, 2), k=EPISODES):
+            if self.site.allows("rollout") and (not lines or self.chance(0.3)):
+                lines.append("rollout")
             for line in episode():
                 lines.append(line)
                 if self.has_lost_machines and self.chance(0.2):
@@ -46,7 +48,8 @@ class Draw:
 
     def fault(self) -> str:
         verb = self.pick("kill", "power-off", "pause", "cut", "cut", "slow", "hang", "fill")
-        hosts = self.pick(*LANGUAGES) if verb in ("pause", "cut", "slow") and self.chance(0.25) else self.members()
+        others = LANGUAGES + WORKERS * (2 if self.site.fleet == "on" else 0)
+        hosts = self.pick(*others) if verb in ("pause", "cut", "slow") and self.chance(0.3) else self.members()
         return f"{verb} {hosts} " + {"cut": self.pick("all", "all", self.members()), "slow": self.pick(8, 100)}.get(verb, "")
 
     def outage(self) -> Iterator[str]:

@@ -123,6 +123,9 @@ class Faults:
         for client in self.world.clients.values():
             client.host.repair()
             client.driver.resume()
+        for box in self.world.boxes.values():
+            box.host.repair()
+            box.resume()
         if self.world.site.knows == "balancer":
             self.world.balancer.repair()
         for machine in self.cluster.nodes.values():

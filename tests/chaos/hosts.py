@@ -6,6 +6,7 @@ import sys
 from harness import TIMEOUT, require, skip
 
 OWN_ADDRESS, BALANCER_ADDRESS = "10.0.0.100", "10.0.0.101"  # the first is that of the test itself, and so of the operator
+FLEET_ADDRESSES = {"front": "10.0.0.210", "w1": "10.0.0.211", "w2": "10.0.0.212", "w3": "10.0.0.213"}
 NOBODY = "02:00:00:00:ff:ff"  # a hardware address that no host has
 # The processes, mounts and links of a test all end with the first process in these namespaces, however that ends.
 UNSHARE = ["unshare", *(["--user", "--map-root-user"] if os.geteuid() else []), "--net", "--mount", "--pid", "--kill-child", "--mount-proc"]

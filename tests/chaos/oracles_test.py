@@ -7,8 +7,10 @@ from unittest import mock
 
 import pairs
 import verdicts
+from changes import check_events, check_reads
 from draw import Draw
 from drivers import UNKNOWN
+from fleet_oracles import Event, check_jobs, check_slots, check_traffic
 from harness import TestCase, main
 from history import History, Operation, Watch
 from journal import FORGOT, Journal, Loss, Period
@@ -93,6 +95,74 @@ class Histories(TestCase):
         self.assertEqual(rules(check_items([A, B._replace(error="unavailable")], "1 2", [])), ["denied-write"])
 
 
+def change(value, invoked, completed=None, key="c"):
+    """Without `completed`, its outcome is unknown."""
+    return Operation("go", "put" if value else "delete", key, value, invoked, completed or invoked + 1, None if completed else UNKNOWN)
+
+
+class Changes(TestCase):
+    WRITES = [change("x", 1, 2), change("y", 3, 4), change(None, 5, 6), change("z", 7, 8)]
+    EVENTS = [("c", 11, "x"), ("c", 12, "y"), ("c", 13, ""), ("c", 14, "z")]
+
+    def readable(self, writes, at, losses=()):
+        def is_right(value):
+            return not list(check_reads([*writes, Operation("js", "get", "c", value, at, at + 0.1)], losses))
+
+        return set(filter(is_right, (None, "x", "y", "z", "invented")))
+
+    def watched(self, events, writes=WRITES, losses=()):
+        return rules(check_events(Watch("cpp", "c", 1, events), writes, losses))
+
+    def test_a_read_gives_the_last_write_or_a_concurrent_one(self):
+        for at, values in (0, {None}), (2.5, {"x"}), (3.5, {"x", "y"}), (4.5, {"y"}), (6.5, {None}), (9, {"z"}):
+            self.assertEqual(self.readable(self.WRITES, at), values, at)
+
+    def test_an_unknown_write_may_happen_late_but_not_twice(self):
+        writes = [change("x", 1), change("y", 3, 4)]
+        self.assertEqual(self.readable(writes, 9), {"x", "y"})
+        self.assertEqual(self.readable([*writes, Operation("js", "get", "c", "x", 2, 2.5)], 9), {"y"})
+        self.assertEqual(self.readable([writes[0]._replace(error="unavailable")], 9), {None})
+
+    def test_only_a_named_loss_brings_a_deleted_value_back(self):
+        self.assertEqual(self.readable(self.WRITES[:3], 9, [Loss(4.5, 8)]), {"y", None})
+        self.assertEqual(self.readable(self.WRITES[:3], 9, [Loss(6.5, 8)]), {None})
+
+    def test_a_watch_may_lag_but_not_skip_repeat_reorder_or_invent(self):
+        x, y, deleted, z = self.EVENTS
+        for right in self.EVENTS, [x, y], [deleted, z], []:
+            self.assertEqual(self.watched(right), [], right)
+        for wrong in [x, deleted, z], [x, y, z], [x, y, deleted, deleted], [x, ("c", 12, ""), ("c", 13, "y"), z], [("c", 11, "other")], [("d", 11, "")]:
+            self.assertEqual(self.watched(wrong), ["wrong-watch"], wrong)
+
+    def test_deleting_an_absent_key_needs_no_event(self):
+        self.assertEqual(self.watched(self.EVENTS, [*self.WRITES, change(None, 6.2, 6.4), change(None, 5, 6, "d")]), [])
+
+
+class Fleet(TestCase):
+    DRAIN, UNDRAIN = "w1 drain 05-first, w1 drain 90-last", "w1 undrain 90-last, w1 undrain 05-first"
+
+    def check(self, *lines):
+        events = [Event(at, *line.split()) for at, line in enumerate(", ".join(lines).split(", "))]
+        return rules([*check_slots(events, 1), *check_jobs(events), *check_traffic(events)])
+
+    def test_no_more_machines_are_down_than_there_are_slots(self):
+        self.assertEqual(self.check(self.DRAIN, "w1 reboot", self.UNDRAIN, "w2 drain 05-first"), [])
+        self.assertEqual(self.check(self.DRAIN, "w1 reboot, w1 undrain 90-last, w2 drain 05-first"), ["too-many-down"])
+        self.assertEqual(self.check(self.DRAIN, "w2 reboot"), ["too-many-down"])
+
+    def test_a_job_starts_once(self):
+        self.assertEqual(self.check("w1 start job1, w1 start job2"), [])
+        self.assertEqual(self.check("w1 start job1, w2 start job1"), ["repeated-job"])
+
+    def test_a_drained_instance_gets_no_traffic(self):
+        lookup, answer = "front lookup", "w1 traffic dns"
+        self.assertEqual(self.check(self.DRAIN, lookup, answer, lookup, answer), ["drained-traffic"])
+        self.assertEqual(self.check("w1 reboot", lookup, answer), ["drained-traffic"])
+        for right in ([self.DRAIN, lookup, "w2 traffic dns"], ["w1 drain 05-first", lookup, answer], [lookup, self.DRAIN, answer],
+                      [self.DRAIN, lookup, self.UNDRAIN, answer]):
+            self.assertEqual(self.check(*right), [], right)
+
+
 class Scripts(TestCase):
     def test_drawn_scripts_can_be_read_again_and_cover_every_pair(self):
         covered = set()
@@ -105,7 +175,8 @@ class Scripts(TestCase):
     def test_a_mistake_is_named_with_its_line(self):
         for text, message in (("", "empty"), ("kill m1", "line 1: .* begins with its site"), ("site members=6", "choose from 1, 2"),
                               ("site start=setup tls=off", "always has tls=on"), ("site\n\nkil m1", "line 3: there is no step"),
-                              ("site\nkill n1", "'n1' is not valid"), ("site\nslow m1", "expected: slow HOSTS MBIT"), ("site\nrenew", "renew needs tls=on")):
+                              ("site\nkill n1", "'n1' is not valid"), ("site\nslow m1", "expected: slow HOSTS MBIT"), ("site\nrenew", "renew needs tls=on"),
+                              ("site\ncut m1,w2 all", "a worker needs fleet=on")):
             with self.assertRaisesRegex(ScriptError, message):
                 Script.parse(text)
 

@@ -12,6 +12,7 @@ import verdicts
 from bank import Bank
 from doctor import Doctor
 from faults import Faults
+from fleet import Fleet
 from harness import CommandFailed, Failure
 from hosts import enter_private_network
 from liveness import CannotGoOn, Liveness
@@ -30,18 +31,21 @@ class Run:
         self.doctor, self.loads = Doctor(world, faults, self.liveness), Loads(world, self.liveness)
         operations = Operations(world, self.liveness, self.doctor)
         self.doctor.restore = operations.restore
-        self.bank = Bank(world, self.liveness)
-        self._actors = (faults, operations, self.doctor, self.loads, self.bank)
+        self.bank, self.fleet = Bank(world, self.liveness), Fleet(world, self.liveness)
+        self._actors = (faults, operations, self.doctor, self.loads, self.bank, self.fleet)
         self.taken: list[str] = []  # the verbs
         self.notes: list[str] = []  # what the run has not done
 
     def play(self, steps: list[Step]) -> None:
         self.journal.note(f"testing {self.world.programs.new}, with a TTL of {self.world.ttl} s and a timeout of {self.world.timeout} s")
         self.world.start()
+        if self.world.site.fleet == "on":
+            self.fleet.start()
         self.doctor.doctor()
         for step in steps if steps and steps[-1].verb == "doctor" else [*steps, Step.of("doctor")]:
             self._take(step)
         self.bank.close()
+        self.fleet.finish()
         try:
             self.loads.finish()
         except NotPossible as reason:
@@ -61,6 +65,8 @@ class Run:
             self.journal.note(self.notes[-1])
         if step.verb != "doctor":
             self.liveness.await_progress()
+        self.fleet.resume_if_due()
+        self.fleet.check()
         check_interruptions(self.world)
 
     def save(self, folder: pathlib.Path) -> None:
@@ -90,6 +96,7 @@ def main(folder: pathlib.Path, programs: Programs, is_busy: bool) -> None:
         elif not isinstance(error, CannotGoOn):
             journal.report("broken-test", "test", traceback.format_exc())
         run.notes.append(f"ended early, in step {len(journal.steps)} of {len(script.steps)}; the history is checked up to the last \"Healthy\"")
+    run.fleet.check()
     check_interruptions(run.world)
     run.save(folder)
 

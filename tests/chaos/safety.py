@@ -6,7 +6,8 @@ import time
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
-from clients import CHECKED, DONE, SHARED
+from changes import check_events, check_reads
+from clients import CHANGING, CHECKED, DONE, SHARED
 from drivers import UNKNOWN, Call
 from history import History, Operation, Violation, Watch
 from journal import DISTURBED
@@ -14,7 +15,7 @@ from program import EXITED, REPLACED
 from world import World
 
 REVISION_JUMP = 10**9  # the least by which a recovery or restore raises the revision
-KEY_OPS = ("get", "put", "swap")
+KEY_OPS = ("get", "put", "swap", "delete")
 SETTLE_SECONDS = 3  # for which a fault can still fail a call after the cluster is healthy and every client has made progress
 
 
@@ -67,18 +68,30 @@ class Safety:
                          for call in world.calls() if call.request["op"] == "follow"]
         self._queued = " ".join(row.value for row in world.read(f"/conclave/queue/{SHARED}//").values())
         self._store = world.read(CHECKED)
+        self._changing, self._read_by = world.read(CHANGING), time.monotonic()
         self._calls = world.calls()
 
     def check(self) -> None:
         operations = [self._operation(call) for call in self._of(*KEY_OPS) if call.request["key"].startswith(CHECKED)]
         operations += self._acknowledgements()
         done = [row.value for key, row in self._store.items() if key.startswith(DONE)]
-        violations = [*History(self.world.programs.tools / "check_history", self._store, operations, self._watches, self.journal.losses).violations(),
+        watches = [watch for watch in self._watches if watch.prefix != CHANGING]
+        violations = [*History(self.world.programs.tools / "check_history", self._store, operations, watches, self.journal.losses).violations(),
+                      *self._check_changes(),
                       *check_items([self._operation(call) for call in self._of("push") if call.request["name"] == SHARED], self._queued, done),
                       *(violation for name, holds in self._holds().items() for violation in check_holds(name, holds))]
         for rule, who, text, at, since in violations:
             self.journal.report(rule, who, text, at, self.world.ttl if at is None or since is None else at - since)
         self.journal.note(f"checked {len(operations)} calls on keys, {sum(len(watch.events) for watch in self._watches)} events and {len(done)} items")
+
+    def _check_changes(self) -> Iterator[Violation]:
+        operations = [self._operation(call) for call in self._of(*KEY_OPS) if call.request["key"].startswith(CHANGING)]
+        values = {one.key: None for one in operations} | {key: row.value for key, row in self._changing.items()}
+        reads = [Operation("cluster", "get", key, value, self._now, self._read_by) for key, value in values.items()]
+        yield from check_reads([*operations, *reads], self.journal.losses)
+        for watch in self._watches:
+            if watch.prefix == CHANGING:
+                yield from check_events(watch, operations, self.journal.losses)
 
     def _of(self, *ops: str) -> list[Call]:
         return [call for call in self._calls if call.request["op"] in ops]
@@ -118,7 +131,7 @@ def check_interruptions(world: World) -> None:
     journal, lookback = world.journal, world.ttl + world.timeout
     for call in world.calls():
         op, who, text = call.request["op"], call.driver.name, f"{call.error}: {call.response.get('message')}"
-        if call.error in (EXITED, REPLACED):  # Liveness.look reports the end of a client, and restarts its program
+        if call.error == EXITED or call.error == REPLACED and call.driver.is_native:  # Liveness.look reports the end of a client
             continue
         if op in ("follow", "watch", "observe") and call.done.is_set():
             journal.report("ended-watch", who, f"{op} {call.request.get('key') or call.request['name']}: {text}", call.completed,

@@ -4,24 +4,27 @@ import re
 from typing import NamedTuple
 
 LANGUAGES = ("cpp", "python", "go", "js", "etcd")
+WORKERS = ("w1", "w2", "w3")
 CHOICES = {"members": ("1", "2", "3", "4", "5"), "start": ("members", "setup", "kubeadm"), "tls": ("off", "on"), "users": ("off", "on"),
            "backup": ("off", "on"), "release": ("new", "mixed"), "memory": ("ample", "256"), "knows": ("all", "one", "balancer"),
-           "history": ("default", "short"), "timeout": ("15", "5")}
+           "history": ("default", "short"), "timeout": ("15", "5"), "fleet": ("off", "on")}
 # These ways to start leave no choice.
 IMPLIED: dict[str, dict[str, str]] = {"members": {}, "setup": {"tls": "on", "users": "on", "backup": "on"}, "kubeadm": {"tls": "on", "users": "off", "history": "default"}}
 
 _MEMBER, _CLIENT = "m[1-9]|leader|all", "|".join(LANGUAGES)
-ARGUMENTS = {"MEMBERS": f"({_MEMBER})(,({_MEMBER}))*", "HOSTS": f"({_MEMBER}|{_CLIENT})(,({_MEMBER}|{_CLIENT}))*", "CLIENT": _CLIENT,
+_HOST = "|".join([_MEMBER, _CLIENT, *WORKERS])
+ARGUMENTS = {"MEMBERS": f"({_MEMBER})(,({_MEMBER}))*", "HOSTS": f"({_HOST})(,({_HOST}))*", "CLIENT": _CLIENT,
              "SECONDS": "[1-9][0-9]{0,2}", "MBIT": "[1-9][0-9]{0,3}", "COUNT": "[1-9][0-9]{0,3}", "KILOBYTES": "[1-9][0-9]{0,2}|1000"}
 FAULTS = {"kill": "MEMBERS", "power-off": "MEMBERS", "pause": "HOSTS", "cut": "HOSTS HOSTS", "slow": "HOSTS MBIT", "hang": "MEMBERS",
           "fill": "MEMBERS", "wipe": "MEMBERS", "reinstall": "MEMBERS", "lose": "MEMBERS", "image": "", "rollback": "MEMBERS", "return": "",
           "heal": ""}
 OPERATIONS = {"restart": "MEMBERS", "upgrade": "MEMBERS", "hand-over": "MEMBERS", "replace": "MEMBERS", "renew": "", "revoke": "",
               "move-backup": "", "use-safe-copy": "", "restore": "at-start|by-tool", "examine": "", "doctor": ""}
-LOADS = {"bank": "", "burst": "CLIENT put|get COUNT KILOBYTES", "watch": "cpp|python|etcd COUNT", "crowd": "COUNT", "publish": "KILOBYTES", "wait": "SECONDS"}
+LOADS = {"bank": "", "rollout": "", "burst": "CLIENT put|get COUNT KILOBYTES", "watch": "cpp|python|etcd COUNT", "crowd": "COUNT", "publish": "KILOBYTES",
+         "wait": "SECONDS"}
 VERBS = FAULTS | OPERATIONS | LOADS
-NEEDS = {"bank": "users=off", "upgrade": "release=mixed", "renew": "tls=on", "move-backup": "backup=on", **dict.fromkeys(("hand-over", "lose", "return"), "members=[2-5]"),
-         **dict.fromkeys(("revoke", "use-safe-copy", "reinstall"), "start=setup")}
+NEEDS = {"bank": "users=off", "rollout": "fleet=on", "upgrade": "release=mixed", "renew": "tls=on", "move-backup": "backup=on",
+         **dict.fromkeys(("hand-over", "lose", "return"), "members=[2-5]"), **dict.fromkeys(("revoke", "use-safe-copy", "reinstall"), "start=setup")}
 
 
 class ScriptError(ValueError):
@@ -42,6 +45,7 @@ class Site:
     knows: str = "all"
     history: str = "default"
     timeout: str = "15"
+    fleet: str = "off"
 
     @staticmethod
     def of(**chosen: str) -> "Site":
@@ -103,6 +107,8 @@ class Script(NamedTuple):
                 steps.append(Step.of(" ".join(words)))
                 if not site.allows(words[0]):
                     raise ScriptError(f"{words[0]} needs {NEEDS[words[0]]}")
+                if site.fleet == "off" and set(WORKERS).intersection(",".join(words).split(",")):
+                    raise ScriptError("a worker needs fleet=on")
             except ScriptError as error:
                 raise ScriptError(f"line {number}: {error}") from None
         if site is None:

@@ -6,8 +6,9 @@ import shutil
 from deployment import Deployment
 from harness import Certificates, retry
 from harness.etcd import kubeadm_arguments
-from hosts import BALANCER_ADDRESS
+from hosts import BALANCER_ADDRESS, FLEET_ADDRESSES
 from machines import METRICS_PORT, Machine
+from script import WORKERS
 
 PASSWORD = "s3cret"
 
@@ -32,9 +33,15 @@ class FromSetup(Deployment):
             machine.boot()
         self.await_voting(self.members)
         self.ctl("setup", "user", "cluster", "shop")
+        if self.site.fleet == "on":
+            self._setup("add", f"front={FLEET_ADDRESSES['front']}", "--run", "scheduler,balancer")
+            self._setup("add", *(f"{name}={FLEET_ADDRESSES[name]}" for name in WORKERS), "--run", "locksmith,discovery,scheduler-agent")
         self._give_to_application()
         self.login = {"ca": f"{self.application}/ca.pem", "cert": f"{self.application}/client.pem", "key": f"{self.application}/client.key"}
         shutil.copytree(self.directory / "cluster", self.directory / "safe-copy")
+
+    def connection_of(self, host: str, unit: str) -> pathlib.Path:
+        return self.directory / f"{host}-{unit}/connection.toml"
 
     def install(self, machine: Machine, *flags: str) -> None:
         if not (self.directory / "cluster/machines" / machine.name).exists():
@@ -109,6 +116,10 @@ class FromSetup(Deployment):
     def _give_to_application(self) -> None:
         for file in (self.directory / "cluster/users/shop").iterdir():
             write_atomically(self.application / file.name, file.read_bytes())
+        for host in FLEET_ADDRESSES:
+            for file in self.directory.glob(f"cluster/machines/{host}/etc/conclave/tls/*/*"):
+                for name in file.name, f"tls_{file.name}":  # systemd's LoadCredential= gives the files the second name
+                    write_atomically(self.connection_of(host, file.parent.name).with_name(name), file.read_bytes())
 
 
 class FromFlags(Deployment):

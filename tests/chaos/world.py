@@ -13,8 +13,9 @@ from journal import QUORUM_ROLLED_BACK, REPLACING, ROLLED_BACK_BESIDE_PEER, UNSE
 from machines import MACHINES_MAX, METRICS_PORT, Machine, address_of
 from observer import Connection, Observer, Row
 from program import Program
-from script import LANGUAGES, Site
+from script import LANGUAGES, WORKERS, Site
 from start_modes import START_MODES
+from workers import Box
 
 # A machine with one of these periods is no part of a sound quorum. The last three last until the doctor finds the cluster healthy.
 UNSOUND = {"down", "pause", "hang", "fill", "wipe", "rollback", "joining"}
@@ -23,7 +24,7 @@ UNSOUND = {"down", "pause", "hang", "fill", "wipe", "rollback", "joining"}
 class Programs(NamedTuple):
     new: pathlib.Path  # the folder with the programs under test
     old: pathlib.Path  # the folder with conclaved of the last release
-    tools: pathlib.Path  # the folder with check_history and conclave-slow-disk
+    tools: pathlib.Path  # the folder with check_history, conclave-slow-disk and the fleet's programs
     drivers: dict[str, list[str]]  # a command for each language
 
 
@@ -39,6 +40,7 @@ class World:
         self.others = Group[Process](folder)
         self.observer = Observer(self.cluster, self.journal, self.shared.stopping)
         self.clients: dict[str, Client] = {}
+        self.boxes: dict[str, Box] = {}  # the machines of the fleet
         self.first_members: set[Machine] = set()  # whose addresses the clients were last started with
 
     def start(self) -> None:
@@ -95,19 +97,19 @@ class World:
         self.journal.end("pause", host=machine.name)
         machine.kill()
 
-    def has(self, host: Machine | Client, *periods: str) -> bool:
+    def has(self, host: Machine | Client | Box, *periods: str) -> bool:
         return not self.journal.current(host.name).isdisjoint(periods)
 
     def select(self, names: str) -> list[Machine]:
         """The members that an argument of a step names, except those that are lost. m2 is the second of the present members."""
         members, chosen = self.cluster.members, []
         for name in names.split(","):
-            if name not in LANGUAGES:
+            if name not in LANGUAGES + WORKERS:
                 chosen += members if name == "all" else [self._leader()] if name == "leader" else [members[(int(name[1:]) - 1) % len(members)]]
         return [machine for machine in members if machine in chosen and not self.has(machine, "lose")]
 
-    def select_hosts(self, names: str) -> list[Machine | Client]:
-        return [*self.select(names), *(client for client in self.clients.values() if client.name in names.split(","))]
+    def select_hosts(self, names: str) -> list[Machine | Client | Box]:
+        return [*self.select(names), *(other for name, other in (self.clients | self.boxes).items() if name in names.split(","))]
 
     def sound_quorums(self) -> list[set[Machine]]:
         """For each majority of sound members that all reach each other: the sound members that reach all of it."""

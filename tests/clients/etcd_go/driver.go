@@ -214,6 +214,9 @@ func (r request) run() (result, error) {
 			return nil, err
 		}
 		return result{"revision": fmt.Sprint(response.Header.Revision)}, nil
+	case "delete":
+		_, err := client.Delete(ctx, r.Key)
+		return result{}, err
 	case "swap":
 		return r.putIf(ctx, result{"swapped": false}, clientv3.Compare(clientv3.ModRevision(r.Key), "=", r.Revision))
 	case "follow":

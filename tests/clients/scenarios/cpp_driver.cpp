@@ -66,6 +66,7 @@ class Driver {
     if (op == "register") return register_instance(name, request);
     if (op == "put") return put(request, {});
     if (op == "swap") return swap(request);
+    if (op == "delete") return outcome(client_->erase(conclave::Keys::one(request["key"])));
     return op == "get" ? get(request["key"]) : unsupported(op);
   }
 

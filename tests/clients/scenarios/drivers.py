@@ -30,7 +30,7 @@ either the results or `error` (the client's kind of error, `cancelled` or `other
     drain           hold
     discover        name                                                                instances, each with id, port and state
     watch, observe  name                                                                a line with `update` for each state
-    follow          key [revision own_connection]                                       a line with `update` for each put under that prefix:
+    follow          key [revision own_connection]                                       a line with `update` for each change under that prefix:
                                                                                         its key, revision and the first word of its value
 """
 import json

@@ -73,6 +73,8 @@ class NativeDriver:
                 return {"value": found.text, "revision": str(found.mod_revision)} if found else {"value": None, "revision": "0"}
             case "put":
                 return {"revision": str((await self.client.put(key, value, guard=hold or conclave.UNGUARDED)).revision)}
+            case "delete":
+                await self.client.delete(key)
             case "swap":
                 unchanged = conclave.Compare.mod_revision(key, "==", int(request["revision"]))
                 return {"swapped": (await self.client.txn([unchanged], [conclave.Put(key, value)], guard=hold or conclave.UNGUARDED)).succeeded}
