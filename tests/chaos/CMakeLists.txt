@@ -5,6 +5,7 @@ conclave_script_test(chaos_oracles oracles_test.py ${imports} ARGS $<TARGET_FILE
 
 get_directory_property(latest_bin DIRECTORY ../cluster/upgrade DEFINITION old_bin)
 file(GLOB scripts CONFIGURE_DEPENDS scripts/*.chaos)
+set(mistakes_options RELEASE)
 set(recovery_options RELEASE)
 set(rollback_options RELEASE)
 get_directory_property(upgrade_options DIRECTORY ../cluster/upgrade DEFINITION with_latest)

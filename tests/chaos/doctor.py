@@ -6,6 +6,7 @@ import time
 from collections.abc import Callable
 from typing import Any
 
+from belongings import missing_belongings
 from faults import Faults
 from harness import CommandFailed, wait_for
 from journal import DISTURBED, FORGOT, QUORUM_ROLLED_BACK, REPLACING
@@ -74,6 +75,10 @@ class Doctor:
             self.snapshot.unlink(missing_ok=True)
             self.cluster.ctl("snapshot", "save", self.snapshot)
 
+    def source(self) -> pathlib.Path:
+        """What the operator would restore."""
+        return self.cluster.backup or self.snapshot
+
     def check_revocations(self) -> None:
         for folder in self.revoked:
             endpoints = self.cluster.endpoints(self.cluster.members)
@@ -117,8 +122,8 @@ class Doctor:
             if has_forgotten or has_moved and not client.endpoints:
                 self.world.restart_program(client)
         if has_forgotten or "new-addresses" in periods:  # these always read the connection file
-            for box in self.world.boxes.values():
-                box.restart()
+            for fleet_host in self.world.fleet_hosts.values():
+                fleet_host.restart()
         if "new-addresses" in periods:
             self.world.first_members = set(self.cluster.members)
 
@@ -128,6 +133,8 @@ class Doctor:
             self._liveness.await_progress()
             Safety(self.world).check()
             self.check_revocations()
+            for name in missing_belongings(self.cluster):
+                self.journal.report("lost-state", "cluster", f"{name} is gone or has changed")
 
     def _learn_members(self) -> bool:
         """An old machine that returns may join as a further voter. Returns whether the members have changed."""
@@ -214,8 +221,9 @@ class Doctor:
             self.journal.begin(REPLACING)
             self._liveness.look()
             newest = [copy["revision"] for copy in report["copies"] if copy["newest"]]
-            if branches := re.findall(r"the writes (?:after revision (\d+) )?of ", loses):
+            with_revisions = "; ".join(part for part in loses.split("; ") if "but no later revision" not in part)
+            if branches := re.findall(r"the writes (?:after revision (\d+) )?of ", with_revisions):
                 self.accept_loss(min(int(branch or 0) for branch in branches), time.monotonic(), "eviction")
-            else:
+            elif with_revisions:
                 self.accept_loss(newest[0], time.monotonic(), "recovery")
         self.cluster.run("sh", "-c", report["next"])

@@ -17,7 +17,7 @@ class Draw:
 
     def script(self) -> Script:
         lines = []
-        for episode in self.random.choices([self.outage, self.disaster, self.maintenance, self.load], (3, 2, 2, 2), k=EPISODES):
+        for episode in self.random.choices([self.outage, self.disaster, self.maintenance, self.load, self.mistake], (3, 2, 2, 2, 1), k=EPISODES):
             if self.site.allows("rollout") and (not lines or self.chance(0.3)):
                 lines.append("rollout")
             for line in episode():
@@ -75,6 +75,14 @@ class Draw:
         else:
             yield f"wait {self.pick(1, 5)}"
         yield "doctor"
+
+    def mistake(self) -> Iterator[str]:
+        verb = self.verb("restore-only", "restore-only", "restore-over", "damage-backup")
+        if verb == "restore-only":
+            yield f"{verb} {self.members(spared=1)} {self.pick('at-start', 'by-tool')}"
+        else:
+            yield f"{verb} {self.members() if verb == 'restore-over' else self.pick('empty', 'delete', 'truncate')}"
+        yield from (f"wait {self.pick(1, 5)}", "doctor")
 
     def maintenance(self) -> Iterator[str]:
         for _ in range(2):

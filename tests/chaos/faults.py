@@ -67,12 +67,12 @@ class Faults:
             machine.fill_disk()
 
     def wipe(self, members: str) -> None:
-        for machine in self._erase(members):
+        for machine in self.erase(members):
             self.world.boot(machine)
 
     def reinstall(self, members: str) -> None:
         assert isinstance(self.cluster, FromSetup)
-        machines = self._erase(members)
+        machines = self.erase(members)
         for machine in machines:
             shutil.rmtree(machine.root / "etc")
             self.cluster.install(machine)
@@ -123,9 +123,9 @@ class Faults:
         for client in self.world.clients.values():
             client.host.repair()
             client.driver.resume()
-        for box in self.world.boxes.values():
-            box.host.repair()
-            box.resume()
+        for fleet_host in self.world.fleet_hosts.values():
+            fleet_host.host.repair()
+            fleet_host.resume()
         if self.world.site.knows == "balancer":
             self.world.balancer.repair()
         for machine in self.cluster.nodes.values():
@@ -149,7 +149,8 @@ class Faults:
         machine.lose_power()
         self.world.kill(machine)
 
-    def _erase(self, members: str) -> list[Machine]:
+    def erase(self, members: str) -> list[Machine]:
+        """No verb: the machines stay down."""
         self._require_a_copy_without(members)
         machines = self._strike("wipe", members)
         for machine in machines:

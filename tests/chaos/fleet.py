@@ -38,9 +38,9 @@ class Fleet:
         self._log.touch()
         self._front, self._workers = Front(*setting), [Worker(name, *setting) for name in WORKERS]
         self._set_policy()
-        for box in self._front, *self._workers:
-            self.world.boxes[box.name] = box
-            box.boot()
+        for fleet_host in self._front, *self._workers:
+            self.world.fleet_hosts[fleet_host.name] = fleet_host
+            fleet_host.boot()
         for activity in self._submit_jobs, self._look_up:
             threading.Thread(target=activity, daemon=True).start()
         self._await_service()

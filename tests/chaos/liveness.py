@@ -55,12 +55,12 @@ class Liveness:
                 since = self.journal.unserved_since(client.name, call.completed - self.world.ttl - self.world.timeout)
                 self.journal.report("ended-client", client.name, f"{call.error}: {call.response['message']}", call.completed, call.completed - since)
                 self.world.restart_program(client)  # as its supervisor would
-        for box in self.world.boxes.values():
-            if dead := next((daemon for daemon in box.daemons if not daemon.runs()), None):
-                self.journal.report("died", box.name, f"exit code {dead.process.returncode} of {dead.name}: {dead.output()[-500:]}")
+        for fleet_host in self.world.fleet_hosts.values():
+            if dead := next((daemon for daemon in fleet_host.daemons if not daemon.runs()), None):
+                self.journal.report("died", fleet_host.name, f"exit code {dead.process.returncode} of {dead.name}: {dead.output()[-500:]}")
                 raise CannotGoOn
-            if not self.world.has(box, "pause"):
-                box.tend()
+            if not self.world.has(fleet_host, "pause"):
+                fleet_host.tend()
         self.world.note_unserved()
         self._note_witnesses()
         sides = self.world.observer.split()

@@ -1,4 +1,4 @@
-"""The operator's planned steps, as the manual describes them. Each public method is a verb of a script."""
+"""The operator's planned steps, as the manual describes them. Each method down to `restore` is a verb of a script."""
 import itertools
 import time
 
@@ -76,7 +76,7 @@ class Operations:
         gone = [machine for machine in cluster.members if self.world.has(machine, "lose")]
         for machine in self.world.select("all"):
             self.world.kill(machine)
-        source = cluster.backup or self._doctor.snapshot
+        source = self._doctor.source()
         self._doctor.accept_loss(cluster.restorable(source), time.monotonic(), "restore" if cluster.backup else "snapshot")
         cluster.members = self.world.select("all") + [self.world.new_machine() for _ in gone]
         if 2 * len(gone) >= len(cluster.members):
@@ -86,18 +86,24 @@ class Operations:
         for machine in cluster.members:
             machine.wipe()
         cluster.prepare_restore(gone)
-        for machine in cluster.members:
-            if how == "by-tool" or self.world.site.start == "kubeadm":  # --restore-from needs --members
-                self._write_directory(machine, source)
-            else:
-                machine.options["restore-from"] = source
-        for machine in cluster.members:
-            self.world.boot(machine)
-            machine.options.pop("restore-from", None)
+        self.boot_restored(cluster.members, source, self.uses_tool(how))
         self.journal.end("restore", "wipe", "rollback")
 
-    def _write_directory(self, machine: Machine, source: object) -> None:
-        machine.programs = self.world.programs.new  # restore.md: conclaved must be as new as conclave-restore
+    def uses_tool(self, how: str) -> bool:
+        return how == "by-tool" or self.world.site.start == "kubeadm"  # --restore-from needs --members
+
+    def boot_restored(self, machines: list[Machine], source: object, by_tool: bool) -> None:
+        for machine in machines:
+            if by_tool:
+                self.write_directory(machine, source)
+                machine.programs = self.world.programs.new  # restore.md: conclaved must be as new as conclave-restore
+            else:
+                machine.options["restore-from"] = source
+        for machine in machines:
+            self.world.boot(machine)
+            machine.options.pop("restore-from", None)
+
+    def write_directory(self, machine: Machine, source: object) -> None:
         member = ["--data-dir", machine.data, "--name", machine.name, "--members", self.cluster.member_list()]
         self.cluster.run("conclave-restore", "--from", source, *(["--config", machine.options["config"]] if "config" in machine.options else member))
 

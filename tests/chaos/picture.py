@@ -22,7 +22,7 @@ class Picture:
             self._host(machine.name, machine.name, {"serves": times})
         for client in self._world.clients.values():
             self._host(client.name, client.name, {name: [ended for _, ended in rounds] for name, rounds in client.successes.items()})
-        for name in self._world.boxes:
+        for name in self._world.fleet_hosts:
             self._host(name, name, {})
         label_x = 0.0
         for at, step in self._journal.steps:
@@ -45,7 +45,7 @@ class Picture:
         periods = [period for period in self._journal.periods if period.host == name]
         for kind in dict.fromkeys(period.name for period in periods):
             self._row(kind, [self._bar(one.begin, one.end, "#8bd" if kind in HARMLESS else "#e99") for one in periods if one.name == kind])
-        hosts = self._world.clients.keys() | self._world.cluster.nodes.keys() | self._world.boxes.keys()
+        hosts = self._world.clients.keys() | self._world.cluster.nodes.keys() | self._world.fleet_hosts.keys()
         findings = [finding for finding in self._journal.findings if (finding.who if finding.who in hosts else "") == name]
         for rule in dict.fromkeys(finding.rule for finding in findings):
             self._row(rule, [f'<circle cx="{self._x(one.at)}" cy="{self._y + ROW / 2}" r="4" fill="{COLOURS[verdicts.judge(one)[0]]}">'

@@ -10,6 +10,7 @@ import traceback
 
 import verdicts
 from bank import Bank
+from belongings import make_belongings
 from doctor import Doctor
 from faults import Faults
 from fleet import Fleet
@@ -17,6 +18,7 @@ from harness import CommandFailed, Failure
 from hosts import enter_private_network
 from liveness import CannotGoOn, Liveness
 from loads import Loads
+from mistakes import Mistakes
 from operations import Operations
 from picture import Picture
 from safety import Safety, check_interruptions
@@ -32,13 +34,14 @@ class Run:
         operations = Operations(world, self.liveness, self.doctor)
         self.doctor.restore = operations.restore
         self.bank, self.fleet = Bank(world, self.liveness), Fleet(world, self.liveness)
-        self._actors = (faults, operations, self.doctor, self.loads, self.bank, self.fleet)
+        self._actors = (faults, operations, Mistakes(world, self.liveness, self.doctor, operations), self.doctor, self.loads, self.bank, self.fleet)
         self.taken: list[str] = []  # the verbs
         self.notes: list[str] = []  # what the run has not done
 
     def play(self, steps: list[Step]) -> None:
         self.journal.note(f"testing {self.world.programs.new}, with a TTL of {self.world.ttl} s and a timeout of {self.world.timeout} s")
         self.world.start()
+        make_belongings(self.world.cluster)
         if self.world.site.fleet == "on":
             self.fleet.start()
         self.doctor.doctor()

@@ -20,11 +20,12 @@ FAULTS = {"kill": "MEMBERS", "power-off": "MEMBERS", "pause": "HOSTS", "cut": "H
           "heal": ""}
 OPERATIONS = {"restart": "MEMBERS", "upgrade": "MEMBERS", "hand-over": "MEMBERS", "replace": "MEMBERS", "renew": "", "revoke": "",
               "move-backup": "", "use-safe-copy": "", "restore": "at-start|by-tool", "examine": "", "doctor": ""}
+MISTAKES = {"restore-only": "MEMBERS at-start|by-tool", "restore-over": "MEMBERS", "damage-backup": "empty|delete|truncate"}
 LOADS = {"bank": "", "rollout": "", "burst": "CLIENT put|get COUNT KILOBYTES", "watch": "cpp|python|etcd COUNT", "crowd": "COUNT", "publish": "KILOBYTES",
          "wait": "SECONDS"}
-VERBS = FAULTS | OPERATIONS | LOADS
-NEEDS = {"bank": "users=off", "rollout": "fleet=on", "upgrade": "release=mixed", "renew": "tls=on", "move-backup": "backup=on",
-         **dict.fromkeys(("hand-over", "lose", "return"), "members=[2-5]"), **dict.fromkeys(("revoke", "use-safe-copy", "reinstall"), "start=setup")}
+VERBS = FAULTS | OPERATIONS | MISTAKES | LOADS
+NEEDS = {"bank": "users=off", "rollout": "fleet=on", "upgrade": "release=mixed", "renew": "tls=on", **dict.fromkeys(("move-backup", "damage-backup"), "backup=on"),
+         **dict.fromkeys(("hand-over", "lose", "return", "restore-only"), "members=[2-5]"), **dict.fromkeys(("revoke", "use-safe-copy", "reinstall"), "start=setup")}
 
 
 class ScriptError(ValueError):

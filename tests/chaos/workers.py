@@ -17,7 +17,7 @@ FIRST_STEP, LAST_STEP = "05-first", "90-last"  # a drain runs the steps in order
 QUICK = {"health-hold": "1s", "health-interval": "1s", "check-interval": "2s", "failure-pause": "5s", "warn-time": "0s"}
 
 
-class Box:
+class FleetHost:
     """A host with daemons. `commands` has their command lines, by the name of their systemd unit."""
 
     def __init__(self, name: str, group: Group[Process], programs: pathlib.Path, cluster: Deployment) -> None:
@@ -58,7 +58,7 @@ class Box:
         """Does what the hardware would. Only the main thread may start processes, so it calls this regularly."""
 
 
-class Front(Box):
+class Front(FleetHost):
     """Runs the scheduler, and tells the users where the service is."""
 
     def __init__(self, group: Group[Process], programs: pathlib.Path, cluster: Deployment) -> None:
@@ -69,7 +69,7 @@ class Front(Box):
                          "conclave-discovery-render": ["conclave-discovery", "render", "--template", "prometheus", "--output", self.rendered]}
 
 
-class Worker(Box):
+class Worker(FleetHost):
     """Has an instance of the service `web`, runs jobs, and reboots when locksmithd says so."""
 
     def __init__(self, name: str, group: Group[Process], programs: pathlib.Path, cluster: Deployment) -> None:

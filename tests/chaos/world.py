@@ -15,7 +15,7 @@ from observer import Connection, Observer, Row
 from program import Program
 from script import LANGUAGES, WORKERS, Site
 from start_modes import START_MODES
-from workers import Box
+from workers import FleetHost
 
 # A machine with one of these periods is no part of a sound quorum. The last three last until the doctor finds the cluster healthy.
 UNSOUND = {"down", "pause", "hang", "fill", "wipe", "rollback", "joining"}
@@ -40,7 +40,7 @@ class World:
         self.others = Group[Process](folder)
         self.observer = Observer(self.cluster, self.journal, self.shared.stopping)
         self.clients: dict[str, Client] = {}
-        self.boxes: dict[str, Box] = {}  # the machines of the fleet
+        self.fleet_hosts: dict[str, FleetHost] = {}  # the machines of the fleet
         self.first_members: set[Machine] = set()  # whose addresses the clients were last started with
 
     def start(self) -> None:
@@ -97,7 +97,7 @@ class World:
         self.journal.end("pause", host=machine.name)
         machine.kill()
 
-    def has(self, host: Machine | Client | Box, *periods: str) -> bool:
+    def has(self, host: Machine | Client | FleetHost, *periods: str) -> bool:
         return not self.journal.current(host.name).isdisjoint(periods)
 
     def select(self, names: str) -> list[Machine]:
@@ -108,8 +108,8 @@ class World:
                 chosen += members if name == "all" else [self._leader()] if name == "leader" else [members[(int(name[1:]) - 1) % len(members)]]
         return [machine for machine in members if machine in chosen and not self.has(machine, "lose")]
 
-    def select_hosts(self, names: str) -> list[Machine | Client | Box]:
-        return [*self.select(names), *(other for name, other in (self.clients | self.boxes).items() if name in names.split(","))]
+    def select_hosts(self, names: str) -> list[Machine | Client | FleetHost]:
+        return [*self.select(names), *(other for name, other in (self.clients | self.fleet_hosts).items() if name in names.split(","))]
 
     def sound_quorums(self) -> list[set[Machine]]:
         """For each majority of sound members that all reach each other: the sound members that reach all of it."""

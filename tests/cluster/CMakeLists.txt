@@ -36,8 +36,6 @@ foreach(part start_modes succession who_serves)
 endforeach()
 conclave_script_test(recovery_drill recovery/drill/drill_test.py RELEASE TIMEOUT 900 PYTHON_PACKAGE AFTER go_unit
   IMPORTS . chaos clients/scenarios examples/locksmith/fleet ARGS "${bin}")
-# Two rounds of each disaster; by hand with more (docs/internals/testing.md).
-conclave_script_test(recovery_disaster recovery/disaster/disaster.py RELEASE TIMEOUT 900 DISK ARGS "${bin}" --seed 0 --rounds 14)
 
 # Disks that fill, hang, damage files or lose power.
 conclave_script_test(disks_small_volume disks/small_volume_test.py TIMEOUT 600 BUSY RELEASE_CASES "random_walk|overwrites|restored_values|unreachable_backup"

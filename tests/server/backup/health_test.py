@@ -106,6 +106,24 @@ class HealthTest(BackupTest):
         late = self.look(self.folder / f"backup-{first}", "--to-time", "2099-01-01T00:00:00Z")
         self.assertIn("after the end of the backup", late.stderr)
 
+    def test_of_backups_on_each_members_own_disk_a_stale_one_founds_no_cluster(self):
+        old, new = self.members("old"), self.members("new")
+        for name in old.names:
+            old.flags = ["--backup-to", self.folder / f"backup-{name}"]
+            old.launch(name)
+        old.await_ready()
+        for name in "n1", "n2":
+            old.hand_over(name)
+            old.ctl("put", "leader", name)
+            self.await_shipped(self.folder / f"backup-{name}", old.revision())
+        old.kill()
+        (self.folder / "backup-n1/discontinued").unlink(missing_ok=True)  # a leader that crashes leaves no such note
+        for name in new.names:
+            new.member_flags = lambda: ["--members", new.member_list(), "--restore-from", self.folder / f"backup-{name}"]
+            new.launch(name)
+        new["n1"].await_output("replace this one with that of n2")
+        self.assertIn("not sent", new.ctl("--timeout", "200ms", "get", "leader", code=1).stderr)
+
     def test_a_drill_with_copied_options_raises_the_alarm_until_its_files_are_removed(self):
         place = self.folder / "backup"
         cluster = self.members("cluster", names=["n1"], flags=["--backup-to", place]).serve()
