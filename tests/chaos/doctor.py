@@ -6,9 +6,10 @@ import time
 from collections.abc import Callable
 from typing import Any
 
+from belongings import missing_belongings
 from faults import Faults
 from harness import CommandFailed, wait_for
-from journal import DISTURBED, REPLACING, Loss
+from journal import DISTURBED, FORGOT, QUORUM_ROLLED_BACK, REPLACING
 from liveness import CannotGoOn, Liveness
 from machines import Machine
 from safety import Safety
@@ -62,7 +63,8 @@ class Doctor:
             except CommandFailed as error:  # the cluster may have changed since the advice
                 self.journal.note(str(error))
             self._liveness.wait(LOOK_AGAIN_SECONDS)
-        self.journal.end(REPLACING, "wipe", "rollback", "joining")
+        self._restart_programs()
+        self.journal.end(REPLACING, QUORUM_ROLLED_BACK, FORGOT, "no-evidence", "new-addresses", "wipe", "rollback", "joining")
         for machine in self.cluster.nodes.values():
             if machine in self.cluster.members or not machine.runs():
                 self.journal.end("return", host=machine.name)
@@ -72,6 +74,10 @@ class Doctor:
         if not self.cluster.backup:
             self.snapshot.unlink(missing_ok=True)
             self.cluster.ctl("snapshot", "save", self.snapshot)
+
+    def source(self) -> pathlib.Path:
+        """What the operator would restore."""
+        return self.cluster.backup or self.snapshot
 
     def check_revocations(self) -> None:
         for folder in self.revoked:
@@ -105,7 +111,21 @@ class Doctor:
         since = max((call.invoked for call in self.world.calls() if call.request["op"] == "put" and 0 < int(call.response.get("revision", 0)) <= kept), default=0)
         if self.cluster.backup and cause != "eviction":  # "Healthy" promises that a restore would give the current revision
             since = max([since, *self.journal.healthy])
-        self.journal.losses.append(Loss(since, until, cause))
+        self.journal.give_up(since, until)
+
+    def _restart_programs(self) -> None:
+        """The manual demands it after a rollback, and of those that know too few addresses of a restored cluster."""
+        periods = self.journal.current()
+        has_moved = "new-addresses" in periods and self.world.site.knows == "all"
+        has_forgotten = {QUORUM_ROLLED_BACK, FORGOT} <= periods
+        for client in self.world.clients.values():
+            if has_forgotten or has_moved and not client.endpoints:
+                self.world.restart_program(client)
+        if has_forgotten or "new-addresses" in periods:  # these always read the connection file
+            for fleet_host in self.world.fleet_hosts.values():
+                fleet_host.restart()
+        if "new-addresses" in periods:
+            self.world.first_members = set(self.cluster.members)
 
     def _hold_to_its_word(self, began: float) -> None:
         self.journal.healthy.append(began)
@@ -113,6 +133,8 @@ class Doctor:
             self._liveness.await_progress()
             Safety(self.world).check()
             self.check_revocations()
+            for name in missing_belongings(self.cluster):
+                self.journal.report("lost-state", "cluster", f"{name} is gone or has changed")
 
     def _learn_members(self) -> bool:
         """An old machine that returns may join as a further voter. Returns whether the members have changed."""
@@ -199,8 +221,9 @@ class Doctor:
             self.journal.begin(REPLACING)
             self._liveness.look()
             newest = [copy["revision"] for copy in report["copies"] if copy["newest"]]
-            if branches := re.findall(r"the writes (?:after revision (\d+) )?of ", loses):
+            with_revisions = "; ".join(part for part in loses.split("; ") if "but no later revision" not in part)
+            if branches := re.findall(r"the writes (?:after revision (\d+) )?of ", with_revisions):
                 self.accept_loss(min(int(branch or 0) for branch in branches), time.monotonic(), "eviction")
-            else:
+            elif with_revisions:
                 self.accept_loss(newest[0], time.monotonic(), "recovery")
         self.cluster.run("sh", "-c", report["next"])

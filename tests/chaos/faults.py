@@ -5,7 +5,7 @@ import time
 
 from clients import Client
 from harness.disk import ALL_FILES
-from journal import DISTURBED, Loss
+from journal import DISTURBED
 from machines import Machine
 from start_modes import FromSetup
 from world import NotPossible, World
@@ -67,12 +67,12 @@ class Faults:
             machine.fill_disk()
 
     def wipe(self, members: str) -> None:
-        for machine in self._erase(members):
+        for machine in self.erase(members):
             self.world.boot(machine)
 
     def reinstall(self, members: str) -> None:
         assert isinstance(self.cluster, FromSetup)
-        machines = self._erase(members)
+        machines = self.erase(members)
         for machine in machines:
             shutil.rmtree(machine.root / "etc")
             self.cluster.install(machine)
@@ -114,7 +114,7 @@ class Faults:
             machine.repair_disk()
             machine.roll_back()
         # A member's image can lack writes that the others had acknowledged a moment before.
-        self.journal.losses.append(Loss(min(self._imaged[machine] for machine in chosen) - 1, time.monotonic(), "rollback"))
+        self.world.note_rollback(since=min(self._imaged[machine] for machine in chosen) - 1)
         for machine in chosen:
             self.world.boot(machine)
 
@@ -123,6 +123,9 @@ class Faults:
         for client in self.world.clients.values():
             client.host.repair()
             client.driver.resume()
+        for fleet_host in self.world.fleet_hosts.values():
+            fleet_host.host.repair()
+            fleet_host.resume()
         if self.world.site.knows == "balancer":
             self.world.balancer.repair()
         for machine in self.cluster.nodes.values():
@@ -146,7 +149,8 @@ class Faults:
         machine.lose_power()
         self.world.kill(machine)
 
-    def _erase(self, members: str) -> list[Machine]:
+    def erase(self, members: str) -> list[Machine]:
+        """No verb: the machines stay down."""
         self._require_a_copy_without(members)
         machines = self._strike("wipe", members)
         for machine in machines:

@@ -6,7 +6,7 @@ import verdicts
 from world import World
 
 LEFT, TOP, WIDTH, ROW = 150, 170, 1300, 13
-COLOURS = {"failed": "#c00", "expected": "#d80", "excused": "#888"}
+COLOURS = {"failed": "#c00", "expected": "#d80", "limit": "#a5c", "excused": "#888"}
 HARMLESS = {"healthy", "restart", "replace", "burst", "publish", "joining", "added-watches", "crowd", "move-backup", "use-safe-copy"}
 
 
@@ -22,6 +22,8 @@ class Picture:
             self._host(machine.name, machine.name, {"serves": times})
         for client in self._world.clients.values():
             self._host(client.name, client.name, {name: [ended for _, ended in rounds] for name, rounds in client.successes.items()})
+        for name in self._world.fleet_hosts:
+            self._host(name, name, {})
         label_x = 0.0
         for at, step in self._journal.steps:
             label_x = max(self._x(at), label_x + 14)
@@ -31,7 +33,7 @@ class Picture:
         for second in range(0, duration + 1, 10 * (duration // 300 + 1)):
             self._text(self._x(self._journal.began + second), self._y + ROW, f"{second} s")
         self._text(4, ROW, " ".join(self._world.site.features()))
-        self._text(4, self._y + 2.5 * ROW, "green: a success; red bar: a fault; blue bar: another step; dot: a finding (red: failed, orange: expected, grey: excused)")
+        self._text(4, self._y + 2.5 * ROW, "green: a success; red bar: a fault; blue bar: another step; dot: a finding (red: failed, orange: expected, purple: a limit of safety, grey: excused)")
         return (f'<svg xmlns="http://www.w3.org/2000/svg" width="{LEFT + WIDTH + 100}" height="{self._y + 3 * ROW}" font-family="sans-serif" font-size="11">'
                 '<rect width="100%" height="100%" fill="white"/>\n' + "\n".join(self._shapes) + "</svg>\n")
 
@@ -43,7 +45,7 @@ class Picture:
         periods = [period for period in self._journal.periods if period.host == name]
         for kind in dict.fromkeys(period.name for period in periods):
             self._row(kind, [self._bar(one.begin, one.end, "#8bd" if kind in HARMLESS else "#e99") for one in periods if one.name == kind])
-        hosts = self._world.clients.keys() | self._world.cluster.nodes.keys()
+        hosts = self._world.clients.keys() | self._world.cluster.nodes.keys() | self._world.fleet_hosts.keys()
         findings = [finding for finding in self._journal.findings if (finding.who if finding.who in hosts else "") == name]
         for rule in dict.fromkeys(finding.rule for finding in findings):
             self._row(rule, [f'<circle cx="{self._x(one.at)}" cy="{self._y + ROW / 2}" r="4" fill="{COLOURS[verdicts.judge(one)[0]]}">'
