@@ -23,7 +23,7 @@ class NewerApiTest(TestCase):
         return int(self.call("kv/put", {"key": encode(key), "value": encode(value)})["header"]["revision"])
 
     def open_range(self, request):
-        return urllib.request.urlopen(self.cluster[0].url + "/v3/kv/rangestream", json.dumps(request).encode(), TIMEOUT)
+        return urllib.request.urlopen(urllib.request.Request(self.cluster[0].url + "/v3/kv/rangestream", json.dumps(request).encode(), self.cluster.headers), None, TIMEOUT)
 
     def test_the_parts_of_a_range_stream_add_up_to_the_range(self):
         revisions = [self.put(f"k/{number:02}", "x" * 400_000) for number in range(12)]
@@ -34,6 +34,21 @@ class NewerApiTest(TestCase):
                 self.assertTrue(all(list(part) == ["kvs"] and len(part["kvs"]) <= 3 for part in parts[:-1]))
                 merged = {**parts[-1], "kvs": [kv for part in parts for kv in part.get("kvs", [])]}
                 self.assertTrue(merged == {"kvs": [], **self.call("kv/range", {**PREFIX, **more})})
+
+    def test_the_parts_of_a_range_stream_stay_in_the_namespace(self):
+        keys = [f"k/{number}" for number in range(8)]
+        for key in ("k/outside", *(f"home/{key}" for key in keys)):
+            self.put(key, "x" * 400_000)
+        self.call("auth/user/add", {"name": "root", "options": {"no_password": True}})
+        self.call("auth/user/add", {"name": "app", "password": "a long enough password"})
+        for words in ("user grant root root", "role add app", "role grant app read --prefix home/", "user grant app app", "user home app home/"):
+            self.cluster.ctl(*words.split())
+        self.call("auth/enable")
+        self.cluster.headers["Authorization"] = self.call("auth/authenticate", {"name": "app", "password": "a long enough password"})["token"]
+        with self.open_range(PREFIX) as response:
+            parts = [json.loads(line)["result"]["range_response"] for line in response]
+        self.assertGreater(len(parts), 1)
+        self.assertEqual([kv["key"] for part in parts for kv in part["kvs"]], list(map(encode, keys)))
 
     def test_a_range_stream_stays_at_its_revision(self):
         for number in range(80):
