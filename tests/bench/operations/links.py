@@ -48,10 +48,10 @@ class Grpc(Link):
         self.channel = grpc.insecure_channel(address, [("grpc.max_receive_message_length", -1), ("grpc.enable_http_proxy", 0)])
         self.token = ""
 
-    def start(self, operation: str, *requests: dict[str, Any], parse: bool = True) -> Any:
+    def start(self, operation: str, *requests: dict[str, Any] | bytes, parse: bool = True) -> Any:
         """Returns a future, or the stream of responses, which stays open until it is cancelled."""
         method = methods()[operation]
-        messages = [method.request(**request).SerializeToString() for request in requests]
+        messages = [request if isinstance(request, bytes) else method.request(**request).SerializeToString() for request in requests]
         kinds = {"method": method.path, "response_deserializer": method.response.FromString if parse else None}
         how = {"timeout": 2 * TIMEOUT, "metadata": [("token", self.token)] if self.token else []}
         if not method.descriptor.server_streaming:

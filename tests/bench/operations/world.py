@@ -9,7 +9,7 @@ from typing import Any
 
 from harness import wait_for
 
-from .links import Grpc, Http, Json, Link, Native, ignoring_refusals
+from .links import Grpc, Http, Json, Link, Native, ignoring_refusals, methods
 from .rows import END
 from .tools import Tool
 
@@ -56,7 +56,10 @@ class World:
 
     def fill(self) -> None:
         self.put_list(LIST, LIST_KEYS * self.times)
-        self.put_list(b"store/", (KEYS - LIST_KEYS) * self.times)
+        # One transaction is encoded and then numbered, because encoding all would take longer than the server needs for them.
+        puts = [{"request_put": {"key": b"store/########%011d" % number, "value": text(VALUE_BYTES)}} for number in range(TXN_OPERATIONS)]
+        batch = methods()["KV/Txn"].request(success=puts).SerializeToString()
+        self.rpc.call_all("KV/Txn", (batch.replace(b"########", b"%08d" % number) for number in range((KEYS - LIST_KEYS) * self.times // TXN_OPERATIONS)), at_once=8)
         self.rpc.call_all("Lease/LeaseGrant", ({"ID": lease, "TTL": 36_000} for lease in self.stored_leases()))
         names = [f"stored{number}" for number in range(USERS * self.times)]
         self.rpc.call_all("Auth/RoleAdd", ({"name": name} for name in names))
