@@ -14,8 +14,8 @@ namespace conclave::storage {
 namespace {
 
 constexpr std::size_t read_together_bytes = std::size_t{1} << 20;  // of entries that are read together
-/// The newest history is written while the member already serves, up to so many times the bound of a running writer. From eight times
-/// on, the engine would slow down its writers.
+/// The newest history is written while the member already serves, up to so many times the bound of a running writer. From eight
+/// times on, the engine would slow down its writers.
 constexpr std::size_t unwritten_factor = 6;
 
 }  // namespace
