@@ -1,5 +1,4 @@
 """The oracles that watch a run as it goes: clients make progress, no process dies, and two sides do not both go on serving."""
-import re
 import time
 from collections.abc import Callable
 
@@ -11,15 +10,14 @@ from world import World
 
 SPLIT_SECONDS = 10
 POLL_SECONDS = 0.1
-# A member must stop instead of serving after these steps. Each has the cause that the member must then name.
-REFUSALS = {"fill": "No space left", "return": "this member was removed|needs machine version", "wipe": "wrong member"}
+# A member must stop instead of serving after these steps: the cause that it must then name, and the facts that it needs. Only a member without
+# --members cannot rejoin after a wipe, and only an old release lacks a machine version.
+REFUSALS = {"No space left": {"own:fill"}, "this member was removed": {"own:return"}, "needs machine version": {"own:return", "release=mixed"},
+            "wrong member": {"own:wipe", "start=kubeadm"}}
 
 
 def is_refusal(facts: frozenset[str], code: int, last_lines: str) -> bool:
-    """Only a member without --members cannot rejoin after a wipe, and only an old release lacks a machine version."""
-    if "wrong member" in last_lines and "start=kubeadm" not in facts or "needs machine version" in last_lines and "release=mixed" not in facts:
-        return False
-    return code == 1 and any(f"own:{step}" in facts and re.search(cause, last_lines) for step, cause in REFUSALS.items())
+    return code == 1 and any(cause in last_lines and needed <= facts for cause, needed in REFUSALS.items())
 
 
 class CannotGoOn(Exception):

@@ -287,6 +287,7 @@ class Excuses(TestCase):
     def test_a_member_may_exit_only_for_the_cause_that_it_was_given(self):
         self.assertTrue(is_refusal({"own:fill"}, 1, "No space left on device"))
         self.assertTrue(is_refusal({"own:wipe", "start=kubeadm"}, 1, "wrong member"))
+        self.assertTrue(is_refusal({"own:return", "start=members"}, 1, "wrong member: this member was removed from the cluster"))
         for miss in (({"own:fill"}, -6, "No space left"), ({"own:return"}, 1, "No space left"), ({"own:wipe", "start=members"}, 1, "wrong member"),
                      ({"own:return", "release=new"}, 1, "needs machine version")):
             self.assertFalse(is_refusal(*miss), miss)
