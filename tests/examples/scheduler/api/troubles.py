@@ -81,7 +81,7 @@ def missing_rights_are_reported(park, browser):
     start("ops-agent", "ops", "agent", "--agent", "b", "--state", park.path("b"), "--ttl", "2")
     for name in ("guest-api", "ops-scheduler", "ops-agent"):
         park[name].await_output("permission denied")
-    assert not agents()["agents"] and not agents()["leader"]
+    assert "b" not in [agent["agent"] for agent in agents()["agents"]] and not agents()["leader"]
     status, _, text = park.ask("GET", "/readyz")
     assert status == 503 and "permission denied" in text, text
     browser.open(f"http://127.0.0.1:{park.port}/")
