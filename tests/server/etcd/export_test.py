@@ -3,6 +3,7 @@
 
     export_test.py BIN_DIR [TEST...]
 """
+import base64
 import os
 
 from harness import Cluster, decode, main
@@ -108,6 +109,10 @@ class Export(TransferCase):
             store.put(b"k%d" % i, bytes(500_000))
         for _ in range(6):
             self.assertIn("blob", next(store.lines("maintenance/snapshot", {}))["result"])
+        parts = [line["result"] for line in store.lines("maintenance/snapshot", {})][:-1]  # the last is the checksum
+        sizes = [len(base64.b64decode(part["blob"])) for part in parts]
+        self.assertGreater(len(parts), 1)
+        self.assertEqual([int(part.get("remaining_bytes", 0)) for part in parts], [sum(sizes[i + 1:]) for i in range(len(parts))])
         self.assertIn("4 keys", self.restore(store.save(self.folder / "conclave.db")))
 
 
