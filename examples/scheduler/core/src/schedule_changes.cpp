@@ -3,12 +3,24 @@
 #include <algorithm>
 
 #include "conclave/base/assert.hpp"
+#include "conclave/scheduler_core/everywhere.hpp"
 #include "conclave/scheduler_core/schedule_runs.hpp"
 #include "due_times.hpp"
 #include "mutants.hpp"
 
 namespace conclave::scheduler {
 namespace {
+
+/// Whether some agent has finished its part of all these runs. Only runs on every agent have such parts.
+bool has_free_agent(const Picture& picture, const std::vector<StoredRun>& runs) {
+  if (!std::ranges::all_of(runs, [](const StoredRun& run) { return run.spec->everywhere; })) return false;
+  const Spec& latest = *runs.back().spec;
+  return std::ranges::any_of(picture.jobs_of(latest), [&](const auto& job) {
+    const std::string_view agent = pinned_agent(latest, job.first);
+    const auto is_busy = [&](const StoredRun& run) { return picture.unfinished.contains(element_of(run.spec->id, agent)); };
+    return !agent.empty() && std::ranges::none_of(runs, is_busy);
+  });
+}
 
 struct Deciding {
   const Picture& picture;
@@ -99,9 +111,8 @@ struct Deciding {
     };
     if (record.paused) return refuse("it is paused; resume it first");
     const std::vector<StoredRun> others = runs_of(picture, name).unfinished;
-    // The runs of a job that runs everywhere overlap on each agent by itself.
-    const bool takes_turns = !record.job.everywhere || (!others.empty() && !others.front().spec->everywhere);
-    if (takes_turns && record.overlap == Overlap::skip && !others.empty())
+    const bool must_wait = !others.empty() && !(record.job.everywhere && has_free_agent(picture, others));
+    if (must_wait && record.overlap == Overlap::skip)
       return refuse(others.front().spec->id + " is still " + std::string(name_of(others.front().result)) +
                     ", and its overlap policy is skip; wait for that job or cancel it");
     if (record.overlap == Overlap::skip && !record.waiting.empty())
@@ -115,7 +126,7 @@ struct Deciding {
     while (picture.specs.contains(stem + std::to_string(number))) ++number;
     change.record.last_run = run.id = stem + std::to_string(number);
     change.run = std::move(run);
-    return ScheduleOutcome{std::move(change), others.empty() || !takes_turns ? std::string() : others.back().spec->id};
+    return ScheduleOutcome{std::move(change), must_wait ? others.back().spec->id : std::string()};
   }
 };
 

@@ -196,6 +196,7 @@ TEST_CASE("a scheduled run fails on an agent that stays drained, which keeps onl
   CHECK(fleet.phases(first) == "a succeeded;b succeeded;c dead;");
   CHECK(fleet.phases(fleet.last_run()) == "a running;b running;c pending;");
   CHECK(fleet.summary().history.runs.front().reason.ends_with("(on c; 1 of 3 agents)"));
+  CHECK_FALSE(fleet.request(RunSchedule()).has_value());  // no agent could start it
   for (const char* const agent : {"a", "b"}) fleet.finish(element_of(fleet.last_run(), agent), Phase::succeeded);
   CHECK(fleet.phases(fleet.run_by_hand()) == "a running;b running;c pending;");
 }
