@@ -172,8 +172,10 @@ class Damage(TestCase):
         self.assertIn("wrong checksum", self.cluster.ctl("doctor", code=1).stdout)
         self.assertIn("<old-3>", self.cluster.ctl("get", "k/3", "--rev", self.past).stdout)
         self.cluster.ctl(*advice[1:])
-        self.assertEqual(self.scrub()["n1"]["problem"], "")
+        # The scrub during which the compaction drops the damaged version still names it, as mended.
+        self.assertEqual(self.scrub()["n1"]["damaged"], 0)
         self.assertEqual(self.cluster.statuses()[0]["alarms"], [])
+        self.assertEqual(self.scrub()["n1"]["problem"], "")
 
     def test_the_background_scrub_needs_nobody(self):
         self.deploy(1, "--scrub-interval", "1s")
