@@ -55,14 +55,14 @@ conclave_embed_page(monitoring conclave::monitoring)
 
 # Backup formats and files, and rollback of keys; continuous backup to a directory or bucket; data directories from either.
 conclave_layer(backup OPTIMISE -O2 PRIVATE_LIBS OpenSSL::Crypto absl::strings absl::time)
-conclave_layer(archive OPTIMISE -O1 PUBLIC_LIBS Threads::Threads
+conclave_layer(location OPTIMISE -O1 PUBLIC_LIBS Threads::Threads
   PRIVATE_LIBS CURL::libcurl OpenSSL::Crypto pugixml::pugixml nlohmann_json::nlohmann_json absl::strings absl::time)
 conclave_layer(restore_core ONE_BATCH OPTIMISE -O2 PRIVATE_LIBS nlohmann_json::nlohmann_json absl::flat_hash_map)
 conclave_program(conclave-restore restore OPTIMISE -O1 PRIVATE_LIBS tomlplusplus::tomlplusplus ${MINIZIP} ${Z} absl::strings)
 
 install(FILES gateway/messages/conclave/recipes.proto DESTINATION ${CMAKE_INSTALL_DATADIR}/conclave)
 conclave_man_pages(app/man)
-conclave_man_pages(restore/man)
+conclave_man_pages(backup/restore/man)
 set(units "${conclave_SOURCE_DIR}/deploy/systemd")
 install(FILES "${units}/conclaved.service" DESTINATION lib/systemd/system)
 install(PROGRAMS "${units}/reload-hook.sh" DESTINATION libexec/conclave-server RENAME reload-hook)

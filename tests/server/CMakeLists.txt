@@ -79,10 +79,10 @@ conclave_script_test(deploy_values monitoring/deploy/values.py ARGS "${conclaved
 # Backup formats, then backups of real members and the clusters that are restored from them.
 conclave_test(backup_core backup UNIT FILES checksummed_test.cpp segment_test.cpp LAYERS backup)
 conclave_test(backup backup UNIT LAYERS backup)
-conclave_test(archive archive UNIT LAYERS archive INTERNALS archive)
-conclave_test_program(archive_probe archive/probe/main.cpp LIBS conclave_archive)
+conclave_test(location location UNIT LAYERS location INTERNALS location)
+conclave_test_program(location_probe location/probe/main.cpp LIBS conclave_location)
 conclave_test(restore restore UNIT LAYERS restore gateway_core INTERNALS restore)
-conclave_man_test(restore_man server/restore/man)
+conclave_man_test(restore_man server/backup/restore/man)
 add_library(wrong_clock MODULE backup/wrong_clock.c)
 conclave_test_program(timed_wait backup/programs/timed_wait.cpp)
 set(backup_accidents_options RELEASE_CASES ^SizesTest)

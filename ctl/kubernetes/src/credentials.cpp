@@ -6,7 +6,7 @@
 #include <filesystem>
 #include <memory>
 
-#include "conclave/archive/archive.hpp"
+#include "conclave/location/location.hpp"
 
 namespace conclave::kubernetes {
 namespace {
@@ -42,7 +42,7 @@ Result<void> check_certificate(const std::string& path, const std::vector<std::s
 Result<void> check_bucket(const Json& backup) {
   const std::string location = backup.at("to");
   if (!location.starts_with("s3://") || backup.at("credentialsSecret").get<std::string>().empty()) return {};
-  const auto listed = archive::open_archive(location, backup.at("endpoint")).and_then([](const auto& bucket) {
+  const auto listed = location::open_location(location, backup.at("endpoint")).and_then([](const auto& bucket) {
     return bucket->list_files("successor-");  // a short listing
   });
   return listed ? Result<void>() : fail(Errc::invalid_argument, "correct the values of backup: " + listed.error().context);

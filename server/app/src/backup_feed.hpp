@@ -9,9 +9,9 @@
 #include <optional>
 #include <vector>
 
-#include "conclave/archive/uploader.hpp"
 #include "conclave/engine/engine.hpp"
 #include "conclave/engine/ports.hpp"
+#include "conclave/location/uploader.hpp"
 
 namespace conclave::app {
 

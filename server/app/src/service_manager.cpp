@@ -8,8 +8,8 @@
 #include <mutex>
 
 #include "audit_log.hpp"
-#include "conclave/archive/uploader.hpp"
 #include "conclave/http/server.hpp"
+#include "conclave/location/uploader.hpp"
 #include "conclave/transport/transport.hpp"
 #include "settings.hpp"
 

@@ -7,11 +7,11 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "conclave/archive/succession.hpp"
 #include "conclave/backup/times.hpp"
 #include "conclave/base/setup_records.hpp"
 #include "conclave/credentials.hpp"
 #include "conclave/json/parse.hpp"
+#include "conclave/location/succession.hpp"
 #include "conclave/net/known_certificates.hpp"
 #include "conclave/net/revocations.hpp"
 #include "conclave/raft/membership_change.hpp"
@@ -67,8 +67,8 @@ void settle_succession(const uploader::Plan& plan, const OwnView& view, const St
   for (const StateCopy& own : view.report.copies) {
     if (plan.to.empty() || own.kind != StateCopy::Kind::member || own.timeline.is_zero() || kept.timeline.is_zero()) continue;
     Result<void> settled;
-    if (is_child_of(own, kept)) settled = archive::revoke_succession(plan.to, plan.endpoint, {own.cluster, own.timeline});
-    if (is_child_of(kept, own)) settled = archive::confirm_succession(plan.to, plan.endpoint, kept.timeline);
+    if (is_child_of(own, kept)) settled = location::revoke_succession(plan.to, plan.endpoint, {own.cluster, own.timeline});
+    if (is_child_of(kept, own)) settled = location::confirm_succession(plan.to, plan.endpoint, kept.timeline);
     if (!settled)
       log.warning("backup",
                   {{"warning", "a restore may still use the history that this member gave up: " + settled.error().context}});
@@ -226,7 +226,7 @@ Result<std::string> Doctor::accept_plan(const Task& task) {
   const uploader::Plan plan = backup_of(options_, view.membership);
   if (diagnosis.step == DiagnosedStep::reclaim) {
     log_.warning("backup", {{"warning", "marking the backup so that a restore uses this cluster's data again: " + order->reason}});
-    return archive::reclaim(plan.to, plan.endpoint, {diagnosis.newest->cluster, diagnosis.newest->timeline}).transform([] {
+    return location::reclaim(plan.to, plan.endpoint, {diagnosis.newest->cluster, diagnosis.newest->timeline}).transform([] {
       return std::string("{}");
     });
   }

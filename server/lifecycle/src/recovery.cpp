@@ -1,7 +1,7 @@
 #include "conclave/restore/recovery.hpp"
 #include <utility>
-#include "conclave/archive/succession.hpp"
 #include "conclave/backup/times.hpp"
+#include "conclave/location/succession.hpp"
 #include "conclave/restore/stored_copies.hpp"
 #include "conclave/storage/replacement.hpp"
 #include "data_directory.hpp"
@@ -24,7 +24,7 @@ action::Recover::Outcome recover(const Options& options, const action::Recover& 
   const auto cluster = restore::plan_recovery(std::move(*state), succession, backup::time_now().time_since_epoch().count());
   if (!cluster) return fail(cluster.error());
   for (const StateCopy& later : plan.to.empty() ? std::vector<StateCopy>() : request.revoked) {
-    if (const auto revoked = archive::revoke_succession(plan.to, plan.endpoint, {later.cluster, later.timeline}); !revoked)
+    if (const auto revoked = location::revoke_succession(plan.to, plan.endpoint, {later.cluster, later.timeline}); !revoked)
       log.warning("backup", {{"warning", "it still names " + later.place + " as the successor: " + revoked.error().context}});
   }
   const auto fill = [&](const std::filesystem::path& directory) {

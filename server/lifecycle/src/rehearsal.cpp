@@ -1,8 +1,8 @@
 #include <algorithm>
 #include <thread>
 
-#include "conclave/archive/succession.hpp"
 #include "conclave/base/alarms.hpp"
+#include "conclave/location/succession.hpp"
 #include "conclave/restore/stored_copies.hpp"
 #include "doctor.hpp"
 #include "other_members.hpp"
@@ -66,7 +66,7 @@ Result<void> rehearse_restore(const Options& options, const OwnView& view, const
   const auto key = key_of(plan);
   if (!key) return fail(key.error());
   if (auto current = await_backup(view, plan, key->get()); !current) return current;
-  if (const auto place = archive::newest_location(plan.to, plan.endpoint); !place) return fail(place.error());
+  if (const auto place = location::newest_location(plan.to, plan.endpoint); !place) return fail(place.error());
   const auto& backup = view.status->backup;
   if (view.report.leads && backup && backup->failing) return fail(Errc::io_error, backup->error);
   return {};
@@ -76,13 +76,13 @@ Result<void> rehearse_restore(const Options& options, const OwnView& view, const
 /// The location must be known to hold this cluster's backup.
 Result<void> rehearse_upload(const Options& options, const OwnView& view) {
   if (std::ranges::count(view.membership.settings.replica_members, view.self.name) != 0) return {};  // it is never elected
-  const auto place = archive::newest_location(options.backup_to, options.backup_endpoint);
-  const auto archive = place ? archive::open_archive(*place, options.backup_endpoint) : fail(place.error());
-  if (!archive) return fail(archive.error());
+  const auto place = location::newest_location(options.backup_to, options.backup_endpoint);
+  const auto store = place ? location::open_location(*place, options.backup_endpoint) : fail(place.error());
+  if (!store) return fail(store.error());
   const std::string name = "write-check-" + to_string(view.self.incarnation);
-  if (auto written = (*archive)->put(name, "Written by conclavectl doctor. It can be deleted.\n"); !written) return written;
+  if (auto written = (*store)->put(name, "Written by conclavectl doctor. It can be deleted.\n"); !written) return written;
   // A location that forbids deletion still keeps a sound backup, and the next check reuses the name.
-  static_cast<void>((*archive)->remove(name));
+  static_cast<void>((*store)->remove(name));
   return {};
 }
 

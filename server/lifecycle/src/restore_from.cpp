@@ -1,15 +1,15 @@
 #include <algorithm>
 #include <filesystem>
 
-#include "conclave/archive/archive.hpp"
-#include "conclave/archive/mounts.hpp"
-#include "conclave/archive/succession.hpp"
-#include "conclave/backup/archive_names.hpp"
+#include "conclave/backup/file_names.hpp"
 #include "conclave/backup/key.hpp"
 #include "conclave/backup/snapshot_file.hpp"
 #include "conclave/backup/times.hpp"
-#include "conclave/restore/archive_source.hpp"
+#include "conclave/location/location.hpp"
+#include "conclave/location/mounts.hpp"
+#include "conclave/location/succession.hpp"
 #include "conclave/restore/etcd_source.hpp"
+#include "conclave/restore/location_source.hpp"
 #include "conclave/restore/recovery.hpp"
 #include "conclave/restore/sources.hpp"
 #include "new_timeline.hpp"
@@ -30,19 +30,19 @@ bool is_same_location(const std::string& one, const std::string& other) {
 }
 
 /// The backup of the newest timeline at `location`.
-Result<std::unique_ptr<archive::Archive>> open_newest(const std::string& location, const Options& options) {
-  return archive::newest_location(location, options.backup_endpoint).and_then([&](const std::string& newest) {
-    return archive::open_archive(newest, options.backup_endpoint);
+Result<std::unique_ptr<location::Location>> open_newest(const std::string& location, const Options& options) {
+  return location::newest_location(location, options.backup_endpoint).and_then([&](const std::string& newest) {
+    return location::open_location(newest, options.backup_endpoint);
   });
 }
 
 /// How far that backup reaches; nothing: no cluster has written to `location`.
 Result<std::optional<Index>> newest_index_in(const std::string& location, const Options& options) {
-  const auto place = archive::newest_location(location, options.backup_endpoint);
+  const auto place = location::newest_location(location, options.backup_endpoint);
   if (!place) return fail(place.error());
-  const auto archive = archive::open_archive(*place, options.backup_endpoint);
-  if (!archive) return fail(archive.error());
-  auto newest = archive::newest_index_in(**archive);
+  const auto store = location::open_location(*place, options.backup_endpoint);
+  if (!store) return fail(store.error());
+  auto newest = location::newest_index_in(**store);
   if (newest && !*newest && *place != location) return std::optional(Index());
   return newest;
 }
@@ -67,15 +67,15 @@ Result<restore::RestoredState> read_etcd_data(const Options& options, const back
 Result<restore::RestoredState> read_backup(const Options& options, const backup::Key* key) {
   if (restore::is_etcd_source(options.restore_from)) return read_etcd_data(options, key);
   if (is_snapshot_file(options.restore_from)) return restore::state_of_snapshot(options.restore_from, key);
-  const auto archive = open_newest(options.restore_from, options);
-  if (!archive) return fail(archive.error());
+  const auto store = open_newest(options.restore_from, options);
+  if (!store) return fail(store.error());
   // Nobody reads a warning of an unattended start.
-  const auto discontinued = restore::discontinuation_of(**archive);
+  const auto discontinued = restore::discontinuation_of(**store);
   if (!discontinued) return fail(discontinued.error());
   if (!discontinued->empty())
     return fail(Errc::invalid_argument, *discontinued + "; restore from the newest backup, or delete the file '" +
                                             std::string(backup::discontinued_name) + "' in this backup to use it anyway");
-  return restore::state_of_archive(**archive, {}, {key});
+  return restore::state_at_location(**store, {}, {key});
 }
 
 void log_restored(const Options& options, const restore::RestoredState& state, LogSink& log) {
@@ -91,20 +91,20 @@ void log_restored(const Options& options, const restore::RestoredState& state, L
 /// If the newest backup has the mark, the cluster that was restored from it never began its own. The same options would silently
 /// bring back the old state.
 std::string obstacle_to_restoring_again(const Options& options) {
-  const auto archive = open_newest(options.backup_to, options);
-  const auto marks = archive ? (*archive)->list_files(archive::restored_prefix) : fail(archive.error());
+  const auto store = open_newest(options.backup_to, options);
+  const auto marks = store ? (*store)->list_files(location::restored_prefix) : fail(store.error());
   if (!marks) return "cannot read " + options.backup_to + ": " + marks.error().context;
   if (marks->empty()) return {};
-  return (*archive)->location() +
+  return (*store)->location() +
          " was restored before and lacks all later writes; set --restore-from to the restored cluster's own backup, or, if it had "
          "none, delete the file " +
          marks->front().name + " there";
 }
 
 Result<void> mark_as_restored(const Options& options, ClusterId cluster) {
-  const auto archive = open_newest(options.backup_to, options);
-  if (!archive) return fail(archive.error());
-  return (*archive)->put(std::string(archive::restored_prefix) + to_string(cluster), "A cluster was founded from this backup.\n");
+  const auto store = open_newest(options.backup_to, options);
+  if (!store) return fail(store.error());
+  return (*store)->put(std::string(location::restored_prefix) + to_string(cluster), "A cluster was founded from this backup.\n");
 }
 
 }  // namespace
@@ -123,7 +123,7 @@ action::CheckBackup::Outcome check_backups(const Options& options, const action:
   if (const auto responds = check_responds(options.restore_from); !responds) return {responds.error().context};
   action::CheckBackup::Outcome check{{}, restorable_index(options)};
   if (options.backup_to.empty()) return check;
-  if (const std::string why = archive::why_unmounted(options.backup_to); !why.empty())
+  if (const std::string why = location::why_unmounted(options.backup_to); !why.empty())
     return {"cannot check whether " + options.backup_to + " holds the backup of a cluster: " + why};
   if (is_same_location(options.backup_to, options.restore_from)) return {obstacle_to_restoring_again(options), check.restorable};
   const auto newest = newest_index_in(options.backup_to, options);

@@ -4,12 +4,12 @@
 #include <filesystem>
 #include <future>
 
-#include "conclave/archive/share_call.hpp"
-#include "conclave/archive/succession.hpp"
-#include "conclave/backup/archive_names.hpp"
+#include "conclave/backup/file_names.hpp"
 #include "conclave/base/duration_text.hpp"
-#include "conclave/restore/archive_source.hpp"
+#include "conclave/location/share_call.hpp"
+#include "conclave/location/succession.hpp"
 #include "conclave/restore/etcd_source.hpp"
+#include "conclave/restore/location_source.hpp"
 #include "conclave/restore/sources.hpp"
 #include "conclave/restore/stored_copies.hpp"
 #include "data_directory.hpp"
@@ -19,16 +19,16 @@ namespace conclave::lifecycle {
 namespace {
 
 /// Why the newest timeline at the location may not be the cluster's last; empty: nothing there says so.
-Result<std::string> later_writes_beside(const StateCopy& newest, const archive::Timelines& timelines, const uploader::Plan& plan) {
+Result<std::string> later_writes_beside(const StateCopy& newest, const location::Timelines& timelines, const uploader::Plan& plan) {
   if (!timelines.conflict.empty()) return timelines.conflict;
   // To go on with the timeline before it would undo the restore.
   if (const StateCopy& last = timelines.all.back().copy; last.place != newest.place && !last.recovered)
     return "a restored cluster has continued the backup in " + last.place + ", but has no snapshot there";
-  const auto archive = archive::open_archive(newest.place, plan.endpoint);
-  const auto marks = archive ? (*archive)->list_files(archive::restored_prefix) : fail(archive.error());
+  const auto store = location::open_location(newest.place, plan.endpoint);
+  const auto marks = store ? (*store)->list_files(location::restored_prefix) : fail(store.error());
   if (!marks) return fail(marks.error());
   if (!marks->empty()) return newest.place + " was restored before, and lacks the writes of that cluster";
-  return restore::discontinuation_of(**archive);
+  return restore::discontinuation_of(**store);
 }
 
 void list_stored_copies(const Options& options, const OwnView& view, Survey& survey) {
@@ -37,7 +37,7 @@ void list_stored_copies(const Options& options, const OwnView& view, Survey& sur
   const auto key = key_of(plan);
   std::string damage;
   if (!plan.to.empty()) {
-    const auto timelines = key ? archive::timelines_at(plan.to, plan.endpoint) : fail(key.error());
+    const auto timelines = key ? location::timelines_at(plan.to, plan.endpoint) : fail(key.error());
     auto copies = timelines ? restore::copies_of(*timelines, plan.endpoint, key->get(), &damage) : fail(timelines.error());
     if (copies) survey.stored = std::move(*copies);
     const auto problem = !copies                 ? fail(copies.error())
@@ -45,8 +45,8 @@ void list_stored_copies(const Options& options, const OwnView& view, Survey& sur
                                                  : later_writes_beside(survey.stored.back(), *timelines, plan);
     survey.backup_problem = problem ? *problem : problem.error().context;
     if (problem && !problem->empty() && !survey.stored.empty()) {
-      const auto archive = archive::open_archive(survey.stored.back().place, plan.endpoint);
-      const auto next = archive ? restore::next_location_of(**archive) : fail(archive.error());
+      const auto store = location::open_location(survey.stored.back().place, plan.endpoint);
+      const auto next = store ? restore::next_location_of(**store) : fail(store.error());
       if (next && *next) survey.backup_moved_to = **next;
     }
     if (!copies)
@@ -83,7 +83,7 @@ auto read_within(Duration timeout, const std::string& location, Read read) -> de
 
 Result<void> check_responds(const std::string& location) {
   if (location.empty() || location.find("://") != std::string::npos) return {};
-  return archive::call_share({location}, [location](archive::ShareProgress&) {
+  return location::call_share({location}, [location](location::ShareProgress&) {
     std::error_code ignored;
     static_cast<void>(std::filesystem::space(location, ignored));  // no cache answers this
     return Result<void>();
@@ -93,10 +93,10 @@ Result<void> check_responds(const std::string& location) {
 action::FindSuccessors::Outcome find_successors(const uploader::Plan& plan, TimelineId own) {
   if (plan.to.empty()) return std::vector<StateCopy>();
   return read_within(seconds(2), plan.to, [&](const std::atomic<bool>* over) {
-    auto copies = archive::announced_successors(plan.to, plan.endpoint, over);
+    auto copies = location::announced_successors(plan.to, plan.endpoint, over);
     if (!copies || own.is_zero()) return copies;
     // The successors count also if the member's own backup cannot be read in time. The uploader reports its faults.
-    const auto place = archive::place_of(own, plan.to, plan.endpoint, over);
+    const auto place = location::place_of(own, plan.to, plan.endpoint, over);
     const auto key = key_of(plan);
     if (const auto copy = place && key ? restore::copy_at(*place, plan.endpoint, key->get(), over) : fail(Errc::io_error))
       copies->push_back(*copy);
@@ -107,10 +107,10 @@ action::FindSuccessors::Outcome find_successors(const uploader::Plan& plan, Time
 Result<bool> holds_backup(const std::string& location, const std::string& endpoint) {
   if (location.empty()) return false;
   return read_within(seconds(1), location, [&](const std::atomic<bool>* over) -> Result<bool> {
-    const auto archive = archive::open_archive(location, endpoint, over);
-    if (!archive) return fail(archive.error());
-    for (const std::string_view prefix : {backup::snapshot_prefix, archive::successor_prefix}) {
-      const auto files = (*archive)->list_files(prefix);
+    const auto store = location::open_location(location, endpoint, over);
+    if (!store) return fail(store.error());
+    for (const std::string_view prefix : {backup::snapshot_prefix, location::successor_prefix}) {
+      const auto files = (*store)->list_files(prefix);
       if (!files || !files->empty()) return files.transform([](const auto&) { return true; });
     }
     return false;
@@ -135,8 +135,8 @@ Result<restore::RestoredState> read_copy(const Options& options, const uploader:
     auto survivor = read_closed_directory(options, set_aside_path(options), log);
     return survivor ? Result<restore::RestoredState>(std::move(survivor->state)) : fail(survivor.error());
   }
-  const auto archive = archive::open_archive(copy.place, plan.endpoint);
-  return archive ? restore::state_of_archive(**archive, {}, {.key = key, .salvage = true}) : fail(archive.error());
+  const auto store = location::open_location(copy.place, plan.endpoint);
+  return store ? restore::state_at_location(**store, {}, {.key = key, .salvage = true}) : fail(store.error());
 }
 
 Result<StoredContent> Surveyor::content_of(const uploader::Plan& plan, const StateCopy& listed) {

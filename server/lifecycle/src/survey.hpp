@@ -4,10 +4,10 @@
 #include <mutex>
 #include <optional>
 #include <string>
-#include "conclave/archive/uploader.hpp"
 #include "conclave/backup/key.hpp"
 #include "conclave/lifecycle/settings.hpp"
 #include "conclave/lifecycle_core/actions.hpp"
+#include "conclave/location/uploader.hpp"
 #include "conclave/restore/state_rows.hpp"
 
 /// Finds and reads the copies of the state. All calls block, but none for long on a backup that hangs.

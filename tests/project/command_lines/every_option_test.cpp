@@ -10,8 +10,8 @@
 #include "examples/locksmith/daemon/src/command_line.hpp"
 #include "examples/locksmith/fleetlock/src/command_line.hpp"
 #include "examples/scheduler/program/src/command_line.hpp"
+#include "server/backup/restore/src/flags.hpp"
 #include "server/options/src/command_line.hpp"
-#include "server/restore/src/flags.hpp"
 #include "tests/bench/load/src/options.hpp"
 
 /// Goes through all options of all our programs, also those that are added later, and gives each the words that get lost most

@@ -19,7 +19,7 @@ def parts(programs):
     """(file, name, lines)"""
     groups = options.groups_of(programs / "conclaved")
     yield "docs/reference/options.md", "options", options.markdown(groups)
-    for page in sorted([*TREE.glob("ctl/man/*.1"), *TREE.glob("server/*/man/*.8"), *TREE.glob("examples/*/man/*.[18]")]):
+    for page in sorted([*TREE.glob("ctl/man/*.1"), *TREE.glob("server/**/man/*.8"), *TREE.glob("examples/*/man/*.[18]")]):
         yield page, "options", options.roff(groups) if page.stem == "conclaved" else help_pages.roff(programs / page.stem)
     own, etcds = monitoring_tables.metrics(programs)
     yield "docs/reference/metrics.md", "metrics", own

@@ -7,9 +7,9 @@
 The rules:
 1. Includes: a layer includes only itself and the layers that cmake/layers.txt lists for it, and outside libraries only where they belong
    (OUTSIDE below). A pure layer includes nothing that reaches a clock, a thread, a file or the environment.
-2. Nothing outside server/ includes the server, except that conclavectl reads and writes backup files (server/backup)
+2. Nothing outside server/ includes the server, except that conclavectl reads and writes backup files (server/backup/format)
    and judges the members' diagnoses (server/lifecycle/advice, which uses only base), and that
-   the chart's hook lists a bucket with the members' own client (server/archive).
+   the chart's hook lists a bucket with the members' own client (server/backup/location).
 3. An open point (TODO, FIXME and the like) names its issue: TODO(12).
 4. Command lines are read by conclave::command_line::parse, never by CLI11 alone, which changes words. An integer option keeps
    its type name, by which parse knows to check it.
@@ -23,7 +23,7 @@ from typing import NamedTuple
 
 FOLDERS = {"server", "recipes", "clients", "examples", "tests", "ctl", "common", "deploy", "docs", "cmake", "dev.d"}
 OWNER = {"client": "session_core", "locksmith": "locksmith_groups"}  # the layer of a folder below include/conclave, where the names differ
-MAY_USE_SERVER = {("ctl", "backup"), ("ctl", "advice"), ("kubernetes", "archive")}
+MAY_USE_SERVER = {("ctl", "backup"), ("ctl", "advice"), ("kubernetes", "location")}
 EXAMPLES = "examples/"  # stands for every layer below that folder
 
 # Pattern of an include -> layers that may have it.
@@ -31,9 +31,9 @@ OUTSIDE = [
     (r"asio(\.hpp|/.*)", {"net", "transport", "http", "grpc", "gateway", "client", "recipes", "ctl", "app", "lifecycle", EXAMPLES}),
     (r"boost/asio/.*", {"client"}),  # for programs that have it instead of Asio
     (r"boost/(?!asio/).*", set()),
-    (r"curl/.*", {"archive", "kubernetes_api", "discovery_program"}),
-    (r"pugixml\.hpp", {"archive"}),
-    (r"openssl/.*", {"archive", "backup", "gateway", "net", "transport", "http", "client", "app", "lifecycle", "ctl", "setup", "kubernetes"}),
+    (r"curl/.*", {"location", "kubernetes_api", "discovery_program"}),
+    (r"pugixml\.hpp", {"location"}),
+    (r"openssl/.*", {"location", "backup", "gateway", "net", "transport", "http", "client", "app", "lifecycle", "ctl", "setup", "kubernetes"}),
     (r"nghttp2/.*", {"http_core"}),
     (r"wiredtiger(_ext)?\.h", {"storage"}),
     (r"flatbuffers/.*|.*_generated\.h", {"protocol", "codec", "client", "session_core"}),

@@ -1,4 +1,4 @@
-"""Calls one archive through archive_probe, in an environment that holds no AWS settings but those that the test gives."""
+"""Calls one backup location through location_probe, in an environment that holds no AWS settings but those that the test gives."""
 import os
 import subprocess
 
@@ -18,7 +18,7 @@ def isolate_environment():
 class Probe:
     def __init__(self, programs, place, endpoint, environment):
         assert endpoint or environment.get("AWS_ENDPOINT_URL") or environment.get("AWS_ENDPOINT_URL_S3"), "a test never contacts AWS"
-        self.process = subprocess.Popen([programs / "archive_probe", place, endpoint], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+        self.process = subprocess.Popen([programs / "location_probe", place, endpoint], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                         encoding="utf-8", env={"PATH": os.environ["PATH"], "HOME": "/nonexistent", **environment})
         self.result()
 

@@ -1,7 +1,7 @@
 /// Pieces of the log that follow each other, whoever ships them.
 #include "conclave/backup/segment.hpp"
 
-#include "conclave/backup/archive_names.hpp"
+#include "conclave/backup/file_names.hpp"
 #include "conclave/test/catch.hpp"
 
 using namespace conclave;

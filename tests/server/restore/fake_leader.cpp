@@ -2,10 +2,10 @@
 
 #include <fstream>
 
-#include "conclave/archive/archive.hpp"
 #include "conclave/backup/key.hpp"
 #include "conclave/backup/times.hpp"
-#include "conclave/restore/archive_source.hpp"
+#include "conclave/location/location.hpp"
+#include "conclave/restore/location_source.hpp"
 #include "conclave/test/catch.hpp"
 
 namespace conclave::restore_test {
@@ -164,15 +164,15 @@ void FakeLeader::write(LogLevel, std::string_view, std::initializer_list<LogFiel
   });
 }
 
-backup::ArchiveFiles files_in(const std::filesystem::path& place) {
-  return backup::ArchiveFiles(archive::in_directory(place.string())->list().value());
+backup::BackupFiles files_in(const std::filesystem::path& place) {
+  return backup::BackupFiles(location::in_directory(place.string())->list().value());
 }
 
 std::map<std::string, std::string> content_of(const std::filesystem::path& place) {
-  const auto archive = archive::in_directory(place.string());
-  const auto names = archive->list();
+  const auto store = location::in_directory(place.string());
+  const auto names = store->list();
   std::map<std::string, std::string> content;
-  for (const std::string& name : names.value()) content[name] = archive->get(name).value();
+  for (const std::string& name : names.value()) content[name] = store->get(name).value();
   return content;
 }
 
@@ -191,7 +191,7 @@ std::unique_ptr<backup::Key> write_key(const std::filesystem::path& path, char d
 }
 
 void check_newest(const WrittenLog& log, const std::filesystem::path& place, const backup::Key* key) {
-  const auto state = restore::state_of_archive(*archive::in_directory(place.string()), {}, {key});
+  const auto state = restore::state_at_location(*location::in_directory(place.string()), {}, {key});
   CAPTURE(state ? "" : state.error().context);
   REQUIRE(state.has_value());
   CHECK(state->meta.revision == log.at.rbegin()->first);

@@ -6,9 +6,9 @@
 #include <mutex>
 #include <optional>
 
-#include "conclave/archive/uploader.hpp"
-#include "conclave/backup/archive_names.hpp"
+#include "conclave/backup/file_names.hpp"
 #include "conclave/backup/key.hpp"
+#include "conclave/location/uploader.hpp"
 #include "written_log.hpp"
 
 namespace conclave::restore_test {
@@ -79,7 +79,7 @@ class FakeLeader final : public uploader::Member, private LogSink {
   std::optional<uploader::Uploader> shipper_;
 };
 
-[[nodiscard]] backup::ArchiveFiles files_in(const std::filesystem::path& place);
+[[nodiscard]] backup::BackupFiles files_in(const std::filesystem::path& place);
 /// All files with their content.
 [[nodiscard]] std::map<std::string, std::string> content_of(const std::filesystem::path& place);
 /// Changes one bit in place; the size stays.

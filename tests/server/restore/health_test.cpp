@@ -2,8 +2,8 @@
 #include <filesystem>
 #include <fstream>
 
-#include "conclave/archive/succession.hpp"
-#include "conclave/restore/archive_source.hpp"
+#include "conclave/location/succession.hpp"
+#include "conclave/restore/location_source.hpp"
 #include "conclave/test/catch.hpp"
 #include "conclave/test/scratch_dir.hpp"
 #include "fake_leader.hpp"
@@ -20,7 +20,7 @@ TEST_CASE("an idle leader notices every kind of loss and writes a new copy") {
   leader.start().await_healthy();
   if (GENERATE(true, false)) leader.write_segments(6);
   leader.await_healthy();
-  const backup::ArchiveFiles files = files_in(place);
+  const backup::BackupFiles files = files_in(place);
   const auto copy = place / text_of(files.parts.front());
   const bool needs_log = files.segments.size() > 1;
 
@@ -136,9 +136,9 @@ TEST_CASE("a leader waits for entries that it has applied but not flushed, and l
   CHECK(leader.await_healthy().status.first_revision == first);
   CHECK(leader.warnings().empty());
   CHECK(files_in(place.path()).snapshots().size() == 1);
-  const auto archive = archive::in_directory(place.path().string());
+  const auto store = location::in_directory(place.path().string());
   for (auto at = log.at.find(first); at != log.at.end(); ++at)
-    CHECK(keys_of(restore::state_of_archive(*archive, {at->first, {}}).value()) == at->second);
+    CHECK(keys_of(restore::state_at_location(*store, {at->first, {}}).value()) == at->second);
 }
 
 TEST_CASE("a new leader that has not flushed its first entry does not call the backup stale") {
@@ -202,7 +202,7 @@ TEST_CASE("a marker that misleads a restore fails the backup until it is removed
   CHECK(status.has_rival == marker.filename().string().starts_with("successor-"));
   std::filesystem::remove(marker);
   leader.await_healthy();
-  CHECK(archive::newest_location(root.path().string(), {}) == place.string());
+  CHECK(location::newest_location(root.path().string(), {}) == place.string());
   check_newest(log, place);
 }
 
@@ -235,6 +235,6 @@ TEST_CASE("a successor notices when a restore would not arrive at its backup") {
     leader.await([](const auto& report) { return !report.status.warning.empty(); });
   }
   leader.await_healthy();
-  CHECK(archive::newest_location(root.string(), {}) == place.string());
+  CHECK(location::newest_location(root.string(), {}) == place.string());
   check_newest(log, place);
 }

@@ -1,9 +1,9 @@
 /// Two histories never mix in one backup.
 #include <filesystem>
 
-#include "conclave/archive/archive.hpp"
 #include "conclave/backup/segment.hpp"
-#include "conclave/restore/archive_source.hpp"
+#include "conclave/location/location.hpp"
+#include "conclave/restore/location_source.hpp"
 #include "conclave/test/catch.hpp"
 #include "conclave/test/scratch_dir.hpp"
 #include "fake_leader.hpp"
@@ -17,18 +17,18 @@ constexpr TimelineId other_timeline{22};
 
 /// A backup as programs without timelines wrote it: a copy at entry 2, and the log after it in one segment.
 void write_old_backup(WrittenLog& log, const std::filesystem::path& place, bool with_log) {
-  const auto archive = archive::in_directory(place.string());
+  const auto store = location::in_directory(place.string());
   const WrittenLog::Copy copy = log.copy(Index(2));
   backup::ChecksummedWriter sealed;
   std::string file;
   sealed.begin({{"cluster", to_string(cluster)}}, file);
   sealed.add(copy.bytes, file);
   sealed.finish({{"cluster", to_string(cluster)}}, file);
-  REQUIRE(archive->put(text_of(backup::SnapshotPartName{Index(2), 0, backup::SnapshotPartName::End{copy.revision, 1000}}), file));
+  REQUIRE(store->put(text_of(backup::SnapshotPartName{Index(2), 0, backup::SnapshotPartName::End{copy.revision, 1000}}), file));
   if (!with_log) return;
   backup::LogEnd end;
   file = backup::make_segment({cluster}, std::span(log.entries()).subspan(2), {2000, 0}, end);
-  REQUIRE(archive->put(text_of(backup::SegmentName{Index(3), Term(1), true}), file));
+  REQUIRE(store->put(text_of(backup::SegmentName{Index(3), Term(1), true}), file));
 }
 
 /// Returns the reason.
@@ -48,7 +48,7 @@ std::string check_refused(FakeLeader& leader, const std::filesystem::path& place
 
 void copy_files(const std::filesystem::path& from, const std::filesystem::path& to, std::string_view prefix) {
   for (const auto& [name, bytes] : content_of(from))
-    if (name.starts_with(prefix)) REQUIRE(archive::in_directory(to.string())->put(name, bytes));
+    if (name.starts_with(prefix)) REQUIRE(location::in_directory(to.string())->put(name, bytes));
 }
 
 }  // namespace
@@ -120,7 +120,7 @@ TEST_CASE("a claim that the loser could not withdraw stops the winner only until
   FakeLeader winner(log, place.path()), loser(other_log, place.path());
   loser.look.timeline = other_timeline;
   winner.start().await_healthy();
-  REQUIRE(archive::in_directory(place.path().string())->put(backup::claim_name({cluster, other_timeline}), ""));
+  REQUIRE(location::in_directory(place.path().string())->put(backup::claim_name({cluster, other_timeline}), ""));
   check_mentions(winner.await_failing(), {"timeline 22"});
   FakeLeader(log, place.path()).start().await_failing();
   REQUIRE(files_in(place.path()).claims.size() == 2);  // the owner of the data withdraws nothing
@@ -144,7 +144,7 @@ TEST_CASE("files of another history that appear in a backup stop its leader and 
   leader.start().await_healthy();
   copy_files(elsewhere.path(), place.path(), GENERATE("", "copy-", "log-"));
   check_mentions(leader.await_failing(), {"timeline 22"});
-  const auto state = restore::state_of_archive(*archive::in_directory(place.path().string()), {});
+  const auto state = restore::state_at_location(*location::in_directory(place.path().string()), {});
   REQUIRE_FALSE(state.has_value());
   CHECK(state.error().code == Errc::wrong_cluster);
   check_mentions(state.error().context, {"timeline 11", "timeline 22"});
@@ -165,7 +165,7 @@ TEST_CASE("an upgraded cluster continues its backup without timelines") {
   leader.write_segments(2);
   check_newest(log, place.path());
   if (with_log)
-    CHECK(keys_of(restore::state_of_archive(*archive::in_directory(place.path().string()), {old, {}}).value()) == log.at[old]);
+    CHECK(keys_of(restore::state_at_location(*location::in_directory(place.path().string()), {old, {}}).value()) == log.at[old]);
 }
 
 TEST_CASE("another cluster with the same id does not continue a backup without timelines") {
@@ -185,14 +185,14 @@ TEST_CASE("another cluster with the same id does not continue a backup without t
 
 TEST_CASE("a restore refuses a backup that older programs spliced from two histories") {
   const test::ScratchDir place;
-  const auto archive = archive::in_directory(place.path().string());
+  const auto store = location::in_directory(place.path().string());
   WrittenLog old_log(1, 8), new_log(2, 12);
   write_old_backup(old_log, place.path(), true);
-  const auto old_end = backup::read_segment(archive->get(text_of(files_in(place.path()).segments.back())).value()).value();
+  const auto old_end = backup::read_segment(store->get(text_of(files_in(place.path()).segments.back())).value()).value();
   backup::LogEnd end{old_end.entries.back()->id, old_end.checksums.back()};
   const std::string spliced = backup::make_segment({cluster}, std::span(new_log.entries()).subspan(8), {3000, 0}, end);
-  REQUIRE(archive->put(text_of(backup::SegmentName{Index(9), Term(1)}), spliced));
-  const auto state = restore::state_of_archive(*archive, {});
+  REQUIRE(store->put(text_of(backup::SegmentName{Index(9), Term(1)}), spliced));
+  const auto state = restore::state_at_location(*store, {});
   REQUIRE_FALSE(state.has_value());
   check_mentions(state.error().context, {"two histories", "--to-revision " + to_string(old_log.at.rbegin()->first)});
 }

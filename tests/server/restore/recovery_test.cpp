@@ -1,8 +1,8 @@
 /// What a recovered cluster begins with, which settings come back, and where the backup goes on.
 #include "conclave/restore/recovery.hpp"
 
-#include "conclave/archive/succession.hpp"
-#include "conclave/backup/archive_names.hpp"
+#include "conclave/backup/file_names.hpp"
+#include "conclave/location/succession.hpp"
 #include "conclave/test/catch.hpp"
 #include "conclave/test/scratch_dir.hpp"
 
@@ -54,23 +54,23 @@ TEST_CASE("a backup location leads to its newest timeline, unless two have writt
   const std::string root = scratch.path().string();
   const auto write_log = [](const std::string& place, std::uint64_t index) {
     const backup::SegmentName name{Index(index), {}, false, Index(index)};
-    REQUIRE(archive::in_directory(place)->put(text_of(name), "log").has_value());
+    REQUIRE(location::in_directory(place)->put(text_of(name), "log").has_value());
   };
   const auto place_of = [&](std::uint64_t timeline, std::uint64_t parent) {
-    return archive::continue_at(root, {},
-                                {.cluster = ClusterId(timeline),
-                                 .timeline = TimelineId(timeline),
-                                 .parent = TimelineId(parent),
-                                 .parent_cluster = ClusterId(parent)},
-                                nullptr)
+    return location::continue_at(root, {},
+                                 {.cluster = ClusterId(timeline),
+                                  .timeline = TimelineId(timeline),
+                                  .parent = TimelineId(parent),
+                                  .parent_cluster = ClusterId(parent)},
+                                 nullptr)
         .value();
   };
   CHECK(place_of(2, 1) == root);
-  REQUIRE(archive::in_directory(root)->put(backup::claim_name({ClusterId(1), TimelineId(1)}), "claim").has_value());
+  REQUIRE(location::in_directory(root)->put(backup::claim_name({ClusterId(1), TimelineId(1)}), "claim").has_value());
   write_log(root, 10);
   CHECK(place_of(9, 8) == root);
   CHECK(std::filesystem::exists(root + "/restored-as-cluster-9"));
-  CHECK(archive::newest_location(root, {}) == root);
+  CHECK(location::newest_location(root, {}) == root);
 
   CHECK(place_of(2, 1) == root + "/timeline-2");
   write_log(root + "/timeline-2", 20);
@@ -79,10 +79,10 @@ TEST_CASE("a backup location leads to its newest timeline, unless two have writt
   CHECK(place_of(7, 1) == root);
   CHECK(std::filesystem::exists(root + "/timeline-2/restored-as-cluster-7"));
   CHECK(place_of(3, 2) == root + "/timeline-3");
-  CHECK(archive::newest_location(root + "/", {}) == root + "/timeline-3");
+  CHECK(location::newest_location(root + "/", {}) == root + "/timeline-3");
 
   write_log(root, 11);
-  CHECK(archive::newest_location(root, {}).error().code == Errc::wrong_cluster);
+  CHECK(location::newest_location(root, {}).error().code == Errc::wrong_cluster);
 }
 
 }  // namespace conclave::restore

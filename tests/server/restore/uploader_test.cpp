@@ -1,8 +1,8 @@
 /// What leaders put into a backup, one after the other, and what a restore makes of it.
 #include <filesystem>
 
-#include "conclave/archive/archive.hpp"
-#include "conclave/restore/archive_source.hpp"
+#include "conclave/location/location.hpp"
+#include "conclave/restore/location_source.hpp"
 #include "conclave/test/catch.hpp"
 #include "conclave/test/scratch_dir.hpp"
 #include "fake_leader.hpp"
@@ -96,14 +96,14 @@ TEST_CASE("a key that is replaced while a leader ships makes no copies that the 
 TEST_CASE("after encryption is turned on, the key alone restores the backup, and older moments need the flag") {
   const test::ScratchDir place, keys;
   const auto key = write_key(keys.path() / "key", '1');
-  const auto archive = archive::in_directory(place.path().string());
+  const auto store = location::in_directory(place.path().string());
   WrittenLog log(7, 3);
   FakeLeader plain(log, place.path());
   plain.start().await_healthy();
   plain.write_segments(3);
   plain.stop();
   const Revision before = log.at.rbegin()->first;
-  CHECK(restore::state_of_archive(*archive, {}, {key.get()}).error().code == Errc::unauthenticated);
+  CHECK(restore::state_at_location(*store, {}, {key.get()}).error().code == Errc::unauthenticated);
 
   log.write(2);
   FakeLeader encrypted(log, place.path());
@@ -111,15 +111,15 @@ TEST_CASE("after encryption is turned on, the key alone restores the backup, and
   encrypted.start().await_healthy();
   encrypted.write_segments(2);
   check_newest(log, place.path(), key.get());
-  const auto refused = restore::state_of_archive(*archive, {before, {}}, {key.get()});
+  const auto refused = restore::state_at_location(*store, {before, {}}, {key.get()});
   check_mentions(refused.error().context, {"--allow-unencrypted"});
   for (const Revision revision : {before, before.next()})
-    CHECK(keys_of(restore::state_of_archive(*archive, {revision, {}}, {key.get(), {}, true}).value()) == log.at.at(revision));
+    CHECK(keys_of(restore::state_at_location(*store, {revision, {}}, {key.get(), {}, true}).value()) == log.at.at(revision));
 }
 
 TEST_CASE("the backup holds timeline and settings, and never the login secret") {
   const test::ScratchDir place;
-  const auto archive = archive::in_directory(place.path().string());
+  const auto store = location::in_directory(place.path().string());
   raft::Membership membership;
   membership.timeline = {.id = timeline, .login_secret = "the secret that signs logins"};
   membership.settings.quota_bytes = 1000;
@@ -134,16 +134,16 @@ TEST_CASE("the backup holds timeline and settings, and never the login secret") 
   FakeLeader(log, place.path()).start().await_healthy();
 
   for (const auto& [name, bytes] : content_of(place.path())) CHECK(bytes.find("signs logins") == std::string::npos);
-  const auto newest = restore::state_of_archive(*archive, {}).value();
+  const auto newest = restore::state_at_location(*store, {}).value();
   CHECK(newest.timeline == timeline);
   CHECK(newest.settings.value().quota_bytes == 2000);
   CHECK(newest.settings.value().backup_to.empty());
-  CHECK(restore::state_of_archive(*archive, {before, {}}).value().settings.value().quota_bytes == 1000);
+  CHECK(restore::state_at_location(*store, {before, {}}).value().settings.value().quota_bytes == 1000);
 }
 
 TEST_CASE("small segments are merged, and every revision can still be restored") {
   const test::ScratchDir place;
-  const auto archive = archive::in_directory(place.path().string());
+  const auto store = location::in_directory(place.path().string());
   WrittenLog log(9, 1);
   const Revision first = log.at.rbegin()->first;
   for (int leaders = 0; leaders < 2; ++leaders) {
@@ -158,7 +158,7 @@ TEST_CASE("small segments are merged, and every revision can still be restored")
   }
   CHECK(files_in(place.path()).snapshots().size() == 1);
   for (auto at = log.at.find(first); at != log.at.end(); ++at)
-    CHECK(keys_of(restore::state_of_archive(*archive, {at->first, {}}).value()) == at->second);
+    CHECK(keys_of(restore::state_at_location(*store, {at->first, {}}).value()) == at->second);
 }
 
 TEST_CASE("files that are older than the backup keeps are removed") {
@@ -170,7 +170,7 @@ TEST_CASE("files that are older than the backup keeps are removed") {
   leader.look.time = ClusterTime(seconds(100));
   leader.start().write_segments(20);
   leader.await([&](const auto&) {
-    const backup::ArchiveFiles files = files_in(place.path());
+    const backup::BackupFiles files = files_in(place.path());
     return files.parts.size() == 1 && files.parts[0].index == Index(23) && files.segments.size() == 1;
   });
   leader.await_healthy();

@@ -20,7 +20,7 @@ class SimBackup {
   };
 
   void upload(SavedState saved);
-  /// As archive::revoke_succession(), confirm_succession() and reclaim().
+  /// As location::revoke_succession(), confirm_succession() and reclaim().
   void revoke(ClusterId cluster);
   void confirm_successor_of(ClusterId cluster);
   void reclaim(ClusterId cluster);
