@@ -16,7 +16,7 @@ bool LeaseTable::add(LeaseRow row) {
 
 void LeaseTable::remove(LeaseId id) {
   const Lease& lease = existing(id);
-  CONCLAVE_ASSERT(lease.keys_.empty());
+  CONCLAVE_ASSERT(lease.keys_.empty() && lease.key_bytes_ == 0);
   digest_ -= digest_of(lease.row_);
   by_deadline_.erase({lease.row_.deadline, id});
   leases_.erase(id);
@@ -38,11 +38,17 @@ void LeaseTable::set_first_outstanding(LeaseId id, RequestSeq first) {
   digest_ += digest_of(lease.row_);
 }
 
-void LeaseTable::attach(LeaseId id, KeyValuePtr kv) { existing(id).keys_.put(std::move(kv)); }
+void LeaseTable::attach(LeaseId id, KeyValuePtr kv) {
+  Lease& lease = existing(id);
+  const std::size_t bytes = kv->key().size();
+  if (lease.keys_.put(std::move(kv)) == nullptr) lease.key_bytes_ += bytes;
+}
 
 void LeaseTable::detach(LeaseId id, ByteView key) {
-  const KeyValuePtr gone = existing(id).keys_.erase(key);
+  Lease& lease = existing(id);
+  const KeyValuePtr gone = lease.keys_.erase(key);
   CONCLAVE_ASSERT_MSG(gone != nullptr, key);
+  lease.key_bytes_ -= key.size();
 }
 
 const LeaseTable::Lease* LeaseTable::find(LeaseId id) const {

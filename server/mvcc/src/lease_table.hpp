@@ -22,12 +22,14 @@ class LeaseTable {
     explicit Lease(LeaseRow row) : row_(std::move(row)) {}
     [[nodiscard]] const LeaseRow& row() const { return row_; }
     [[nodiscard]] const KeyIndex& keys() const { return keys_; }
+    [[nodiscard]] std::size_t key_bytes() const { return key_bytes_; }
     [[nodiscard]] bool alive_at(ClusterTime time) const { return time < row_.deadline; }
 
    private:
     friend class LeaseTable;
     LeaseRow row_;
     KeyIndex keys_;
+    std::size_t key_bytes_ = 0;  // of their names
   };
 
   /// False if the id is taken.

@@ -23,6 +23,7 @@ LeaseInfo info_of(const LeaseTable::Lease& lease, ClusterTime stamp) {
   info.note = row.note;
   info.session = row.session;
   info.key_count = lease.keys().size();
+  info.key_bytes = lease.key_bytes();
   return info;
 }
 

@@ -37,6 +37,22 @@ TEST_CASE("a granted lease is listed with its TTL, what remains of it, owner, no
   CHECK_FALSE(world.machine().lease(LeaseId(8), false));
 }
 
+TEST_CASE("a lease knows how long its keys are without listing them") {
+  World world;
+  const LeaseId lease = world.grant();
+  const LeaseId other = world.grant();
+  const auto bytes_on = [&](LeaseId id) { return world.machine().lease(id, false)->key_bytes; };
+  world.run(put("a", "first", lease));
+  world.run(put("bbb", "", lease));
+  world.run(put("a", "second", lease));
+  CHECK(bytes_on(lease) == 4);
+  world.run(put("bbb", "", other));
+  CHECK(bytes_on(lease) == 1);
+  CHECK(bytes_on(other) == 3);
+  world.run(put("a", ""));
+  CHECK(bytes_on(lease) == 0);
+}
+
 TEST_CASE("a lease granted without an id gets one that was never used") {
   World world;
   std::set<LeaseId> seen;

@@ -271,7 +271,7 @@ void Reads::execute(Waiting& waiting) {
     auto info = machine.lease(lease->id, false);
     if (!info) return context_.refuse(waiting.connection, waiting.request, Errc::lease_not_found, "lease " + to_string(lease->id));
     if (lease->with_keys) {
-      if (!admit_copy(waiting, info->key_count * sizeof(std::string))) return;
+      if (!admit_copy(waiting, reply_bytes_with_keys(*info))) return;
       info = machine.lease(lease->id, true);
     }
     count_down(*info);
@@ -307,7 +307,7 @@ bool Reads::admit_copy(Waiting& waiting, std::size_t bytes) {
   return false;
 }
 
-/// The exact size is known only now. One such copy always has room, because MemoryGuard keeps room for a copy of every key.
+/// The exact size of a list of leases or of access rules is known only now. Both have limits, so one such copy always has room.
 void Reads::reply_with_copy(Waiting& waiting, const ReplyBody& body) {
   const std::size_t bytes = copied_reply_bytes(body);
   if (bytes >= large_result_bytes) served_bytes_[waiting.seat.client->number] += bytes;

@@ -1,5 +1,7 @@
 #include "conclave/engine/reply_memory.hpp"
 
+#include "conclave/base/assert.hpp"
+
 namespace conclave::engine {
 namespace {
 
@@ -31,6 +33,11 @@ std::size_t bytes_of(const mvcc::AccessList& list) {
 }
 
 }  // namespace
+
+std::size_t reply_bytes_with_keys(const mvcc::LeaseInfo& lease) {
+  CONCLAVE_ASSERT(lease.keys.empty());
+  return copies * (bytes_of(lease) + lease.key_count * sizeof(std::string) + lease.key_bytes);
+}
 
 std::size_t copied_reply_bytes(const ReplyBody& body) {
   std::size_t bytes = 0;

@@ -97,6 +97,7 @@ struct LeaseInfo {
   bool session = false;
   std::uint64_t key_count = 0;
   std::vector<std::string> keys;  ///< only where asked for
+  std::uint64_t key_bytes = 0;    ///< the sum of their lengths, also if they were not asked for
 };
 
 }  // namespace conclave::mvcc
