@@ -45,6 +45,8 @@ foreach(part log state history snapshots scrub)
 endforeach()
 conclave_layer(peering OPTIMISE -O1)
 conclave_layer(advice ONE_BATCH OPTIMISE -Og PRIVATE_LIBS nlohmann_json::nlohmann_json)
+conclave_layer(evidence ONE_BATCH OPTIMISE -O1)
+conclave_layer(doctor ONE_BATCH OPTIMISE -Og)
 conclave_layer(lifecycle_core ONE_BATCH OPTIMISE -O1)
 conclave_layer(transport PUBLIC_LIBS OpenSSL::SSL OpenSSL::Crypto Threads::Threads
   PRIVATE_LIBS conclave_asio absl::flat_hash_map absl::flat_hash_set)

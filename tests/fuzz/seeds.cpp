@@ -95,7 +95,7 @@ void write_member_frames(const std::filesystem::path& directory) {
   hellos.add(protocol::encode_farewell(Error{Errc::overloaded, "why"}).view());
   hellos.add(protocol::encode_ping(8).view());
   StateCopy copy;
-  copy.branch = {Term(1), Index(2), Revision(3)};
+  copy.history.origin = origin::Imported{{.branch = {Term(1), Index(2), Revision(3)}}};
   PeerReport report;
   report.copies = {copy, copy};
   report.waits_for = "n2";

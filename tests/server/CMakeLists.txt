@@ -13,7 +13,7 @@ target_sources(storage_failed_calls_test PRIVATE storage/bare_member.cpp)
 # It defines functions of the C library, whose declarations it must not see.
 set_source_files_properties(storage/failed_calls/call_sites.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON)
 conclave_test(peering peering UNIT LAYERS peering)
-conclave_test(lifecycle lifecycle UNIT LAYERS lifecycle_core)
+conclave_test(lifecycle lifecycle UNIT LAYERS lifecycle_core INTERNALS evidence)
 conclave_test(transport transport UNIT LAYERS transport)
 conclave_test(options options UNIT LAYERS options INTERNALS options)
 conclave_test(app app UNIT LAYERS app INTERNALS app)

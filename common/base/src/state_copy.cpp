@@ -2,7 +2,25 @@
 
 #include <charconv>
 
+#include "conclave/base/format.hpp"
+
 namespace conclave {
+
+std::string name_of(const StateCopy& copy) {
+  switch (copy.kind) {
+    case StateCopy::Kind::member: return copy.holder;
+    case StateCopy::Kind::set_aside: return "the data that " + copy.holder + " has set aside";
+    case StateCopy::Kind::backup: return "the backup " + copy.place;
+    case StateCopy::Kind::snapshot: return "the snapshot " + copy.place;
+  }
+  return copy.holder;
+}
+
+std::string describe(const StateCopy& copy) {
+  return name_of(copy) + " (" +
+         (copy.revision.is_zero() ? "log entry " + to_string(copy.index) : "revision " + to_string(copy.revision)) +
+         (copy.millis == 0 ? "" : format_utc(", {:%FT%TZ}", copy.millis)) + ")";
+}
 
 std::string encode_copy(const StateCopy& copy) {
   const auto group = [](std::initializer_list<std::uint64_t> numbers) {
@@ -10,12 +28,14 @@ std::string encode_copy(const StateCopy& copy) {
     for (const std::uint64_t number : numbers) text += std::to_string(number) + " ";
     return text + "end";
   };
-  return group({copy.cluster.value(), copy.timeline.value(), copy.parent.value(), copy.restored_from.value(),
-                std::uint64_t{copy.recovered}, copy.term.value(), copy.index.value(), copy.revision.value(),
+  const History& history = copy.history;
+  const Fork fork = history.fork();
+  return group({history.cluster.value(), history.timeline.value(), fork.parent.timeline.value(), fork.restored_from.value(),
+                std::uint64_t{history.is_recovered()}, copy.term.value(), copy.index.value(), copy.revision.value(),
                 static_cast<std::uint64_t>(copy.millis)}) +
          " " +
-         group({copy.parent_cluster.value(), copy.branch.term.value(), copy.branch.index.value(),
-                copy.branch.first_revision.value(), copy.successor_revision.value()}) +
+         group({fork.parent.cluster.value(), fork.branch.term.value(), fork.branch.index.value(),
+                fork.branch.first_revision.value(), copy.successor_revision.value()}) +
          "\n";
 }
 
@@ -32,23 +52,20 @@ std::optional<StateCopy> decode_copy(std::string_view line) {
     skip(" ");
     return number;
   };
-  StateCopy copy{.cluster = ClusterId(next()),
-                 .timeline = TimelineId(next()),
-                 .parent = TimelineId(next()),
-                 .restored_from = Revision(next()),
-                 .recovered = next() != 0,
-                 .term = Term(next()),
-                 .index = Index(next()),
-                 .revision = Revision(next()),
-                 .millis = static_cast<std::int64_t>(next())};
+  const HistoryId id{ClusterId(next()), TimelineId(next())};
+  Fork fork{.parent = {.timeline = TimelineId(next())}, .restored_from = Revision(next())};
+  const bool is_recovered = next() != 0;
+  StateCopy copy{
+      .term = Term(next()), .index = Index(next()), .revision = Revision(next()), .millis = static_cast<std::int64_t>(next())};
   skip("end");
   if (line.starts_with(' ')) {
     skip(" ");
-    copy.parent_cluster = ClusterId(next());
-    copy.branch = {Term(next()), Index(next()), Revision(next())};
+    fork.parent.cluster = ClusterId(next());
+    fork.branch = {Term(next()), Index(next()), Revision(next())};
     copy.successor_revision = Revision(next());
     skip("end");
   }
+  copy.history = {id, decode_origin(fork, is_recovered)};
   return is_whole ? std::optional(copy) : std::nullopt;
 }
 

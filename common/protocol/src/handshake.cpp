@@ -60,9 +60,10 @@ flatbuffers::Offset<flatbuffers::Vector<const wire::StateCopy*>> write_copies(fl
   std::vector<wire::StateCopy> written;
   for (const StateCopy& copy : copies) {
     if (written.size() == copies_max) break;
-    written.emplace_back(copy.cluster.value(), copy.timeline.value(), copy.parent.value(), copy.restored_from.value(), copy.term.value(),
-                         copy.index.value(), copy.revision.value(), copy.millis, static_cast<std::uint8_t>(copy.kind), copy.recovered,
-                         copy.open, copy.serves);
+    const Fork fork = copy.history.fork();
+    written.emplace_back(copy.history.cluster.value(), copy.history.timeline.value(), fork.parent.timeline.value(), fork.restored_from.value(),
+                         copy.term.value(), copy.index.value(), copy.revision.value(), copy.millis, static_cast<std::uint8_t>(copy.kind),
+                         copy.history.is_recovered(), copy.open, copy.serves);
   }
   return written.empty() ? 0 : builder.CreateVectorOfStructs(written);
 }
@@ -70,8 +71,8 @@ flatbuffers::Offset<flatbuffers::Vector<const wire::StateCopy*>> write_copies(fl
 std::vector<std::uint64_t> lineages_of(const std::vector<StateCopy>& copies) {
   std::vector<std::uint64_t> numbers;
   for (std::size_t i = 0; i < std::min(copies.size(), copies_max); ++i) {
-    const BranchPoint& branch = copies[i].branch;
-    numbers.insert(numbers.end(), {copies[i].parent_cluster.value(), branch.term.value(), branch.index.value(), branch.first_revision.value(),
+    const auto [parent, restored_from, branch] = copies[i].history.fork();
+    numbers.insert(numbers.end(), {parent.cluster.value(), branch.term.value(), branch.index.value(), branch.first_revision.value(),
                                    copies[i].successor_revision.value()});
   }
   return numbers;
@@ -89,15 +90,13 @@ std::vector<StateCopy> read_copies(const wire::PeerReport& report) {
     wire::StateCopy copy;  // the verifier does not check the alignment of a vector's elements
     std::memcpy(&copy, report.copies()->Data() + i * sizeof copy, sizeof copy);
     if (copy.kind() > static_cast<std::uint8_t>(StateCopy::Kind::snapshot)) continue;
-    copies.push_back({static_cast<StateCopy::Kind>(copy.kind()), {}, {}, ClusterId(copy.cluster()), TimelineId(copy.timeline()),
-                      TimelineId(copy.parent()), Revision(copy.restored_from()), copy.recovered(), Term(copy.term()), Index(copy.index()),
-                      Revision(copy.revision()), copy.millis(), copy.open(), copy.serves()});
-    if (report.lineages() == nullptr || report.lineages()->size() / numbers_per_lineage <= i) continue;
-    const auto number = [&](flatbuffers::uoffset_t place) { return number_at(*report.lineages(), i * numbers_per_lineage + place); };
-    copies.back().parent_cluster = ClusterId(number(0));
-    copies.back().branch = {Term(number(1)), Index(number(2)), Revision(number(3))};
-    copies.back().successor_revision = Revision(number(4));
-    copies.back().successor_is_unconfirmed = report.successor_is_unconfirmed() && copies.back().kind == StateCopy::Kind::member;
+    const bool has_lineage = report.lineages() != nullptr && i < report.lineages()->size() / numbers_per_lineage;
+    const auto number = [&](flatbuffers::uoffset_t place) { return has_lineage ? number_at(*report.lineages(), i * numbers_per_lineage + place) : 0; };
+    const Fork fork{{ClusterId(number(0)), TimelineId(copy.parent())}, Revision(copy.restored_from()), {Term(number(1)), Index(number(2)), Revision(number(3))}};
+    const auto kind = static_cast<StateCopy::Kind>(copy.kind());
+    copies.push_back({kind, {}, {}, {{ClusterId(copy.cluster()), TimelineId(copy.timeline())}, decode_origin(fork, copy.recovered())},
+                      Term(copy.term()), Index(copy.index()), Revision(copy.revision()), copy.millis(), copy.open(), copy.serves(),
+                      Revision(number(4)), report.successor_is_unconfirmed() && kind == StateCopy::Kind::member});
   }
   return copies;
 }

@@ -1,4 +1,3 @@
-#include <absl/strings/str_cat.h>
 #include <absl/strings/str_join.h>
 #include <unistd.h>
 
@@ -9,7 +8,7 @@
 
 #include "advice_text.hpp"
 #include "commands.hpp"
-#include "conclave/base/relation.hpp"
+#include "conclave/advice/plan.hpp"
 #include "deadline.hpp"
 #include "diagnosis.hpp"
 
@@ -60,7 +59,7 @@ Result<void> follow_member(const Session& session, const DiagnosedMember& member
     const PeerReport& report = *reply->report;
     const auto is_left = [&](const StateCopy& copy) {
       return copy.kind == StateCopy::Kind::member && leaves != nullptr && !copy.index.is_zero() &&
-             is_one_timeline(relate(point_of({copy.cluster, copy.timeline}), point_of({leaves->cluster, leaves->timeline})));
+             is_same_history(copy.history, leaves->history);
     };
     if (!report.recovering && !report.starting && std::ranges::none_of(report.copies, is_left)) return {};
     if (!report.waits_for.empty() && std::exchange(shown, report.waits_for) != report.waits_for)
@@ -172,8 +171,8 @@ bool is_accepted(const Session& session, const RecoverFlags& flags, const advice
   return flags.yes || is_confirmed_at_terminal();
 }
 
-Result<Lineage> history_of_member(const advice::Report& diagnosis, const std::string& name) {
-  if (const auto* const data = diagnosis.data_of(name)) return Lineage{data->cluster, data->timeline};
+Result<HistoryId> history_of_member(const advice::Report& diagnosis, const std::string& name) {
+  if (const auto* const data = diagnosis.data_of(name)) return data->history;
   return fail(Errc::invalid_argument,
               "--keep: no member named " + name + " responds with data; `conclavectl doctor` lists the copies");
 }
@@ -185,8 +184,7 @@ int keep_history(const Session& session, const RecoverFlags& flags, const advice
   auto history = history_of_member(first, flags.keep);
   std::optional<DiagnosedMember> founder;
   for (int steps = 0; history && steps < steps_max; ++steps) {
-    const std::string cluster = to_string(history->cluster);
-    const std::string choice = absl::StrCat("choose ", cluster, " keep ", cluster, " ", history->timeline.value());
+    const std::string choice = advice::encode_plan({.history = *history, .is_chosen = true});
     const milliseconds wait = steps == 0 ? session.timeout() : joins_wait_max;
     const auto diagnosis = get_diagnosis(session, {.wait = wait, .choice = choice, .first = founder});
     if (!diagnosis) return report(diagnosis.error());
@@ -204,7 +202,8 @@ int keep_history(const Session& session, const RecoverFlags& flags, const advice
     if (after->leader.empty() || !needs_order(*after)) return report_recovery(session, *after, "Done: ");
     if (diagnosis->step != advice::Step::recover) continue;
     const auto founded = history_of_member(*after, founder->name);
-    if (founded.value_or(Lineage()) == history_of_member(*diagnosis, founder->name).value_or(Lineage())) break;  // it has refused
+    if (founded.value_or(HistoryId()) == history_of_member(*diagnosis, founder->name).value_or(HistoryId()))
+      break;  // it has refused
     history = founded;
   }
   const auto after = history ? await_joins(session, founder) : fail(history.error());

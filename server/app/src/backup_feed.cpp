@@ -7,6 +7,7 @@
 #include "conclave/backup/times.hpp"
 #include "conclave/base/duration_text.hpp"
 #include "conclave/base/name_hash.hpp"
+#include "conclave/engine/ancestry.hpp"
 
 namespace conclave::app {
 namespace {
@@ -142,11 +143,7 @@ uploader::Member::Now BackupFeed::current_state() const {
   now.timeline = engine_.timeline().id;
   now.founding = engine_.timeline().founding;
   now.adopted = engine_.timeline().adopted;
-  now.parent_cluster = engine_.timeline().parent_cluster;
-  now.recovered = engine_.timeline().recovered;
-  now.restored_from = engine_.timeline().restored_from;
-  now.branch = engine_.timeline().branch;
-  now.parent = engine_.timeline().parent;
+  now.origin = engine::history_of(status.cluster, engine_.timeline()).origin;
   now.backup_place = engine_.core().membership().timeline.backup_place;
   for (const raft::Member& member : engine_.core().membership().members) now.incarnations.push_back(member.incarnation);
   now.first_use = status.term == first_use_term_;

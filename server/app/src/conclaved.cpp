@@ -96,9 +96,9 @@ Result<storage::Opened> open_storage(const Options& options, const lifecycle::Id
 /// A member that the cluster knows and whose directory is empty has forgotten its votes: it must not come back as if nothing
 /// happened.
 Result<void> ask_whether_known(const Options& options, const lifecycle::Identity& self, LogSink& log) {
-  const auto others = other_members(self, self.members);
+  const auto others = lifecycle::other_members(self, self.members);
   if (others.empty() || options.mode == StartMode::members || !self.let_in_at.is_zero()) return {};
-  auto verdict = transport::ask_peers(transport_settings(options, self, random_seed()), others, lifecycle::probe_timeout, log);
+  auto verdict = transport::ask_peers(lifecycle::transport_settings(options, self, random_seed()), others, lifecycle::probe_timeout, log);
   if (verdict.has_value()) return {};
   return fail(verdict.error().code, verdict.error().context + ", and the data directory " + options.data_dir +
                                         " is empty: its votes and acknowledgements are lost. Restore the original data directory. " +
@@ -160,7 +160,7 @@ class Member final : public lifecycle::RunningMember {
 
   [[nodiscard]] const lifecycle::Identity& identity() const override { return self_; }
   [[nodiscard]] raft::Membership stored_membership() const override { return newest_membership(recovered_.value().raft); }
-  Result<void> start(Index backup_end) override;
+  Result<void> start(Index known_commit) override;
   [[nodiscard]] const engine::Engine& engine() const override { return *engine_; }
   [[nodiscard]] transport::Transport& transport() override { return *transport_; }
   [[nodiscard]] bool is_http_at_limit() const override { return gateway_ != nullptr && gateway_->is_at_limit(); }
@@ -232,15 +232,15 @@ Result<void> Member::open(const raft::Membership& bootstrap, const std::optional
   return {};
 }
 
-Result<void> Member::start(Index backup_end) {
-  recovered_.value().raft.backup_end = backup_end;
+Result<void> Member::start(Index known_commit) {
+  recovered_.value().raft.known_commit = known_commit;
   auto config = engine_settings(options_, self_, version_);
   config.zone = zone_;
   auto password = root_password(options_);
   if (!password.has_value()) return fail(password.error());
   config.root_password = std::move(*password);
   if (auto valid = config.validate(); !valid.has_value()) return valid;
-  transport::Config links = transport_settings(options_, self_, random_seed());
+  transport::Config links = lifecycle::transport_settings(options_, self_, random_seed());
   links.limits.reserve_max = reserve_connections(options_, descriptors_.clients);
   links.limits.connections_max = descriptors_.clients - links.limits.reserve_max;
   links.memory = &client_memory_;

@@ -25,6 +25,8 @@ using DiagnosedStep = Diagnosis::Step;
 
 constexpr std::size_t operator_calls_max = 8;
 
+std::optional<HistoryId> chosen_in(const advice::Plan& plan) { return plan.is_chosen ? std::optional(plan.history) : std::nullopt; }
+
 bool is_password_in(const std::string& file, const std::string& password) {
   const std::string own = file.empty() ? "" : read_password(file).value_or("");
   return !own.empty() && own.size() == password.size() && CRYPTO_memcmp(own.data(), password.data(), own.size()) == 0;
@@ -65,10 +67,11 @@ std::optional<Administrators> administrators_of_source(const Options& options, c
 /// have written there since. If that cannot be settled, the leader's alarm backup-behind names the files.
 void settle_succession(const uploader::Plan& plan, const OwnView& view, const StateCopy& kept, LogSink& log) {
   for (const StateCopy& own : view.report.copies) {
-    if (plan.to.empty() || own.kind != StateCopy::Kind::member || own.timeline.is_zero() || kept.timeline.is_zero()) continue;
+    if (plan.to.empty() || own.kind != StateCopy::Kind::member || own.history.timeline.is_zero() || kept.history.timeline.is_zero())
+      continue;
     Result<void> settled;
-    if (is_child_of(own, kept)) settled = location::revoke_succession(plan.to, plan.endpoint, {own.cluster, own.timeline});
-    if (is_child_of(kept, own)) settled = location::confirm_succession(plan.to, plan.endpoint, kept.timeline);
+    if (is_child_of(own, kept)) settled = location::revoke_succession(plan.to, plan.endpoint, own.history);
+    if (is_child_of(kept, own)) settled = location::confirm_succession(plan.to, plan.endpoint, kept.history.timeline);
     if (!settled)
       log.warning("backup",
                   {{"warning", "a restore may still use the history that this member gave up: " + settled.error().context}});
@@ -155,7 +158,9 @@ Result<std::string> Doctor::answer(const Task& task) {
     if (auto may = authorize(task, view.administrators); !may) return fail(may.error());
   }
   if (action == OperatorAction::diagnose) {
-    const auto findings = surveyor_.run(view, kept_by(task.call.request.plan));
+    const std::string& choice = task.call.request.plan;
+    const auto keep = choice.empty() ? std::optional<HistoryId>() : advice::decode_plan(choice).transform(chosen_in);
+    const auto findings = keep ? surveyor_.run(view, *keep) : fail(keep.error());
     if (!findings) return fail(findings.error());
     return diagnosis_json(options_, view, *findings, lifecycle_.with(&Lifecycle::refusal));
   }
@@ -217,18 +222,17 @@ Result<std::string> Doctor::follow_scrub(const Task& task) {
 Result<std::string> Doctor::accept_plan(const Task& task) {
   const OwnView& view = task.view;
   const protocol::OperatorRequest& request = task.call.request;
-  const auto findings = surveyor_.run(view, kept_by(request.plan));
+  const auto accepted = advice::decode_plan(request.plan);
+  const auto findings = accepted ? surveyor_.run(view, chosen_in(*accepted)) : fail(accepted.error());
   if (!findings) return fail(findings.error());
-  const auto order = order_for(*findings, request.plan, request.user.empty() ? task.call.certificate_name : request.user);
+  const auto order = order_for(*findings, *accepted, request.user.empty() ? task.call.certificate_name : request.user);
   if (!order) return fail(order.error());
   if (auto may = authorize(task, administrators_of_source(options_, view, *findings, log_)); !may) return fail(may.error());
   const Diagnosis& diagnosis = findings->diagnosis;
   const uploader::Plan plan = backup_of(options_, view.membership);
   if (diagnosis.step == DiagnosedStep::reclaim) {
     log_.warning("backup", {{"warning", "marking the backup so that a restore uses this cluster's data again: " + order->reason}});
-    return location::reclaim(plan.to, plan.endpoint, {diagnosis.newest->cluster, diagnosis.newest->timeline}).transform([] {
-      return std::string("{}");
-    });
+    return location::reclaim(plan.to, plan.endpoint, diagnosis.newest->history).transform([] { return std::string("{}"); });
   }
   if (diagnosis.step == DiagnosedStep::evict) settle_succession(plan, view, *diagnosis.newest, log_);
   lifecycle_.with([&](Lifecycle& lifecycle) { lifecycle.take(*order); });

@@ -28,7 +28,7 @@ Result<std::string> diagnose_stopped_member(const Options& options, LogSink& log
     const auto survivor = read_closed_directory(options, options.data_dir, log);
     if (survivor) {
       view = view_of(view.self, *survivor);
-      if (const auto rival = decode_rival(contents->rival_note).value_or(std::nullopt)) {
+      if (const auto rival = evidence::decode_rival(contents->rival_note).value_or(std::nullopt)) {
         view.report.copies.front().successor_revision = rival->successor_revision;
         view.report.copies.front().successor_is_unconfirmed = rival->is_unconfirmed;
       }

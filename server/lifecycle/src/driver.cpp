@@ -109,7 +109,7 @@ class Driver {
   action::Serve::Outcome execute(const action::Serve& request) {
     auto member = loaded_ ? std::move(loaded_) : open_directory(request.bootstrap);
     if (!member) return fail(member.error());
-    if (auto started = (*member)->start(request.backup_end); !started) return fail(started.error());
+    if (auto started = (*member)->start(request.known_commit); !started) return fail(started.error());
     const Incarnation incarnation = (*member)->identity().incarnation;
     engine_.emplace(std::move(*member), options_, lifecycle_, doctor_);
     return incarnation;

@@ -10,7 +10,7 @@ namespace conclave::lifecycle {
 EngineLink::EngineLink(std::unique_ptr<RunningMember> member, const Options& options, SharedLifecycle& lifecycle, Doctor& doctor)
     : member_(std::move(member)), options_(options), doctor_(doctor) {
   const auto complete = [this, &lifecycle](PeerReport& report) {
-    describe_engine(member_->engine(), report);
+    evidence::describe_engine(member_->engine(), report);
     add_last_write(options_, report);
     lifecycle.complete(report);
   };

@@ -44,6 +44,7 @@ Result<Client> join_client(const Options& options, const std::vector<std::string
 }
 
 action::Probe::Outcome probe(const Options& options, const Identity& self, const action::Probe& request) {
+  constexpr auto wrong_token = peering::ProbeFailure::Kind::wrong_token;
   auto answers = probe_as(options, self, request);
   if (!answers) return answers;
   CONCLAVE_ASSERT(answers->size() == request.peers.size());
@@ -51,19 +52,19 @@ action::Probe::Outcome probe(const Options& options, const Identity& self, const
     action::Probe again{{}, request.roll_call};
     std::vector<PeerAnswer*> refused;
     for (std::size_t i = 0; i < answers->size(); ++i) {
-      if (!(*answers)[i].refuses_token) continue;
+      if (!(*answers)[i].failed_with(wrong_token)) continue;
       again.peers.push_back(request.peers[i]);
       refused.push_back(&(*answers)[i]);
     }
     const auto second = probe_as(options, {.name = self.name, .token = token, .incarnation = self.incarnation}, again);
     for (std::size_t i = 0; second && i < refused.size(); ++i) {
-      if (!(*second)[i].failure.empty()) continue;
+      if (!(*second)[i].report) continue;
       *refused[i] = (*second)[i];
-      refused[i]->token = token;
+      refused[i]->report->token = token;
     }
   }
   for (PeerAnswer& answer : *answers)
-    if (answer.refuses_token) answer.failure += "; compare --cluster-token or --initial-cluster-token";
+    if (answer.failed_with(wrong_token)) answer.report.error().text += "; compare --cluster-token or --initial-cluster-token";
   return answers;
 }
 
@@ -77,15 +78,15 @@ action::ListMembers::Outcome list_members(const Options& options) {
   if (!status.has_value()) return fail(status.error());
   if (peering::is_release_too_old(status->version)) return fail(peering::too_old(status->name));
   if (cluster->cluster_token.empty()) return fail(Errc::permission_denied, "cannot join: --join-user lacks the root role");
-  PeerAnswer answer{.name = status->name, .cluster = status->cluster, .membership_index = status->committed};
-  PeerReport& report = answer.report.emplace();
+  peering::PeerResponse report{{}, {status->cluster}};
+  report.membership_index = status->committed;
   for (const conclave::Member& member : cluster->members) {
     if (member.voter) report.voters.push_back({Incarnation(), member.name, member.peer_address, member.client_address, member.id});
     if (member.name != options.name) continue;
     report.asker_listed = true;
     report.asker_id = member.id;
   }
-  return action::ListMembers::List{std::move(answer), cluster->cluster_token};
+  return action::ListMembers::List{{status->name, std::move(report)}, cluster->cluster_token};
 }
 
 action::ChangeMembers::Outcome change_members(const Options& options, const std::string& name,

@@ -158,7 +158,8 @@ Result<void> bootstrap_from_backup(const Options& options, const start::Found& s
                     "; if each machine has its own backup, replace this one with that of " + step.backup_seen_by);
   }
   log_restored(options, *state, log);
-  auto cluster = restore::plan_restore(std::move(*state), options.cluster_token, options.initial_cluster, step);
+  auto cluster =
+      restore::plan_restore(std::move(*state), options.cluster_token, options.initial_cluster, step.cluster, step.membership);
   if (!cluster) return fail(cluster.error());
   // So that the alarm backup-missing is raised if the location was only in the settings, which a restore does not bring back.
   if (!is_snapshot_file(options.restore_from) && !restore::is_etcd_source(options.restore_from))

@@ -11,7 +11,7 @@ transport::TlsFiles tls_files(const options::TlsPaths& paths) {
 }  // namespace
 
 Config config_of(const Options& options) {
-  return {.mode = options.mode,
+  return {.start = rules_of(options.mode),
           .name = options.name,
           .token = options.cluster_token,
           .name_given = options.name_given,

@@ -6,6 +6,7 @@
 
 #include "conclave/backup/file_names.hpp"
 #include "conclave/base/duration_text.hpp"
+#include "conclave/lifecycle_core/lifecycle.hpp"
 #include "conclave/location/share_call.hpp"
 #include "conclave/location/succession.hpp"
 #include "conclave/restore/etcd_source.hpp"
@@ -22,7 +23,7 @@ namespace {
 Result<std::string> later_writes_beside(const StateCopy& newest, const location::Timelines& timelines, const uploader::Plan& plan) {
   if (!timelines.conflict.empty()) return timelines.conflict;
   // To go on with the timeline before it would undo the restore.
-  if (const StateCopy& last = timelines.all.back().copy; last.place != newest.place && !last.recovered)
+  if (const StateCopy& last = timelines.all.back().copy; last.place != newest.place && !last.history.is_recovered())
     return "a restored cluster has continued the backup in " + last.place + ", but has no snapshot there";
   const auto store = location::open_location(newest.place, plan.endpoint);
   const auto marks = store ? (*store)->list_files(location::restored_prefix) : fail(store.error());
@@ -31,7 +32,7 @@ Result<std::string> later_writes_beside(const StateCopy& newest, const location:
   return restore::discontinuation_of(**store);
 }
 
-void list_stored_copies(const Options& options, const OwnView& view, Survey& survey) {
+void list_stored_copies(const Options& options, const OwnView& view, doctor::Survey& survey) {
   const uploader::Plan plan = backup_of(options, view.membership);
   const std::string& restore_from = options.restore_from;
   const auto key = key_of(plan);
@@ -139,23 +140,24 @@ Result<restore::RestoredState> read_copy(const Options& options, const uploader:
   return store ? restore::state_at_location(**store, {}, {.key = key, .salvage = true}) : fail(store.error());
 }
 
-Result<StoredContent> Surveyor::content_of(const uploader::Plan& plan, const StateCopy& listed) {
+Result<doctor::StoredContent> Surveyor::content_of(const uploader::Plan& plan, const StateCopy& listed) {
   const std::scoped_lock lock(mutex_);
   if (last_read_ && last_read_->first == listed) return last_read_->second;
   const auto key = key_of(plan);
   const auto state = key ? read_copy(options_, plan, listed, key->get(), log_) : fail(key.error());
   const auto administrators = state ? administrators_in(*state) : fail(state.error());
   if (!administrators) return fail(administrators.error());
-  const StoredContent content{restore::with_position_of(*state, listed), state->members, *administrators, state->damage};
+  const doctor::StoredContent content{restore::with_position_of(*state, listed), state->members, *administrators, state->damage};
   if (content.damage.empty()) last_read_ = {listed, content};  // else somebody may still mend it
   return content;
 }
 
-Result<Findings> Surveyor::run(const OwnView& view, const Lineage& keep) {
-  Survey listing{.answers = {}, .keep = keep};
+Result<Findings> Surveyor::run(const OwnView& view, std::optional<HistoryId> keep) {
+  doctor::Survey listing{.answers = {}, .keep = keep};
   // The members come last, so that the least time passes between their answers and what is done about them.
   list_stored_copies(options_, view, listing);
-  SurveyPlan plan(config_of(options_), view, std::move(listing));
+  using doctor::SurveyPlan;
+  SurveyPlan plan = plan_survey(config_of(options_), view, std::move(listing));
   for (;;) {
     SurveyPlan::Step step = plan.next();
     if (auto* findings = std::get_if<Findings>(&step)) return std::move(*findings);

@@ -33,15 +33,15 @@ class Surveyor {
   Surveyor(const Options& options, LogSink& log) : options_(options), log_(log) {}
 
   /// A stored copy that would be chosen is read in full, once. Errors: those of the certificate files.
-  [[nodiscard]] Result<Findings> run(const OwnView& view, const Lineage& keep = {});
+  [[nodiscard]] Result<Findings> run(const OwnView& view, std::optional<HistoryId> keep = {});
 
  private:
-  [[nodiscard]] Result<StoredContent> content_of(const uploader::Plan& plan, const StateCopy& listed);
+  [[nodiscard]] Result<doctor::StoredContent> content_of(const uploader::Plan& plan, const StateCopy& listed);
 
   const Options& options_;
   LogSink& log_;
-  std::mutex mutex_;                                              // for `last_read_`, and so that only one state is in memory
-  std::optional<std::pair<StateCopy, StoredContent>> last_read_;  // as listed, and as read
+  std::mutex mutex_;  // for `last_read_`, and so that only one state is in memory
+  std::optional<std::pair<StateCopy, doctor::StoredContent>> last_read_;  // as listed, and as read
 };
 
 }  // namespace conclave::lifecycle

@@ -1,5 +1,7 @@
 #include "conclave/peering/inquiry.hpp"
 
+#include <algorithm>
+
 #include "conclave/engine/declaration.hpp"
 #include "conclave/mvcc/machine.hpp"
 #include "conclave/peering/oldest_peer.hpp"
@@ -7,27 +9,58 @@
 
 namespace conclave::peering {
 
+PeerAnswer no_answer(std::string name, std::string why, ProbeFailure::Kind kind) {
+  return {std::move(name), std::unexpected(ProbeFailure{std::move(why), kind})};
+}
+
 PeerAnswer answer_of_old_peer(const std::string& name) {
-  return {.name = name, .failure = too_old(name).context, .may_run = true, .is_too_old = true};
+  return no_answer(name, too_old(name).context, ProbeFailure::Kind::too_old);
 }
 
 PeerAnswer answer_in(const std::string& name, const protocol::PeerWelcome& welcome) {
   if (welcome.machine_version_max < mvcc::machine_version_min) {
     PeerAnswer answer = answer_of_old_peer(name);
-    answer.known_incarnation = welcome.known_incarnation;  // it still shows that the prober has lost a data directory
+    answer.report.error().known_incarnation = welcome.known_incarnation;
     return answer;
   }
-  return {name,
-          {},
-          welcome.cluster,
-          welcome.timeline,
-          welcome.incarnation,
-          welcome.known_incarnation,
-          welcome.membership_index,
-          welcome.report,
-          welcome.term,
-          welcome.parent_cluster,
-          welcome.parent_timeline};
+  // Only the welcome to an inquiry has a report.
+  return {name, PeerResponse{welcome.report.value_or(PeerReport()),
+                             {welcome.cluster, welcome.timeline},
+                             welcome.incarnation,
+                             welcome.known_incarnation,
+                             welcome.membership_index,
+                             welcome.term}};
+}
+
+const StateCopy* data_in(const PeerAnswer& answer) {
+  if (!answer.report) return nullptr;
+  const auto found = std::ranges::find(answer.report->copies, StateCopy::Kind::member, &StateCopy::kind);
+  return found == answer.report->copies.end() ? nullptr : &*found;
+}
+
+std::vector<StateCopy> copies_in(std::span<const PeerAnswer> answers) {
+  std::vector<StateCopy> copies;
+  for (const PeerAnswer& answer : answers) {
+    if (!answer.report) continue;
+    for (StateCopy copy : answer.report->copies) {
+      copy.holder = answer.name;
+      if (!copy.index.is_zero()) copies.push_back(std::move(copy));  // else it has joined, but received nothing yet
+    }
+  }
+  return copies;
+}
+
+std::vector<ListedMember> peers_to_ask(const std::string& self, std::span<const ListedMember> known,
+                                       std::span<const PeerAnswer> answers) {
+  std::vector<ListedMember> peers;
+  const auto add = [&](const auto& member) {
+    const ListedMember peer{member.name, member.peer_address};
+    if (peer.name != self && peers.size() < 2 * raft::members_max && !std::ranges::contains(peers, peer)) peers.push_back(peer);
+  };
+  std::ranges::for_each(known, add);
+  for (const PeerAnswer& answer : answers)
+    if (answer.report) std::ranges::for_each(answer.report->voters, add);
+  return peers;
 }
 
 PeerReport report_to(MemberId asker, const raft::Membership& membership, bool leads, bool connected) {

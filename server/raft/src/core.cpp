@@ -63,7 +63,7 @@ Parts::Parts(const Config& config_in, Recovered recovered, Prng prng_in)
       log(base_of(recovered), recovered.entries, recovered.applied),
       memberships(base_of(recovered).index, std::move(recovered.membership)) {
   CONCLAVE_ASSERT(config.validate().has_value());
-  election.backup_end = recovered.backup_end;
+  election.known_commit = recovered.known_commit;
   for (const EntryPtr& entry : recovered.entries) {
     if (const auto* membership = std::get_if<Membership>(&entry->body)) memberships.append(entry->id.index, *membership);
   }

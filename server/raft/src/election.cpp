@@ -50,9 +50,9 @@ constexpr std::uint32_t last_campaign_timeouts = 3;
   return is_voter(before, p.self()) && !names_other_directory(p, before);
 }
 
-/// A majority vouches for all committed entries only while its disks keep what they have acknowledged. The backup knows better after
-/// a rollback.
-[[nodiscard]] bool may_lead_with(const Parts& p, EntryId last) { return p.log.is_up_to_date(last) && last.index >= p.election.backup_end; }
+/// A majority vouches for all committed entries only while its disks keep what they have acknowledged. After a rollback the
+/// backup or a peer knows better.
+[[nodiscard]] bool may_lead_with(const Parts& p, EntryId last) { return p.log.is_up_to_date(last) && last.index >= p.election.known_commit; }
 
 [[nodiscard]] bool may_campaign(const Parts& p) {
   if (!may_lead_with(p, p.log.last_id())) return false;
@@ -181,7 +181,7 @@ void become_follower(Parts& p, Term term, std::optional<MemberId> leader) {
   p.role = Role::follower;
   p.election.votes.clear();
   if (leader) end_fast_failover(p);
-  if (leader) p.election.backup_end = {};
+  if (leader) p.election.known_commit = {};
 }
 
 void campaign_if_allowed(Parts& p) {

@@ -29,7 +29,7 @@ struct Election {
   std::uint32_t fast_campaigns = 0;               ///< since the link closed
   bool is_starting = true;                        ///< this process has seen neither a leader nor a new term
   std::map<MemberId, bool> linked;                ///< while starting: the peers with a link, in the form of votes
-  Index backup_end;                               ///< as in Recovered; zero once it has followed a leader
+  Index known_commit;                               ///< as in Recovered; zero once it has followed a leader
 };
 
 /// What this process has learned from the leader of the current term about its own log.

@@ -66,33 +66,36 @@ class ProbeLink final : public Link {
 }  // namespace
 
 PeerProbe::PeerProbe(Hub& hub, net::TlsContext* tls, ProbeTarget target)
-    : hub_(hub), tls_(tls), target_(std::move(target)), socket_(hub.io), answer_{target_.name, target_.peer_address + ": timed out"} {}
+    : hub_(hub), tls_(tls), target_(std::move(target)), socket_(hub.io), answer_(peering::no_answer(target_.name, target_.peer_address + ": timed out")) {}
 
 void PeerProbe::answered(const protocol::PeerWelcome& welcome) {
   peering::PeerAnswer answer = peering::answer_in(target_.name, welcome);
-  if (hub_.config.cluster.is_zero() && answer.failure.empty() && !answer.report) return failed("the response has no report");
+  if (hub_.config.cluster.is_zero() && answer.report && !welcome.report) return failed("the response has no report");
   if (!std::exchange(ended_, true)) answer_ = std::move(answer);
 }
 
+void PeerProbe::expect_failure(FailureKind kind) {
+  if (!ended_) answer_.report.error().kind = kind;
+}
+
 void PeerProbe::failed(const std::string& why, bool refuses_key) {
-  if (std::exchange(ended_, true)) return;
-  answer_.failure = target_.peer_address + ": " + why;
-  answer_.refuses_key = refuses_key;
+  if (refuses_key) expect_failure(FailureKind::revoked_key);
+  if (!std::exchange(ended_, true)) answer_.report.error().text = target_.peer_address + ": " + why;
 }
 
 void PeerProbe::rejected(const Error& why) {
   // An inquiry names no cluster, so only its token can be wrong.
-  if (!ended_) answer_.refuses_token = why.code == Errc::wrong_cluster && hub_.config.cluster.is_zero();
+  if (why.code == Errc::wrong_cluster && hub_.config.cluster.is_zero()) expect_failure(FailureKind::wrong_token);
   failed("rejected by the peer: " + why.context);
 }
 
 void PeerProbe::start() {
   const auto address = parse_address(target_.peer_address);
   if (!address.has_value()) return;
-  answer_.may_run = true;  // until the name servers respond
+  expect_failure(FailureKind::unresponsive);  // until the name servers respond
   lookup_ = hub_.lookups.find(address->host, address->port,
                               [self = shared_from_this(), host = address->host](const Result<net::Lookups::Endpoints>& found) {
-                                if (!self->ended_) self->answer_.may_run = false;
+                                self->expect_failure(FailureKind::absent);
                                 if (!found) return self->failed(found.error().context);
                                 self->connect(host, *found);
                               });
@@ -102,7 +105,7 @@ void PeerProbe::connect(const std::string& host, const net::Lookups::Endpoints& 
   asio::async_connect(socket_, found, [self = shared_from_this(), host](std::error_code failed, const auto&) {
     if (failed) return self->failed(failed.message());
     if (!self->socket_.is_open()) return;  // after stop() the TLS context may be gone
-    if (!self->ended_) self->answer_.may_run = true;
+    self->expect_failure(FailureKind::unresponsive);
     SslPtr ssl = self->tls_ == nullptr ? nullptr : self->tls_->connecting(host);
     self->link_ = std::make_shared<ProbeLink>(self->hub_, Stream(std::move(self->socket_), std::move(ssl)), self);
     self->link_->start();

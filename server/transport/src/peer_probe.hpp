@@ -26,6 +26,10 @@ class PeerProbe : public std::enable_shared_from_this<PeerProbe> {
   void failed(const std::string& why, bool refuses_key = false);
 
  private:
+  using FailureKind = peering::ProbeFailure::Kind;
+
+  /// What it means if the probe fails from now on.
+  void expect_failure(FailureKind kind);
   void connect(const std::string& host, const net::Lookups::Endpoints& found);
 
   Hub& hub_;

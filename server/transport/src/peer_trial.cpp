@@ -30,8 +30,9 @@ Result<bool> PeerTrial::outcome() const {
   int with_next = 0;
   std::string lost;
   for (const Probes& peer : peers_) {
-    const bool worked = peer.current->answer().failure.empty();
-    const std::string& failure = peer.next->answer().failure;
+    const bool worked = peer.current->answer().report.has_value();
+    const auto& next = peer.next->answer().report;
+    const std::string failure = next ? "" : next.error().text;
     with_current += worked ? 1 : 0;
     with_next += failure.empty() ? 1 : 0;
     if (worked && !failure.empty()) lost = peer.next->target().name + " at " + failure;

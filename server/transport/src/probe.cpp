@@ -41,10 +41,10 @@ Result<void> ask_peers(const Config& config, std::span<const ProbeTarget> peers,
   const auto answers = probe_peers(config, peers, patience);
   if (!answers.has_value()) return fail(answers.error());
   for (const peering::PeerAnswer& answer : *answers) {
-    if (!answer.failure.empty()) log.debug("asked a peer", {{"peer", answer.name}, {"end", answer.failure}});
-    if (answer.known_incarnation.is_zero() || answer.known_incarnation == config.incarnation) continue;
-    return fail(Errc::wrong_member,
-                "member " + answer.name + " knows this member with another data directory (" + to_string(answer.known_incarnation) + ")");
+    if (!answer.report) log.debug("asked a peer", {{"peer", answer.name}, {"end", answer.report.error().text}});
+    const Incarnation known = answer.report ? answer.report->known_incarnation : answer.report.error().known_incarnation;
+    if (known.is_zero() || known == config.incarnation) continue;
+    return fail(Errc::wrong_member, "member " + answer.name + " knows this member with another data directory (" + to_string(known) + ")");
   }
   return {};
 }

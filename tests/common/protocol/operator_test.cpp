@@ -10,24 +10,19 @@ namespace {
 Bytes payload_of_frame(const Bytes& frame) { return Bytes::copy_of(frame.view().substr(frame_header_bytes)); }
 
 PeerReport report_with_copies() {
-  const StateCopy own{.cluster = ClusterId(1),
-                      .timeline = TimelineId(2),
-                      .parent = TimelineId(3),
-                      .restored_from = Revision(4),
-                      .recovered = true,
+  const Fork fork{{ClusterId(9), TimelineId(3)}, Revision(4), {Term(10), Index(11), Revision(12)}};
+  const StateCopy own{.history = {{ClusterId(1), TimelineId(2)}, origin::Recovered{fork}},
                       .term = Term(5),
                       .index = Index(6),
                       .revision = Revision(7),
                       .millis = 8,
                       .open = true,
                       .serves = true,
-                      .parent_cluster = ClusterId(9),
-                      .branch = {Term(10), Index(11), Revision(12)},
                       .successor_revision = Revision(13),
                       .successor_is_unconfirmed = true};
   return {.state = MemberState::closed,
           .client_address = "h:1",
-          .copies = {own, {.kind = StateCopy::Kind::set_aside}},
+          .copies = {own, {.kind = StateCopy::Kind::set_aside, .history = {{}, origin::Founded{}}}},
           .waits_for = "n2",
           .recovering = true,
           .stored = Index(),

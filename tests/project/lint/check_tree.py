@@ -8,7 +8,7 @@ The rules:
 1. Includes: a layer includes only itself and the layers that cmake/layers.txt lists for it, and outside libraries only where they belong
    (OUTSIDE below). A pure layer includes nothing that reaches a clock, a thread, a file or the environment.
 2. Nothing outside server/ includes the server, except that conclavectl reads and writes backup files (server/backup/format)
-   and judges the members' diagnoses (server/lifecycle/advice, which uses only base), and that
+   and judges the members' diagnoses (server/doctor/advice, which uses only base), and that
    the chart's hook lists a bucket with the members' own client (server/backup/location).
 3. An open point (TODO, FIXME and the like) names its issue: TODO(12).
 4. Command lines are read by conclave::command_line::parse, never by CLI11 alone, which changes words. An integer option keeps

@@ -9,7 +9,7 @@ using namespace conclave::backup;
 
 namespace {
 
-constexpr History history{ClusterId(7), TimelineId(9)};
+constexpr HistoryId history{ClusterId(7), TimelineId(9)};
 
 std::vector<raft::EntryPtr> entries_of(std::uint64_t from, std::uint64_t to) {
   std::vector<raft::EntryPtr> entries;

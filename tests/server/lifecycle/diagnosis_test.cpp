@@ -1,14 +1,20 @@
 /// Which copy is newest, what the doctor advises, and who may recover.
-#include "conclave/lifecycle_core/diagnosis.hpp"
+#include "conclave/doctor/diagnosis.hpp"
 
 #include <algorithm>
 
+#include "conclave/doctor/wording.hpp"
+#include "conclave/evidence/newest_copy.hpp"
 #include "conclave/lifecycle_core/lifecycle.hpp"
 #include "conclave/test/catch.hpp"
+#include "histories.hpp"
 
-namespace conclave::lifecycle {
+namespace conclave::doctor {
 namespace {
 
+using evidence::lacks_writes_of;
+using evidence::newest_copy;
+using FailureKind = peering::ProbeFailure::Kind;
 using DoctorStep = Diagnosis::Step;
 using VerdictKind = RecoveryVerdict::Kind;
 using OrderOrigin = RecoveryOrder::Origin;
@@ -16,8 +22,7 @@ using OrderOrigin = RecoveryOrder::Origin;
 StateCopy log_ending_at(std::uint64_t term, std::uint64_t index, StateCopy::Kind kind = StateCopy::Kind::member) {
   return {.kind = kind,
           .holder = "n1",
-          .cluster = ClusterId(5),
-          .timeline = TimelineId(6),
+          .history = test::founded(5, 6),
           .term = Term(term),
           .index = Index(index),
           .revision = Revision(index),
@@ -26,10 +31,7 @@ StateCopy log_ending_at(std::uint64_t term, std::uint64_t index, StateCopy::Kind
 
 StateCopy restored_from(const StateCopy& parent, std::uint64_t revision) {
   StateCopy child = log_ending_at(1, revision);
-  child.cluster = ClusterId(7);
-  child.timeline = TimelineId(8);
-  child.parent = parent.timeline;
-  child.restored_from = Revision(revision);
+  child.history = {{ClusterId(7), TimelineId(8)}, origin::Restored{{parent.history.id(), Revision(revision)}}};
   child.millis = parent.millis + 1000;
   return child;
 }
@@ -37,14 +39,13 @@ StateCopy restored_from(const StateCopy& parent, std::uint64_t revision) {
 /// n1 is the survivor of three voters, and has closed its data. At first the others are silent.
 struct Outage {
   Outage() {
-    survey.answers = {{"n1"}, {"n2", "timed out"}, {"n3", "timed out"}};
+    survey.answers = {test::timed_out("n1"), test::timed_out("n2"), test::timed_out("n3")};
     survey.listed = {"n1", "n2", "n3"};
     has("n1", log_ending_at(5, 50), false);
   }
   PeerAnswer& is_empty(const std::string& name) {
     std::erase_if(survey.answers, [&](const PeerAnswer& answer) { return answer.name == name; });
-    return survey.answers.emplace_back(
-        PeerAnswer{.name = name, .report = PeerReport{.state = MemberState::empty, .client_address = name}});
+    return survey.answers.emplace_back(test::responding(name, {.state = MemberState::empty, .client_address = name}));
   }
   PeerReport& has(const std::string& name, StateCopy copy, bool runs = true) {
     PeerReport& report = *is_empty(name).report;
@@ -72,9 +73,9 @@ TEST_CASE_METHOD(Outage, "a closed directory is a voter only if the membership n
   has("n1", log_ending_at(5, 50)).voters = {
       {Incarnation(11), "n1", {}, {}}, {Incarnation(12), "n2", {}, {}}, {Incarnation(13), "n3", {}, {}}};
   has("n2", log_ending_at(4, 40), false);
-  survey.answers.back().incarnation = Incarnation(12);
+  survey.answers.back().report->incarnation = Incarnation(12);
   CHECK(diagnose(survey).step == DoctorStep::start);
-  survey.answers.back().incarnation = Incarnation(2);
+  survey.answers.back().report->incarnation = Incarnation(2);
   CHECK(diagnose(survey).step == DoctorStep::recover);
 }
 
@@ -90,13 +91,13 @@ TEST_CASE_METHOD(Outage, "a voter that has lost its log does not count toward a 
   CHECK(diagnosis.step == DoctorStep::recover);
   CHECK(diagnosis.targets == std::vector<std::string>{"n1"});
   // Only an operator may give up what they have forgotten.
-  CHECK(diagnosis.doubt == "it would give up any later write on n2 before its rollback; any later write on n3 before its rollback");
+  CHECK(text_of(verdict({OrderOrigin::deadline}).reasons, diagnosis) ==
+        "it would give up any later write on n2 before its rollback; any later write on n3 before its rollback");
 }
 
 TEST_CASE_METHOD(Outage, "an unrelated cluster is the default only for a member that it lists") {
   StateCopy stranger = log_ending_at(1, 9);
-  stranger.cluster = ClusterId(7);
-  stranger.timeline = TimelineId(8);
+  stranger.history = test::founded(7, 8);
   stranger.serves = true;
   const bool is_listed = GENERATE(false, true);
   PeerReport& leader = has("n2", stranger);
@@ -115,16 +116,16 @@ TEST_CASE_METHOD(Outage, "an emptied member is told how to get in if the leader 
   leader.asker_listed = is_listed;
   is_empty("n1").report->state = MemberState::blocked;
   CHECK(diagnose(survey).step == DoctorStep::wait);
-  CHECK(diagnose(survey).problem.ends_with("`conclavectl member add` for it against n2") == !is_listed);
+  CHECK(problem_text(diagnose(survey)).ends_with("`conclavectl member add` for it against n2") == !is_listed);
 }
 
 TEST_CASE("a backup that grows shows a quorum of its own history") {
   const std::vector earlier{log_ending_at(5, 50, StateCopy::Kind::backup)};
   const std::vector later{log_ending_at(5, 51, StateCopy::Kind::backup)};
-  CHECK_FALSE(growth_of_backup(earlier[0], earlier, later).empty());
-  CHECK(growth_of_backup(earlier[0], earlier, earlier).empty());
-  CHECK(growth_of_backup(earlier[0], {}, later).empty());
-  CHECK(growth_of_backup(restored_from(earlier[0], 50), earlier, later).empty());
+  CHECK(growth_of_backup(earlier[0].history, earlier, later).has_value());
+  CHECK_FALSE(growth_of_backup(earlier[0].history, earlier, earlier).has_value());
+  CHECK_FALSE(growth_of_backup(earlier[0].history, {}, later).has_value());
+  CHECK_FALSE(growth_of_backup(restored_from(earlier[0], 50).history, earlier, later).has_value());
 }
 
 TEST_CASE("logs compare by their last term first, and by the index alone if a term is not known") {
@@ -141,7 +142,7 @@ TEST_CASE("a cluster that serves outranks one that was restored from it, and yie
   CHECK(lacks_writes_of(restored_from(parent, 49), parent));
   parent.serves = child.serves = true;
   CHECK(is_newer(parent, child));
-  child.recovered = true;
+  test::set_recovered(child);
   CHECK(is_newer(child, parent));
   child.serves = false;
   CHECK(is_newer(child, parent));
@@ -171,7 +172,7 @@ TEST_CASE("a survivor refuses beside a leader, a quorum, a newer log or another 
 
 TEST_CASE("a survivor waits while a process that it cannot query may complete a quorum") {
   Outage outage;
-  outage.survey.answers.front().may_run = true;
+  outage.survey.answers.front().report.error().kind = FailureKind::unresponsive;
   CHECK(outage.verdict().kind == VerdictKind::wait);
   outage.is_empty("n2");
   CHECK(outage.verdict().kind == VerdictKind::proceed);
@@ -184,7 +185,7 @@ TEST_CASE("no cluster is recovered beside a running member that is older than 0.
   SECTION("a voter") { outage.is_empty("n3") = peering::answer_of_old_peer("n3"); }
   SECTION("a spare") { outage.is_empty("s1") = peering::answer_of_old_peer("s1"); }
   CHECK(outage.verdict().kind == VerdictKind::wait);
-  CHECK(outage.verdict().reason.contains("older than 0.6.0"));
+  CHECK(text_of(outage.verdict().reasons, diagnose(outage.survey)).contains("older than 0.6.0"));
   CHECK(outage.verdict({.origin = RecoveryOrder::Origin::command, .accepted = {"n3", "s1"}}).kind == VerdictKind::refuse);
 }
 
@@ -207,7 +208,7 @@ TEST_CASE("nobody recovers unattended while a member is silent or the backup can
   CHECK(outage.verdict({OrderOrigin::deadline}).kind == VerdictKind::refuse);
   outage.is_empty("n3");
   CHECK(outage.verdict({OrderOrigin::deadline}).kind == VerdictKind::proceed);
-  SECTION("a silent spare") { outage.survey.answers.push_back({"s1", "timed out"}); }
+  SECTION("a silent spare") { outage.survey.answers.push_back(test::timed_out("s1")); }
   SECTION("the backup") { outage.survey.backup_problem = "not mounted"; }
   CHECK(outage.verdict({OrderOrigin::deadline}).kind == VerdictKind::refuse);
 }
@@ -226,10 +227,10 @@ TEST_CASE("beside a leader the doctor evicts other histories, admits refused mem
   outage.has("n3", restored_from(serving, 20));
   CHECK(diagnose(outage.survey).step == DoctorStep::choose);  // no default undoes a restore
   CHECK(diagnose(outage.survey).choices.size() == 2);
-  outage.survey.keep = {serving.cluster};
+  outage.survey.keep = serving.history.id();
   CHECK(diagnose(outage.survey).step == DoctorStep::evict);
-  CHECK(diagnose(outage.survey).loses.starts_with("the writes of n3 (revision 20"));
-  outage.survey.keep = {};
+  CHECK(loss_text(diagnose(outage.survey)).starts_with("the writes of n3 (revision 20"));
+  outage.survey.keep.reset();
   outage.has("n3", serving);
   CHECK(diagnose(outage.survey).step == DoctorStep::none);
 }
@@ -249,10 +250,10 @@ TEST_CASE("a forked backup is reclaimed from a drill and from a replaced cluster
   };
   CHECK(seen_in(first).step == DoctorStep::reclaim);
   CHECK(seen_in(first).targets == std::vector<std::string>{"n2"});
-  CHECK(seen_in(first).loses == "the writes of " + describe(second));
+  CHECK(loss_text(seen_in(first)) == "the writes of " + describe(second));
   CHECK(seen_in(second).step == DoctorStep::none);
-  second.recovered = true;
-  CHECK(seen_in(second).loses == "the writes after revision 20 of " + describe(first) + ", 30 in all");
+  test::set_recovered(second);
+  CHECK(loss_text(seen_in(second)) == "the writes after revision 20 of " + describe(first) + ", 30 in all");
 }
 
 TEST_CASE("nobody recovers unattended from a backup unless every member that it names has answered at its own address") {
@@ -271,21 +272,22 @@ TEST_CASE("nobody recovers unattended from a backup unless every member that it 
 TEST_CASE("after a split the operator is told what each side loses, and the replaced side goes on only through a recovery") {
   Outage outage;
   StateCopy successor = restored_from(log_ending_at(5, 50), 20);
-  successor.recovered = successor.serves = true;
-  successor.branch = {Term(5), Index(20), Revision(1000)};
+  successor.serves = true;
+  test::set_recovered(successor);
+  test::set_branch(successor, {Term(5), Index(20), Revision(1000)});
   successor.revision = Revision(1008);
   outage.has("n2", log_ending_at(5, 50), false);
   outage.has("n3", successor).leads = true;
   const Diagnosis advised = diagnose(outage.survey);
   CHECK(advised.targets == std::vector<std::string>{"n1", "n2"});
-  CHECK(advised.loses.ends_with("30 in all"));
+  CHECK(loss_text(advised).ends_with("30 in all"));
   REQUIRE(advised.choices.size() == 1);
-  CHECK(advised.choices[0].loses.ends_with("8 in all"));
+  CHECK(text_of(advised.choices[0].losses).ends_with("8 in all"));
 
-  outage.survey.keep = {ClusterId(5)};
+  outage.survey.keep = HistoryId{ClusterId(5)};
   const Diagnosis chosen = diagnose(outage.survey);
   CHECK((chosen.step == DoctorStep::evict && chosen.targets == std::vector<std::string>{"n3"}));
-  CHECK(kept_by(plan_of(outage.survey, chosen)) == Lineage{ClusterId(5), chosen.newest->timeline});
+  CHECK(plan_of(outage.survey, chosen) == advice::Plan{.history = {ClusterId(5), TimelineId(6)}, .is_chosen = true});
   successor.kind = StateCopy::Kind::set_aside;
   successor.serves = false;
   outage.is_empty("n3").report->copies = {successor};
@@ -296,14 +298,11 @@ TEST_CASE("after a split the operator is told what each side loses, and the repl
 TEST_CASE("after two recoveries neither side's loss is misstated") {
   Outage outage;
   StateCopy child = restored_from(log_ending_at(5, 50), 50);
-  child.recovered = true;
-  child.branch = {Term(5), Index(50), Revision(1000)};
+  test::set_recovered(child);
+  test::set_branch(child, {Term(5), Index(50), Revision(1000)});
   StateCopy grandchild = child;
-  grandchild.cluster = ClusterId(991);
-  grandchild.timeline = TimelineId(992);
-  grandchild.parent_cluster = child.cluster;
-  grandchild.parent = child.timeline;
-  grandchild.branch = {Term(7), Index(90), Revision(2000)};
+  grandchild.history = {{ClusterId(991), TimelineId(992)},
+                        origin::Recovered{{child.history.id(), Revision(50), {Term(7), Index(90), Revision(2000)}}}};
   grandchild.revision = Revision(2002);
   grandchild.serves = true;
   child.kind = StateCopy::Kind::backup;
@@ -311,9 +310,9 @@ TEST_CASE("after two recoveries neither side's loss is misstated") {
   outage.has("n2", log_ending_at(5, 50), false);
   outage.has("n3", grandchild).leads = true;
   const Diagnosis advised = diagnose(outage.survey);
-  CHECK((advised.step == DoctorStep::evict && advised.loses.empty()));
+  CHECK((advised.step == DoctorStep::evict && loss_text(advised).empty()));
   REQUIRE(advised.choices.size() == 1);
-  CHECK(advised.choices[0].loses.ends_with("2 since its last restore and an unknown number before it"));
+  CHECK(text_of(advised.choices[0].losses).ends_with("2 since its last restore and an unknown number before it"));
 }
 
 TEST_CASE("the doctor does not advise starting a member that runs, or one that was removed") {
@@ -329,7 +328,7 @@ TEST_CASE("the doctor does not advise starting a member that runs, or one that w
   CHECK(diagnose(outage.survey).retired == std::vector<std::string>{"n3"});
   SECTION("a member that runs") {
     outage.survey.members.emplace_back("n3");
-    outage.survey.answers.front().may_run = true;
+    outage.survey.answers.front().report.error().kind = FailureKind::unresponsive;
     CHECK(diagnose(outage.survey).step == DoctorStep::wait);
   }
   SECTION("but a recovery has removed nobody on purpose") {
@@ -341,10 +340,10 @@ TEST_CASE("the doctor does not advise starting a member that runs, or one that w
 }
 
 TEST_CASE_METHOD(Outage, "a recovery remembers the number of voters, and does not call a retired member back") {
-  survey.answers.insert(survey.answers.begin(), {"n0", "timed out"});
+  survey.answers.insert(survey.answers.begin(), test::timed_out("n0"));
   survey.recorded = {{"n1", "a:1"}, {"n2", "b:1"}, {"n3", "c:1"}};
   survey.reached = {survey.recorded.front()};
-  CHECK(diagnose(survey).problem.ends_with("if you can start n2, n3 with the old data, do that first"));
+  CHECK(problem_text(diagnose(survey)).ends_with("if you can start n2, n3 with the old data, do that first"));
   CHECK(diagnose(survey).voters == 3);
   survey.former_voters = 5;
   CHECK(diagnose(survey).voters == 5);
@@ -352,7 +351,7 @@ TEST_CASE_METHOD(Outage, "a recovery remembers the number of voters, and does no
 
 TEST_CASE_METHOD(Outage, "a member that is starting postpones every advice and every recovery") {
   if (GENERATE(false, true)) is_empty("n1");
-  is_empty("n2").report = PeerReport{.state = MemberState::closed, .starting = true};
+  is_empty("n2") = test::responding("n2", {.state = MemberState::closed, .starting = true});
   CHECK(diagnose(survey).step == DoctorStep::wait);
   CHECK(verdict().kind == VerdictKind::wait);
 }
@@ -362,10 +361,26 @@ TEST_CASE_METHOD(Outage, "an accepted recovery goes on if a damaged member falls
   is_empty("n2").report->state = is_damaged ? MemberState::damaged : MemberState::empty;
   has("n1", log_ending_at(5, 50), false);  // a member's own answer is the last of its survey
   const Findings findings{survey, diagnose(survey)};
-  const auto order = order_for(findings, plan_of(survey, findings.diagnosis), "");
+  const auto order = lifecycle::order_for(findings, plan_of(survey, findings.diagnosis).value(), "");
   REQUIRE(order.has_value());
-  *std::ranges::find(survey.answers, "n2", &PeerAnswer::name) = {"n2", "timed out"};
+  *std::ranges::find(survey.answers, "n2", &PeerAnswer::name) = test::timed_out("n2");
   CHECK(verdict(order->recovery).kind == (is_damaged ? VerdictKind::proceed : VerdictKind::refuse));
 }
 
-}  // namespace conclave::lifecycle
+TEST_CASE("a plan keeps the form that 0.6.0 sends and expects, and nothing else passes for one") {
+  using Plan = advice::Plan;
+  const HistoryId history{ClusterId(5), TimelineId(6)};
+  const auto [plan, text] = GENERATE_COPY(table<Plan, std::string>({
+      {{Plan::Kind::keep, history}, "keep 5 6"},
+      {{Plan::Kind::keep, history, true}, "choose 5 keep 5 6"},
+      {{Plan::Kind::reclaim, history}, "reclaim for 5 6"},
+      {{Plan::Kind::recover, history, false, Index(50)}, "recover 5 6 50 without "},
+      {{Plan::Kind::recover, history, true, Index(50), {"2", "the backup"}}, "choose 5 recover 5 6 50 without 2,the backup"},
+  }));
+  CHECK(encode_plan(plan) == text);
+  CHECK(advice::decode_plan(text).value() == plan);
+  for (const char* wrong : {"", "keep 5", "keep 5 6 7", "choose 4 keep 5 6", "recover 5 6 50", "5 6"})
+    CHECK_FALSE(advice::decode_plan(wrong).has_value());
+}
+
+}  // namespace conclave::doctor

@@ -14,7 +14,7 @@ struct Operator {
 
   PeerReport& runs(const std::string& name) {
     PeerReport& peer =
-        peers[name] = {.client_address = name, .copies = {{.cluster = ClusterId(5), .index = Index(9)}}, .name = name};
+        peers[name] = {.client_address = name, .copies = {{.history = {{ClusterId(5)}}, .index = Index(9)}}, .name = name};
     for (const char* voter : {"n1", "n2", "n3"}) peer.voters.push_back({Incarnation(), voter, "", voter});
     return peer;
   }
@@ -43,7 +43,7 @@ struct Operator {
   std::map<std::string, PeerReport> peers;
   std::map<std::string, Report> others;
   Report report{.seen_by = "n1",
-                .copies = {{.member = "n1", .cluster = ClusterId(5), .index = Index(9), .newest = true}},
+                .copies = {{.member = "n1", .history = {ClusterId(5)}, .index = Index(9), .newest = true}},
                 .members = {{"n1", Seen::running, "", "n1"}, {"n2"}, {"n3"}},
                 .step = Step::recover,
                 .targets = {"n1"},
@@ -70,7 +70,7 @@ TEST_CASE_METHOD(Operator, "no recovery is advised without a member that the ope
     runs("s1");
     report.members.push_back({"s1"});
   }
-  SECTION("another quorum") { runs("s1").copies = {{.cluster = ClusterId(6), .serves = true}}; }
+  SECTION("another quorum") { runs("s1").copies = {{.history = {{ClusterId(6)}}, .serves = true}}; }
   CHECK(second_look().step == Step::wait);
   CHECK(second_look().plan.empty());
 }
@@ -105,7 +105,7 @@ TEST_CASE_METHOD(Operator, "a member that is starting gives an error that invite
 TEST_CASE_METHOD(Operator, "two timelines at the endpoints are never healthy") {
   endpoints = {"s1", "n1"};
   runs("n1").copies[0].serves = true;
-  runs("s1").copies = {{.cluster = ClusterId(6), .serves = true}};
+  runs("s1").copies = {{.history = {{ClusterId(6)}}, .serves = true}};
   others["s1"] = {.seen_by = "s1", .members = {{"s1", Seen::running, "", "s1"}}};
   SECTION("neither knows the other") { report.step = Step::none; }
   SECTION("the one to be evicted does not know the leader") {
@@ -121,7 +121,7 @@ TEST_CASE_METHOD(Operator, "two timelines at the endpoints are never healthy") {
 
 TEST_CASE_METHOD(Operator, "a report survives its encoding, and an inconsistent one is refused") {
   report.choices = {{"n1", "all"}};
-  report.copies[0].timeline = TimelineId(~std::uint64_t{0});
+  report.copies[0].history.timeline = TimelineId(~std::uint64_t{0});
   report.missing_voters = 2;
   CHECK(decode_report(encode_report(report)).value() == report);
   SECTION("an unknown target") { report.targets = {"n9"}; }

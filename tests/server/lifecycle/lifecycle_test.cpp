@@ -2,6 +2,7 @@
 #include "conclave/lifecycle_core/lifecycle.hpp"
 
 #include "conclave/test/catch.hpp"
+#include "histories.hpp"
 
 namespace conclave::lifecycle {
 namespace {
@@ -10,7 +11,11 @@ namespace {
 class GrownMember {
  public:
   explicit GrownMember(StartMode mode, const std::string& recovery_id = {})
-      : lifecycle_({.mode = mode, .name = "n1", .token = "etcd-cluster", .members = {{"n1", "a:1"}}, .recovery_id = recovery_id},
+      : lifecycle_({.start = rules_of(mode),
+                    .name = "n1",
+                    .token = "etcd-cluster",
+                    .members = {{"n1", "a:1"}},
+                    .recovery_id = recovery_id},
                    log_),
         action_(lifecycle_.next(Begin{}, {})) {}
 
@@ -36,7 +41,7 @@ std::vector<ListedMember> only_n2() { return {{"n2", "b:1"}}; }
 std::string note_of_n1() { return encode_peers({"n1", "conclave", only_n2()}); }
 action::Inspect::Contents data_of_n1() { return {.owner = Owner{"n1", "conclave", ClusterId(1), MemberId(1)}}; }
 action::Load::Contents log_with_only_n2() { return {engine::founding_membership("conclave", only_n2()).value()}; }
-std::vector<PeerAnswer> silence_of_n2() { return {{"n2", "timed out"}}; }
+std::vector<PeerAnswer> silence_of_n2() { return {test::timed_out("n2")}; }
 
 }  // namespace
 
@@ -57,11 +62,11 @@ TEST_CASE("a member with data asks its stored peers, however it was started") {
   SECTION("it does not serve beside a successor") {
     member.finish<action::Inspect>(contents);
     member.finish<action::Load>(log_with_only_n2());
-    const StateCopy successor{.cluster = ClusterId(2), .recovered = true, .index = Index(1), .parent_cluster = ClusterId(1)};
-    member.finish<action::Probe>(std::vector<PeerAnswer>{{.name = "n2", .report = PeerReport{.copies = {successor}}}});
+    const StateCopy successor{.history = {{ClusterId(2)}, origin::Recovered{{.parent = {ClusterId(1)}}}}, .index = Index(1)};
+    member.finish<action::Probe>(std::vector{test::responding("n2", {.copies = {successor}})});
     member.finish<action::FindSuccessors>({});
     member.finish<action::ReadData>({});
-    CHECK(decode_rival(member.wants<action::Remember>().rival_note).value().value().replaces());
+    CHECK(evidence::decode_rival(member.wants<action::Remember>().rival_note).value().value().replaces());
   }
   SECTION("it keeps its earlier peers until the log has brought a membership with itself") {
     const std::vector<ListedMember> earlier{{"n2", "b:1"}, {"n3", "c:1"}};
@@ -87,13 +92,14 @@ TEST_CASE("a timeline that was never committed is no second founding, if the pee
   membership.timeline.id = TimelineId(7);
   member.finish<action::Inspect>(data_of_n1());
   member.finish<action::Load>(action::Load::Contents{membership, own});
-  const StateCopy committed{.cluster = ClusterId(1), .timeline = TimelineId(8), .index = Index(9), .open = true, .serves = true};
+  const StateCopy committed{.history = test::founded(1, 8), .index = Index(9), .open = true, .serves = true};
   const Incarnation known = GENERATE_COPY(own, own.next());
-  const PeerAnswer peer{.name = "n2", .known_incarnation = known, .report = PeerReport{.copies = {committed}}};
+  PeerAnswer peer = test::responding("n2", {.copies = {committed}});
+  peer.report->known_incarnation = known;
   member.finish<action::Probe>(std::vector{peer});
   member.finish<action::FindSuccessors>({});
   if (known == own) {
-    CHECK(member.wants<action::Serve>().backup_end.is_zero());
+    CHECK(member.wants<action::Serve>().known_commit.is_zero());
   } else {
     CHECK_FALSE(member.wants<action::ReadData>().for_recovery);
   }
@@ -107,12 +113,14 @@ TEST_CASE("a member with a leader looks into the backup only while a peer refuse
   member.finish<action::Probe>(silence_of_n2());
   member.finish<action::FindSuccessors>({});
   member.finish<action::Serve>(Incarnation(2));
-  const OwnView view{member.lifecycle().identity(), {.copies = {{.cluster = ClusterId(1), .serves = true}}}, membership};
+  const OwnView view{
+      member.lifecycle().identity(), {.copies = {{.history = test::founded(1), .open = true, .serves = true}}}, membership};
   member.finish<action::Observe>({.view = view});
   member.finish<action::RecordPeers>({});
   member.finish<action::Pause>({});
   const bool refuses_key = GENERATE(false, true);
-  const std::vector answers{PeerAnswer{.name = "n2", .failure = "TLS failed", .may_run = true, .refuses_key = refuses_key}};
+  using enum peering::ProbeFailure::Kind;
+  const std::vector answers{peering::no_answer("n2", "TLS failed", refuses_key ? revoked_key : unresponsive)};
   member.finish<action::Probe>(answers);
   member.finish<action::Observe>({.view = view});
   member.finish<action::Pause>({});
@@ -120,11 +128,12 @@ TEST_CASE("a member with a leader looks into the backup only while a peer refuse
     CHECK(member.wants<action::Probe>().peers == only_n2());
     return;
   }
-  const StateCopy successor{.kind = StateCopy::Kind::backup, .cluster = ClusterId(2), .parent_cluster = ClusterId(1)};
+  const StateCopy successor{.kind = StateCopy::Kind::backup,
+                            .history = {{ClusterId(2)}, origin::Restored{{.parent = {ClusterId(1)}}}}};
   member.finish<action::FindSuccessors>(std::vector{successor});
   member.finish<action::Probe>(answers);
   member.finish<action::Observe>({.view = view});
-  const Rival noted = decode_rival(member.wants<action::Remember>().rival_note).value().value();
+  const evidence::Rival noted = evidence::decode_rival(member.wants<action::Remember>().rival_note).value().value();
   CHECK(noted.replaces());
   CHECK_FALSE(noted.is_unconfirmed);
 }
@@ -150,7 +159,7 @@ TEST_CASE("a member that knows no peer gives up its data only on an order, and t
   member.finish<action::Serve>(Incarnation(2));
   const bool is_ordered = GENERATE(false, true);
   if (is_ordered) member.lifecycle().take({.kind = Order::Kind::set_aside, .given_up = ClusterId(1)});
-  OwnView view{.self = member.lifecycle().identity(), .report = {.copies = {{.cluster = ClusterId(1)}}}};
+  OwnView view{.self = member.lifecycle().identity(), .report = {.copies = {{.history = test::founded(1), .open = true}}}};
   view.must_replace_log = !is_ordered;
   member.finish<action::Observe>({.view = view});
   member.finish<action::Stop>({.why = member.wants<action::Stop>().why.value(), .view = view});
@@ -168,7 +177,7 @@ TEST_CASE("a member that knows no peer gives up its data only on an order, and t
   member.finish<action::Pause>({});
   CHECK(member.wants<action::Probe>().peers == only_n2());
   const PeerReport leader{.leads = true, .asker_listed = true, .voters = {{Incarnation(4), "n2", "b:1", "b:2"}}};
-  member.finish<action::Probe>(std::vector<PeerAnswer>{{.name = "n2", .cluster = ClusterId(2), .report = leader}});
+  member.finish<action::Probe>(std::vector{test::responding("n2", leader, {ClusterId(2)})});
   CHECK_FALSE(member.wants<action::Serve>().bootstrap.timeline.founding);
 }
 

@@ -4,6 +4,7 @@
 
 #include "conclave/lifecycle_core/lifecycle.hpp"
 #include "conclave/test/catch.hpp"
+#include "histories.hpp"
 
 namespace conclave::lifecycle {
 namespace {
@@ -44,14 +45,14 @@ class EmptyFounder {
     REQUIRE(std::holds_alternative<action::Probe>(action));
     std::vector<PeerAnswer> answers;
     for (const ListedMember& peer : std::get<action::Probe>(action).peers)
-      answers.push_back(reports.contains(peer.name) ? PeerAnswer{.name = peer.name, .report = reports.at(peer.name)}
-                                                    : PeerAnswer{peer.name, "timed out"});
+      answers.push_back(reports.contains(peer.name) ? test::responding(peer.name, reports.at(peer.name))
+                                                    : test::timed_out(peer.name));
     return Done<action::Probe>{answers};
   }
 };
 
 Config founder_at(const std::string& address, StartMode mode) {
-  return {.mode = mode, .name = "n1", .token = "conclave", .peer_address = address, .members = {{"n1", address}}};
+  return {.start = rules_of(mode), .name = "n1", .token = "conclave", .peer_address = address, .members = {{"n1", address}}};
 }
 
 Config first_of_three() {
@@ -96,7 +97,7 @@ TEST_CASE("a member that is called founds nothing, even if it cannot reach the c
 TEST_CASE("a visitor keeps a member from founding only if its data counts on that member") {
   EmptyFounder founder(founder_at("a:1", GENERATE(StartMode::alone, StartMode::members, StartMode::initial_cluster)));
   founder.during_pause = [&] { founder.lifecycle.note_visitor({"n2", "b:1"}, founder.now); };
-  const StateCopy closed{.cluster = ClusterId(7)};
+  const StateCopy closed{.history = test::founded(7)};
   const auto [report, founds] = GENERATE_COPY(table<PeerReport, bool>({
       {{.asker_listed = true}, false},
       {{.state = MemberState::closed, .voters = {{Incarnation(1), "n1", "a:1", ""}}, .copies = {closed}}, false},
@@ -113,7 +114,7 @@ TEST_CASE("a visitor keeps a member from founding only if its data counts on tha
 TEST_CASE("a majority of an initial cluster founds nothing beside a member that has had data") {
   EmptyFounder founder(first_of_three());
   founder.reports["n2"] = {.state = MemberState::blocked};
-  const StateCopy set_aside{.kind = StateCopy::Kind::set_aside, .cluster = ClusterId(7)};
+  const StateCopy set_aside{.kind = StateCopy::Kind::set_aside, .history = test::founded(7)};
   founder.reports["n3"] =
       GENERATE_COPY(PeerReport{.state = MemberState::damaged}, PeerReport{.state = MemberState::blocked, .copies = {set_aside}});
   CHECK_FALSE(founder.run().has_value());
@@ -125,7 +126,7 @@ TEST_CASE("the calls of another founder are no obstacle, and after the first ele
   const ClusterId cluster = cluster_id(config, identity_of(config));
   const bool has_elected = GENERATE(false, true);
   founder.reports["n2"] = {
-      .copies = {{.cluster = cluster, .timeline = TimelineId(has_elected ? 5 : 0), .index = Index(1), .open = true}}};
+      .copies = {{.history = test::founded(cluster.value(), has_elected ? 5 : 0), .index = Index(1), .open = true}}};
   founder.during_pause = [&] { founder.lifecycle.note_caller({"n2", "b:1"}, cluster, founder.now); };
   CHECK(founder.run().value() == milliseconds(has_elected ? 0 : 3500));
 }

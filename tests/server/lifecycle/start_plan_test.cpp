@@ -6,6 +6,7 @@
 #include "conclave/engine/member_id.hpp"
 #include "conclave/raft/membership_change.hpp"
 #include "conclave/test/catch.hpp"
+#include "histories.hpp"
 
 namespace conclave::lifecycle {
 namespace {
@@ -29,10 +30,10 @@ StartPlan plan_of(std::uint64_t number, bool restores = false) {
 }
 
 PeerAnswer empty_peer(std::uint64_t number) {
-  return {listed_name(number), {}, {}, {}, Incarnation(empty_base + number), {}, {}, plan_of(number).report({}, {})};
+  return {listed_name(number), peering::PeerResponse{plan_of(number).report({}, {}), {}, Incarnation(empty_base + number)}};
 }
 
-PeerAnswer silent_peer(std::uint64_t number) { return {listed_name(number), "timed out"}; }
+PeerAnswer silent_peer(std::uint64_t number) { return test::timed_out(listed_name(number)); }
 
 raft::Member& record_of(raft::Membership& membership, std::uint64_t number) {
   return *std::ranges::find(membership.members, listed_id(number), &raft::Member::id);
@@ -51,10 +52,11 @@ raft::Membership running_membership(std::uint64_t count = 3) {
 /// What member `number` answers n3.
 PeerAnswer peer_with_data(std::uint64_t number, const raft::Membership& membership, bool leads) {
   const auto asker = std::ranges::find(membership.members, listed_id(3), &raft::Member::id);
-  return {listed_name(number), {},
-          running_cluster,     membership.timeline.id,
-          Incarnation(number), asker == membership.members.end() ? Incarnation() : asker->incarnation,
-          Index(40),           peering::report_to(listed_id(3), membership, leads, false)};
+  return {listed_name(number), peering::PeerResponse{peering::report_to(listed_id(3), membership, leads, false),
+                                                     {running_cluster, membership.timeline.id},
+                                                     Incarnation(number),
+                                                     asker == membership.members.end() ? Incarnation() : asker->incarnation,
+                                                     Index(40)}};
 }
 
 start::Step step_after(StartPlan& plan, const std::vector<PeerAnswer>& answers, const std::string& obstacle = {}) {
@@ -113,7 +115,7 @@ TEST_CASE("only two consecutive rounds with the same directories allow founding"
   StartPlan plan = plan_of(1);
   std::vector<PeerAnswer> answers{empty_peer(2), empty_peer(3)};
   step_of_kind<start::Wait>(plan, answers);
-  SECTION("a directory was replaced") { answers[1].incarnation = Incarnation(99); }
+  SECTION("a directory was replaced") { answers[1].report->incarnation = Incarnation(99); }
   SECTION("a member was silent") { step_of_kind<start::Wait>(plan, {empty_peer(2), silent_peer(3)}); }
   SECTION("a member had data") { step_of_kind<start::Wait>(plan, {peer_with_data(2, running_membership(), false), empty_peer(3)}); }
   step_of_kind<start::Wait>(plan, answers);
@@ -124,9 +126,9 @@ TEST_CASE("founding needs the same options everywhere and no obstacle anywhere")
   std::vector<PeerAnswer> answers{empty_peer(2), empty_peer(3)};
   CHECK(lasting_wait(plan_of(1), answers, "a backup is there") == "a backup is there");
   CHECK(mentions(lasting_wait(plan_of(1, true), answers), "n2 was started with different"));
-  answers[1].report = StartPlan({"t", "n3", Incarnation(13), listed(4)}).report({}, {});
+  answers[1] = test::responding("n3", StartPlan({"t", "n3", Incarnation(13), listed(4)}).report({}, {}));
   CHECK(mentions(lasting_wait(plan_of(1), answers), "n3 was started with different"));
-  answers[1].report = plan_of(3).report("a backup is there", {});
+  answers[1] = test::responding("n3", plan_of(3).report("a backup is there", {}));
   CHECK(mentions(lasting_wait(plan_of(1), answers), "n3 refuses to bootstrap a cluster: a backup is there"));
 }
 
@@ -156,13 +158,13 @@ TEST_CASE("an empty member waits beside a survivor without a leader, or two hist
   const PeerAnswer survivor = peer_with_data(2, running_membership(), false);
   CHECK(mentions(lasting_wait(plan_of(1), {survivor, empty_peer(3)}), "which has no leader"));
   PeerAnswer other = peer_with_data(1, running_membership(), true);
-  SECTION("another cluster id") { other.cluster = ClusterId(501); }
-  SECTION("another timeline") { other.timeline = TimelineId(601); }
+  SECTION("another cluster id") { other.report->history.cluster = ClusterId(501); }
+  SECTION("another timeline") { other.report->history.timeline = TimelineId(601); }
   const std::string reason = lasting_wait(plan_of(3), {other, survivor});
   CHECK(mentions(reason, "different clusters"));
   for (const PeerAnswer& answer : {other, survivor})
-    CHECK(mentions(reason,
-                   answer.name + " belongs to cluster " + to_string(answer.cluster) + ", timeline " + to_string(answer.timeline)));
+    CHECK(mentions(reason, answer.name + " belongs to cluster " + to_string(answer.report->history.cluster) + ", timeline " +
+                               to_string(answer.report->history.timeline)));
 }
 
 TEST_CASE("a member that lost its directory is removed and added again, even if the directory was never recorded") {
@@ -235,22 +237,18 @@ TEST_CASE("a replica that lost its directory asks for its role again") {
 
 TEST_CASE("an empty member joins a recovered cluster although a member of the old one runs") {
   PeerAnswer recovered = peer_with_data(1, running_membership(1), true);
-  recovered.parent_cluster = std::exchange(recovered.cluster, ClusterId(501));
-  recovered.parent_timeline = std::exchange(recovered.timeline, TimelineId(601));
-  recovered.report->copies = {{.cluster = recovered.cluster,
-                               .timeline = recovered.timeline,
-                               .parent = running_timeline,
-                               .index = Index(50),
-                               .serves = true}};
+  const HistoryId parent = std::exchange(recovered.report->history, {ClusterId(501), TimelineId(601)});
+  recovered.report->copies = {
+      {.history = {recovered.report->history, origin::Restored{{parent}}}, .index = Index(50), .serves = true}};
   PeerAnswer old = peer_with_data(2, running_membership(), false);
-  old.report->copies = {{.cluster = running_cluster, .timeline = running_timeline, .index = Index(40)}};
+  old.report->copies = {{.history = {parent, origin::Founded{}}, .index = Index(40)}};
   StartPlan plan = plan_of(3);
   CHECK(step_of_kind<start::RequestAdmission>(plan, {recovered, old}).cluster == ClusterId(501));
 }
 
 TEST_CASE("nothing is founded while a waiting member has data, or an unlisted survivor is silent") {
   PeerAnswer keeper = empty_peer(3);
-  keeper.report = PeerReport{.state = MemberState::closed, .obstacle = "it has data"};
+  keeper = test::responding("n3", PeerReport{.state = MemberState::closed, .obstacle = "it has data"});
   CHECK(mentions(lasting_wait(plan_of(1), {empty_peer(2), keeper}), "it has data"));
   const StartPlan plan({"t", "n1", Incarnation(11), listed(), false, {{"n4", "n4:7401"}}});
   CHECK(mentions(lasting_wait(plan, {empty_peer(2), empty_peer(3), silent_peer(4)}), "no response from n4"));
@@ -276,7 +274,7 @@ TEST_CASE("an empty member finds a leader that is not listed") {
 namespace {
 
 Result<start::DirectStep> decided_by_n3(StartMode mode, const std::vector<PeerAnswer>& answers, ClusterId only_cluster = {}) {
-  return StartPlan({"t", "n3", {}, listed(), false, {}, {}, mode, false, "data", only_cluster}).decide(answers);
+  return StartPlan({"t", "n3", {}, listed(), false, {}, {}, rules_of(mode), false, "data", only_cluster}).decide(answers);
 }
 
 /// The running cluster after `conclavectl member replace n3`.
@@ -342,7 +340,7 @@ TEST_CASE("with etcd's flags a member bootstraps no cluster beside an import tha
 
 TEST_CASE("with --join ENDPOINT a member joins only on an entry that the cluster has acknowledged to it") {
   const auto step_for = [](const PeerAnswer& list, bool is_admitted = false) {
-    return StartPlan({"t", "n3", {}, listed(), false, {}, {}, StartMode::join_endpoint, is_admitted}).decide({&list, 1});
+    return StartPlan({"t", "n3", {}, listed(), false, {}, {}, rules_of(StartMode::join_endpoint), is_admitted}).decide({&list, 1});
   };
   CHECK_FALSE(std::get<start::RequestAdmission>(step_for(peer_with_data(1, running_membership(2), false)).value()).move);
   PeerAnswer list = peer_with_data(1, membership_expecting_n3(), false);

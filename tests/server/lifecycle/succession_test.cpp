@@ -1,11 +1,11 @@
 /// The note of a replaced timeline, and where the revisions of its successor begin.
-#include "conclave/lifecycle_core/succession.hpp"
+#include "conclave/evidence/succession.hpp"
 
 #include <limits>
 
 #include "conclave/test/catch.hpp"
 
-namespace conclave::lifecycle {
+namespace conclave::evidence {
 
 TEST_CASE("the note of a rival survives its encoding, and a damaged one is not taken for none") {
   const Rival rival{"the backup /mnt/my backup", Revision(7), true};
@@ -25,4 +25,4 @@ TEST_CASE("a successor's revisions begin above all that were seen, rise with the
   }
 }
 
-}  // namespace conclave::lifecycle
+}  // namespace conclave::evidence

@@ -1,17 +1,18 @@
 /// How histories are related, and the table "Who serves" with both of its halves.
-#include "conclave/lifecycle_core/who_serves.hpp"
+#include "conclave/evidence/judge.hpp"
 
 #include "conclave/engine/member_id.hpp"
 #include "conclave/test/catch.hpp"
+#include "histories.hpp"
+#include "rollback.hpp"
 
-namespace conclave::lifecycle {
+namespace conclave::evidence {
 namespace {
 
 TimelineId spread_id(std::uint64_t number) { return TimelineId(number * 0x9e37'79b9'7f4a'7c15); }
 
 StateCopy founded_copy(std::uint64_t number) {
-  return {.cluster = ClusterId(number),
-          .timeline = spread_id(number),
+  return {.history = test::founded(number, spread_id(number).value()),
           .term = Term(1),
           .index = Index(9),
           .open = true,
@@ -21,12 +22,11 @@ StateCopy founded_copy(std::uint64_t number) {
 /// Its revisions begin at a thousand times `number`.
 StateCopy branched_copy(const StateCopy& parent, std::uint64_t number, Claim how) {
   StateCopy copy = founded_copy(number);
-  copy.recovered = how == Claim::recovery;
-  copy.timeline = (copy.recovered ? recovered_timeline_id : restored_timeline_id)(parent.timeline, copy.timeline);
-  copy.parent = parent.timeline;
-  copy.parent_cluster = parent.cluster;
-  copy.restored_from = Revision(5);
-  copy.branch = {Term(1), Index(9), Revision(1000 * number)};
+  const bool is_recovered = how == Claim::recovery;
+  TimelineId& timeline = copy.history.timeline;
+  timeline = (is_recovered ? recovered_timeline_id : restored_timeline_id)(parent.history.timeline, timeline);
+  copy.history.origin =
+      decode_origin({parent.history.id(), Revision(5), {Term(1), Index(9), Revision(1000 * number)}}, is_recovered);
   return copy;
 }
 
@@ -35,8 +35,8 @@ OwnView member_among(const StateCopy& copy, std::string_view voters) {
   std::vector<ListedMember> list;
   for (const char digit : voters) list.push_back({std::string("n") + digit, std::string("host:") + digit});
   OwnView view{{list.front().name, "token"}, {.copies = {copy}}, engine::founding_membership("token", list).value()};
-  for (raft::Member& member : view.membership.members) member.incarnation = Incarnation(copy.timeline.value());
-  view.self.incarnation = Incarnation(copy.timeline.value());
+  for (raft::Member& member : view.membership.members) member.incarnation = Incarnation(copy.history.timeline.value());
+  view.self.incarnation = Incarnation(copy.history.timeline.value());
   return view;
 }
 
@@ -46,9 +46,9 @@ OwnView leaderless(OwnView view) {
 }
 
 PeerAnswer answer_to(const OwnView& asker, const OwnView& peer) {
-  PeerAnswer answer{.name = peer.self.name, .report = peering::report_to(asker.self.id(), peer.membership, false, false)};
+  PeerAnswer answer = test::responding(peer.self.name, peering::report_to(asker.self.id(), peer.membership, false, false));
   answer.report->copies = peer.report.copies;
-  if (answer.report->asker_listed) answer.known_incarnation = peer.membership.members.front().incarnation;
+  if (answer.report->asker_listed) answer.report->known_incarnation = peer.membership.members.front().incarnation;
   return answer;
 }
 
@@ -70,7 +70,69 @@ bool prevails(const OwnView& winner, const OwnView& loser) {
   return fate_beside(winner, loser) <= Fate::alarm && fate_beside(loser, winner) == Fate::stops;
 }
 
+/// What a running member does, as the life cycle asks: it records the rival, and then obeys the verdict.
+Fate outcome_for(const OwnView& own, Sightings seen) {
+  const Fate fate = fate_by(own, seen);
+  seen.known = find_rival(own, seen);
+  const Verdict found = judge(own, seen);
+  CHECK_FALSE(gives_up(found));
+  if (std::holds_alternative<verdict::RolledBack>(found)) return Fate::waits;
+  CHECK(std::holds_alternative<verdict::Serve>(found) == (fate <= Fate::alarm));
+  return fate;
+}
+
 }  // namespace
+
+TEST_CASE("the table Who serves, row by row") {
+  const StateCopy first = founded_copy(1);
+  const OwnView own = member_among(first, "123");
+  const StateCopy restored = branched_copy(first, 2, Claim::restore);
+  const auto beside = [](const OwnView& member, const OwnView& peer) {
+    return outcome_for(member, {std::vector{answer_to(member, peer)}});
+  };
+  const auto as_backup = [](StateCopy copy) {
+    copy.kind = StateCopy::Kind::backup;
+    return std::vector{copy};
+  };
+  const auto refusing = [](peering::ProbeFailure::Kind kind) { return std::vector{test::timed_out("n2", kind)}; };
+  using enum peering::ProbeFailure::Kind;
+
+  SECTION("a recovered cluster") { CHECK(beside(own, member_among(branched_copy(first, 2, Claim::recovery), "2")) == Fate::stops); }
+  SECTION("a restored cluster on a member's machine") { CHECK(beside(own, member_among(restored, "245")) == Fate::stops); }
+  SECTION("a successor in the backup, and a revoked key") {
+    CHECK(outcome_for(own, {refusing(revoked_key), as_backup(restored)}) == Fate::stops);
+  }
+  SECTION("what may be a drill") {
+    for (const OwnView& member : {own, leaderless(own)}) {
+      const Fate expected = member.data().serves ? Fate::serves : Fate::waits;
+      CHECK(beside(member, member_among(restored, "2")) == std::max(expected, Fate::alarm));
+      CHECK(outcome_for(member, {.backup = as_backup(branched_copy(first, 2, Claim::recovery))}) == expected);
+      CHECK(outcome_for(member, {refusing(unresponsive), as_backup(restored)}) == expected);
+    }
+  }
+  SECTION("it was restored alone") { CHECK(beside(member_among(restored, "1"), member_among(first, "213")) == Fate::stops); }
+  SECTION("it has bootstrapped a cluster while its peers were away") {
+    CHECK(beside(member_among(founded_copy(7), "1"), member_among(first, "213")) == Fate::stops);
+  }
+  SECTION("its quorum lacks committed entries") {
+    const std::vector answers{answer_to(own, leaderless(member_among(first, "213")))};
+    CHECK(outcome_for(leaderless(own), {.answers = answers, .known_commit = first.index.next()}) == Fate::waits);
+    CHECK(outcome_for(leaderless(own), {.answers = answers, .known_commit = first.index}) == Fate::serves);
+  }
+  SECTION("it is the only voter, and another member leads") {
+    OwnView alone = member_among(first, "1");
+    alone.membership.timeline.id = first.history.timeline;
+    std::vector answers{answer_to(alone, member_among(first, "415"))};
+    answers.front().report->leads = true;
+    answers.front().report->membership_index = Index(6);
+    CHECK(outcome_for(alone, {answers}) == Fate::waits);
+  }
+  SECTION("a restored successor only in the backup, or an unrelated cluster") {
+    CHECK(outcome_for(leaderless(own), {.backup = as_backup(restored)}) == Fate::serves);
+    CHECK(beside(own, member_among(founded_copy(8), "45")) == Fate::alarm);
+  }
+  SECTION("silence") { CHECK(outcome_for(leaderless(own), {refusing(absent)}) == Fate::serves); }
+}
 
 TEST_CASE("histories are related through any restores and recoveries, and only recoveries give the stronger claim") {
   const StateCopy first = founded_copy(1);
@@ -80,19 +142,20 @@ TEST_CASE("histories are related through any restores and recoveries, and only r
   const StateCopy grandchild = branched_copy(child, 3, two);
   const StateCopy sibling = branched_copy(first, 4, two);
   const StateCopy stranger = branched_copy(founded_copy(5), 6, two);
-  CHECK(relate(grandchild, first) == Relation::descendant);
-  CHECK(relate(first, grandchild) == Relation::ancestor);
-  CHECK(relate(sibling, grandchild) == Relation::rival);
-  CHECK(relate(stranger, child) == Relation::unrelated);
-  CHECK(claim_of(grandchild, first) == std::min(one, two));
-  CHECK(claim_of(sibling, child) == two);
+  CHECK(relate(grandchild.history, first.history) == Relation::descendant);
+  CHECK(relate(first.history, grandchild.history) == Relation::ancestor);
+  CHECK(relate(sibling.history, grandchild.history) == Relation::rival);
+  CHECK(relate(stranger.history, child.history) == Relation::unrelated);
+  CHECK(claim_of(grandchild.history, first.history) == std::min(one, two));
+  CHECK(claim_of(sibling.history, child.history) == two);
   for (const StateCopy& left : {first, child, grandchild, sibling, stranger})
     for (const StateCopy& right : {first, child, grandchild, sibling, stranger})
-      CHECK(std::min(claim_of(left, right), claim_of(right, left)) == Claim::none);
+      CHECK(std::min(claim_of(left.history, right.history), claim_of(right.history, left.history)) == Claim::none);
 
-  CHECK(relate(first, first) == Relation::same);
-  CHECK(relate(StateCopy{.cluster = first.cluster, .term = Term(2), .index = Index(8)}, first) == Relation::ahead);
-  CHECK(relate(StateCopy{.cluster = first.cluster, .index = Index(8)}, first) == Relation::behind);
+  CHECK(relate(first.history, first.history) == Relation::same);
+  CHECK(relate({{first.history.cluster}}, first.history) == Relation::same);
+  CHECK(is_ahead({Term(2), Index(8)}, first.position()));
+  CHECK(is_ahead(first.position(), {.index = Index(8)}));
 }
 
 TEST_CASE("when two related sides serve and meet, one stops") {
@@ -109,7 +172,7 @@ TEST_CASE("when two related sides serve and meet, one stops") {
 
   StateCopy refounded = founded_copy(7);
   CHECK(prevails(leaderless(old), member_among(refounded, "1")));
-  refounded.cluster = first.cluster;
+  refounded.history.cluster = first.history.cluster;
   CHECK(prevails(old, member_among(refounded, "145")));
   CHECK(prevails(member_among(recovered, "2"), member_among(refounded, "1")));
   CHECK(fate_beside(member_among(refounded, "145"), leaderless(old)) == Fate::alarm);
@@ -120,10 +183,10 @@ TEST_CASE("only a timeline that may be uncommitted is excused by a peer that kno
   const bool is_open = GENERATE(false, true);
   const bool is_alone = GENERATE(false, true);
   StateCopy copy = founded_copy(7);
-  copy.cluster = ClusterId(1);
+  copy.history.cluster = ClusterId(1);
   copy.open = is_open;
   OwnView own = leaderless(member_among(copy, is_alone ? "1" : "145"));
-  own.self.incarnation = answer_to(own, peer).known_incarnation;
+  own.self.incarnation = answer_to(own, peer).report->known_incarnation;
   CHECK(fate_beside(own, peer) == (is_open || is_alone ? Fate::stops : Fate::alarm));
 }
 
@@ -131,7 +194,7 @@ TEST_CASE("a peer with closed data stops a lone founder on the machine of one of
   const OwnView own = member_among(founded_copy(7), "1");
   PeerAnswer peer = answer_to(own, leaderless(member_among(founded_copy(1), "213")));
   peer.report->state = MemberState::closed;
-  peer.known_incarnation = {};
+  peer.report->known_incarnation = {};
   CHECK(visitor_counts(own, peer));
   CHECK(fate_by(own, {std::vector{peer}}) == Fate::stops);
   CHECK(fate_by(member_among(founded_copy(7), "145"), {std::vector{peer}}) == Fate::alarm);
@@ -173,15 +236,15 @@ TEST_CASE("a restored cluster that has run on this machine stops its earlier dis
 TEST_CASE("only the sole voter learns of a rollback from another leader, and not from one that it has removed") {
   OwnView own = member_among(founded_copy(1), "1");
   own.membership_index = Index(5);
-  own.membership.timeline.id = founded_copy(1).timeline;
+  own.membership.timeline.id = founded_copy(1).history.timeline;
   PeerAnswer leader = answer_to(own, member_among(founded_copy(1), "415"));
   leader.report->leads = true;
-  leader.membership_index = Index(6);
+  leader.report->membership_index = Index(6);
   CHECK(shows_rollback(own, leader));
   OwnView one_of_three = member_among(founded_copy(1), "123");
   one_of_three.membership.timeline = own.membership.timeline;
   CHECK_FALSE(shows_rollback(one_of_three, leader));
-  SECTION("a leader that it has removed") { leader.membership_index = Index(4); }
+  SECTION("a leader that it has removed") { leader.report->membership_index = Index(4); }
   SECTION("it rejoins with a new directory") { own.self.incarnation = Incarnation(7); }
   CHECK_FALSE(shows_rollback(own, leader));
 }
@@ -196,15 +259,15 @@ TEST_CASE("what only a backup has shown does not count beside a leader, and any 
   CHECK(fate_by(leaderless(own), {.backup = backup}) == Fate::waits);
   CHECK(fate_by(leaderless(own), {std::vector{answer_to(own, peer)}, backup}) == Fate::serves);
   CHECK(fate_by(leaderless(own), {std::vector{answer_to(own, member_among(recovered, "3"))}, backup}) == Fate::stops);
-  backup.front().recovered = false;
+  test::set_recovered(backup.front(), false);
   CHECK(fate_by(leaderless(own), {.backup = backup}) == Fate::serves);
-  std::vector silent{PeerAnswer{.name = "n3", .failure = "no response"}};
+  std::vector silent{test::timed_out("n3")};
   CHECK(fate_by(leaderless(own), {silent, backup}) == Fate::serves);
-  silent.front().may_run = true;
+  silent.front().report.error().kind = peering::ProbeFailure::Kind::unresponsive;
   CHECK(fate_by(leaderless(own), {silent, backup}) == Fate::waits);
   CHECK(fate_by(leaderless(own), {silent}) == Fate::serves);
   CHECK(fate_by(own, {silent, backup}) == Fate::serves);
-  silent.front().refuses_key = true;
+  silent.front().report.error().kind = peering::ProbeFailure::Kind::revoked_key;
   CHECK(fate_by(own, {silent, backup}) == Fate::stops);
   CHECK(fate_by(own, {silent}) == Fate::serves);
   silent.front().name = "n4";  // a machine that the cluster has retired
@@ -214,7 +277,7 @@ TEST_CASE("what only a backup has shown does not count beside a leader, and any 
   StateCopy& informed = peer.report.copies.front();
   informed.successor_revision = Revision(2000);
   CHECK(fate_beside(own, peer) == Fate::stops);
-  CHECK(fate_beside(member_among({.cluster = informed.cluster}, "123"), peer) == Fate::serves);
+  CHECK(fate_beside(member_among({.history = {{informed.history.cluster}}}, "123"), peer) == Fate::serves);
   // The peer has missed that n3 was replaced, and then also its own removal.
   CHECK(fate_beside(member_among(founded_copy(1), "124"), peer) == Fate::serves);
   CHECK(fate_beside(leaderless(member_among(founded_copy(1), "124")), peer) == Fate::waits);
@@ -225,7 +288,7 @@ TEST_CASE("what only a backup has shown does not count beside a leader, and any 
 
   informed = recovered;  // version 0.3 has given this successor up
   informed.kind = StateCopy::Kind::set_aside;
-  informed.branch = {};
+  test::set_branch(informed, {});
   CHECK(fate_beside(leaderless(own), peer) == Fate::serves);
 }
 
@@ -239,4 +302,4 @@ TEST_CASE("a quorum waits if the backup is ahead of all its logs") {
   CHECK_FALSE(is_quorum_behind(own, answers, Index(10)));
 }
 
-}  // namespace conclave::lifecycle
+}  // namespace conclave::evidence

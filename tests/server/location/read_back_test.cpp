@@ -8,11 +8,11 @@ namespace conclave::uploader {
 TEST_CASE("a snapshot is read again from its start only if a part changes while it is read") {
   const test::ScratchDir place;
   const Target target{location::in_directory(place.path().string()), nullptr};
-  const backup::History self{ClusterId(7), TimelineId(11)};
+  const HistoryId self{ClusterId(7), TimelineId(11)};
   const backup::SnapshotPartName last{Index(2), 1, backup::SnapshotPartName::End{Revision(1), 1000}};
   const std::string first = text_of(part_of(last, 0));
   std::string head;
-  backup::ChecksummedWriter().begin(labels_of(self), head);
+  backup::ChecksummedWriter().begin(backup::labels_of(self), head);
   REQUIRE(target.store->put(first, head));
   REQUIRE(target.store->put(text_of(last), "damaged"));
 

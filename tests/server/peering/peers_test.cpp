@@ -186,13 +186,12 @@ TEST_CASE_METHOD(Laggard, "a probe of 0.6.0 gets a report, although it names no 
 
 TEST_CASE_METHOD(Laggard, "a probed peer that is older than 0.6.0 counts as running, and not as empty") {
   welcome.report = PeerReport{.state = MemberState::empty};
-  CHECK(answer_in("n2", welcome).report == welcome.report);
+  CHECK(answer_in("n2", welcome).report->state == MemberState::empty);
   welcome.machine_version_max = known_to_0_5_0;
   const PeerAnswer answer = answer_in("n2", welcome);
-  CHECK(answer.failure.contains("older than 0.6.0"));
-  CHECK(answer.is_too_old);
-  CHECK(answer.may_run);
-  CHECK_FALSE(answer.report.has_value());
+  REQUIRE(answer.is_too_old());
+  CHECK(answer.report.error().text.contains("older than 0.6.0"));
+  CHECK(answer.may_run());
 }
 
 TEST_CASE("the releases before 0.6.0 are too old") {

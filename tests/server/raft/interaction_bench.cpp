@@ -55,7 +55,7 @@ EntryPtr bench_entry(std::uint64_t term, std::uint64_t index, std::string text) 
 Disk bench_disk(const BenchOptions& options) {
   Disk disk;
   disk.hard_state.term = Term(options.term);
-  disk.backup_end = Index(options.backup_end);
+  disk.known_commit = Index(options.known_commit);
   if (options.vote != 0) disk.hard_state.vote = MemberId(options.vote);
   disk.checkpoint.memberships[Index()] = bench_membership(options.voters, options.learners);
   for (const auto term : options.log_terms) disk.entries.push_back(bench_entry(term, disk.entries.size() + 1));

@@ -20,7 +20,7 @@ struct BenchOptions {
   std::uint64_t self = 1;
   std::uint64_t seed = 1;
   std::size_t memory_log_bytes = 64 << 20;
-  std::uint64_t backup_end = 0;
+  std::uint64_t known_commit = 0;
 };
 
 [[nodiscard]] Config bench_config(std::uint64_t self);

@@ -95,7 +95,7 @@ void Disk::compact(EntryId to) {
 }
 
 Recovered Disk::recover() const {
-  return {hard_state, snapshot, checkpoint.membership_at(base().index), entries, checkpoint.last().index, stamp, backup_end};
+  return {hard_state, snapshot, checkpoint.membership_at(base().index), entries, checkpoint.last().index, stamp, known_commit};
 }
 
 }  // namespace conclave::raft::test

@@ -39,7 +39,7 @@ struct Disk {
   std::vector<EntryPtr> entries;
   AppliedState checkpoint;
   Stamp stamp;
-  Index backup_end{};
+  Index known_commit{};
 
   [[nodiscard]] EntryId base() const { return snapshot ? snapshot->last : EntryId{}; }
   [[nodiscard]] EntryId last() const { return entries.empty() ? base() : entries.back()->id; }

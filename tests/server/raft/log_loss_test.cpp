@@ -40,17 +40,17 @@ TEST_CASE("a member that lacks what it acknowledged neither votes, campaigns, ap
 }
 
 TEST_CASE("a member helps to elect only a log that reaches the end of its backup") {
-  const std::uint64_t backup_end = GENERATE(2U, 3U, 4U);
-  CAPTURE(backup_end);
-  Bench bench({.log_terms = {1, 2}, .term = 2, .backup_end = backup_end});
+  const std::uint64_t known_commit = GENERATE(2U, 3U, 4U);
+  CAPTURE(known_commit);
+  Bench bench({.log_terms = {1, 2}, .term = 2, .known_commit = known_commit});
   bench.tick(100);
   bench.settle();
-  CHECK(bench.sent<VoteRequest>().empty() == (backup_end > 2));
+  CHECK(bench.sent<VoteRequest>().empty() == (known_commit > 2));
   for (const bool pre_vote : {true, false}) {
     bench.forget_sent();
     bench.step(3, VoteRequest{Term(3), at(2, 3), pre_vote, false});
     bench.settle();
-    CHECK(bench.sent<VoteReply>().at(0).second.granted == (backup_end <= 3));
+    CHECK(bench.sent<VoteReply>().at(0).second.granted == (known_commit <= 3));
   }
 }
 

@@ -11,7 +11,7 @@ namespace conclave::restore {
 TEST_CASE("a recovered cluster has the members that wait as learners, unless they are not declared") {
   RestoredState state{{}, ClusterId(5), [](const auto&) { return Result<void>(); }, TimelineId(6), raft::ClusterSettings{}};
   state.settings->members = {"n1", "n2"};
-  lifecycle::Succession succession{"t", ClusterId(7), {"n1", "n1:1"}, {{"n1", "n1:1"}, {"n2", "n2:1"}}};
+  evidence::Succession succession{"t", ClusterId(7), {"n1", "n1:1"}, {{"n1", "n1:1"}, {"n2", "n2:1"}}};
   succession.learners = {{MemberId(2), {}, "n2", "n2:1", {}}, {MemberId(3), {}, "n3", "n3:1", {}}};
   const raft::Membership membership = plan_recovery(state, succession, 0).value().membership;
   CHECK(membership.learners == std::vector{MemberId(2)});
@@ -57,13 +57,8 @@ TEST_CASE("a backup location leads to its newest timeline, unless two have writt
     REQUIRE(location::in_directory(place)->put(text_of(name), "log").has_value());
   };
   const auto place_of = [&](std::uint64_t timeline, std::uint64_t parent) {
-    return location::continue_at(root, {},
-                                 {.cluster = ClusterId(timeline),
-                                  .timeline = TimelineId(timeline),
-                                  .parent = TimelineId(parent),
-                                  .parent_cluster = ClusterId(parent)},
-                                 nullptr)
-        .value();
+    const History history{{ClusterId(timeline), TimelineId(timeline)}, origin::Restored{{{ClusterId(parent), TimelineId(parent)}}}};
+    return location::continue_at(root, {}, history, nullptr).value();
   };
   CHECK(place_of(2, 1) == root);
   REQUIRE(location::in_directory(root)->put(backup::claim_name({ClusterId(1), TimelineId(1)}), "claim").has_value());

@@ -228,7 +228,7 @@ class DisastersWorld final : public SiteWorld {
     if (!site_.backup || !end_other_faults()) return;
     const SavedState saved = site_.backup->timelines().back().saved;
     ListedMachine& test = add_visitor("d1");
-    const lifecycle::Succession succession{
+    const evidence::Succession succession{
         .token = site_token, .id = ClusterId(draws_.next() | 1U), .self = test.listed(), .listed = {test.listed()}};
     test.restore(restore::plan_recovery(saved.data.state, succession, test.wall_clock()).value(), saved);
     test.boot();
@@ -406,7 +406,8 @@ class DisastersWorld final : public SiteWorld {
     machine.lose_disk();
     const std::vector alone{machine.listed()};
     const lifecycle::start::Found found{ClusterId(draws_.next() | 1U), engine::founding_membership(site_token, alone).value()};
-    machine.restore(restore::plan_restore(snapshot.data.state, site_token, alone, found).value(), snapshot);
+    machine.restore(restore::plan_restore(snapshot.data.state, site_token, alone, found.cluster, found.membership).value(),
+                    snapshot);
     machine.boot();
   }
 
@@ -423,7 +424,7 @@ class DisastersWorld final : public SiteWorld {
     std::set<ClusterId> clusters;
     for (const auto& machine : site_.machines)
       if (machine->directory() != nullptr) clusters.insert(machine->directory()->cluster);
-    if (site_.backup && !site_.backup->timelines().empty()) clusters.insert(site_.backup->timelines().back().copy.cluster);
+    if (site_.backup && !site_.backup->timelines().empty()) clusters.insert(site_.backup->timelines().back().copy.history.cluster);
     return std::max(1, static_cast<int>(clusters.size()));
   }
 

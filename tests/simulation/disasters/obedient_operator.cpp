@@ -1,5 +1,6 @@
 #include "disasters/obedient_operator.hpp"
 #include <algorithm>
+#include "conclave/doctor/wording.hpp"
 #include "site/history_rules.hpp"
 
 namespace conclave::sim {
@@ -16,17 +17,17 @@ std::optional<lifecycle::Findings> ObedientOperator::diagnose(ListedMachine& mac
 
 bool ObedientOperator::submit(ListedMachine& target, const std::string& plan) {
   const auto findings = diagnose(target);
-  const auto order = findings ? lifecycle::order_for(*findings, plan, {}) : fail(Errc::timeout);
+  const auto order = findings ? lifecycle::order_for(*findings, advice::decode_plan(plan).value(), {}) : fail(Errc::timeout);
   if (!order) return false;
   const lifecycle::Diagnosis& diagnosis = findings->diagnosis;
-  target.note("accepts: " + plan + "; " + diagnosis.problem);
-  if (diagnosis.step == Advice::reclaim) return site_.backup->reclaim(diagnosis.newest->cluster), true;
+  target.note("accepts: " + plan + "; " + problem_text(diagnosis));
+  if (diagnosis.step == Advice::reclaim) return site_.backup->reclaim(diagnosis.newest->history.cluster), true;
   if (diagnosis.step == Advice::evict && target.directory() != nullptr && target.directory()->cluster == order->given_up) {
     check_eviction(site_, target, diagnosis);
-    const StateCopy& own = *lifecycle::data_in(findings->survey.answers.back());
-    if (site_.backup && target.reaches_backup && lifecycle::is_child_of(own, *diagnosis.newest)) site_.backup->revoke(own.cluster);
-    if (site_.backup && target.reaches_backup && lifecycle::is_child_of(*diagnosis.newest, own))
-      site_.backup->confirm_successor_of(own.cluster);
+    const StateCopy& own = *data_in(findings->survey.answers.back());
+    if (site_.backup && target.reaches_backup && is_child_of(own, *diagnosis.newest)) site_.backup->revoke(own.history.cluster);
+    if (site_.backup && target.reaches_backup && is_child_of(*diagnosis.newest, own))
+      site_.backup->confirm_successor_of(own.history.cluster);
   }
   target.driver().take(*order);
   return true;
@@ -54,7 +55,7 @@ Result<advice::Report> ObedientOperator::run_doctor(const ListedMachine& from) {
   for (int request = 0; request < requests_max; ++request) {
     const advice::Word word = advice::last_word(evidence);
     if (const auto* report = std::get_if<advice::Report>(&word)) {
-      if (keep_.cluster.is_zero()) on_advice(*report);
+      if (!keep_) on_advice(*report);
       return *report;
     }
     if (const auto* error = std::get_if<Error>(&word)) return fail(*error);
@@ -65,7 +66,7 @@ Result<advice::Report> ObedientOperator::run_doctor(const ListedMachine& from) {
       ListedMachine* const machine = reach(from, wanted->address);
       const auto findings = machine != nullptr ? diagnose(*machine) : std::nullopt;
       evidence.diagnosed.emplace(wanted->address,
-                                 findings ? Result<advice::Report>(lifecycle::report_of(*findings)) : fail(Errc::not_sent));
+                                 findings ? Result<advice::Report>(doctor::report_of(*findings)) : fail(Errc::not_sent));
     } else {
       for (const std::string& address : std::get<advice::Describe>(word).addresses) {
         ListedMachine* const machine = reach(from, address);
@@ -79,10 +80,15 @@ Result<advice::Report> ObedientOperator::run_doctor(const ListedMachine& from) {
 
 void ObedientOperator::discard_drill(ListedMachine& machine) {
   const auto findings = diagnose(machine);
-  if (!findings || !findings->diagnosis.newest || !suspect_drill(findings->survey, findings->diagnosis).forbids_recovery) return;
-  if (findings->survey.backup_is_forked) return site_.backup->revoke(findings->survey.stored.back().cluster);
+  const auto names_drill = [](const doctor::Finding& found) {
+    return std::holds_alternative<doctor::finding::BackupIsDisputed>(found) ||
+           std::holds_alternative<doctor::finding::BackupMayBeDrill>(found);
+  };
+  if (!findings || findings->diagnosis.step != Advice::wait || std::ranges::none_of(findings->diagnosis.findings, names_drill))
+    return;
+  if (findings->survey.backup_is_forked) return site_.backup->revoke(findings->survey.stored.back().history.cluster);
   for (const StateCopy& copy : findings->diagnosis.copies)
-    if (copy.kind == StateCopy::Kind::member) keep_ = {copy.cluster, copy.timeline};
+    if (copy.kind == StateCopy::Kind::member) keep_ = copy.history.id();
 }
 
 std::string ObedientOperator::consult(ListedMachine& machine) {
@@ -90,7 +96,7 @@ std::string ObedientOperator::consult(ListedMachine& machine) {
   const bool must_choose = report && report->step == Advice::choose;
   if (must_choose || (report && !report->choices.empty() && prng_.chance(1, 3) && site_.report.choices != choices_max_)) {
     const advice::Report::Copy& kept = *report->data_of(report->choices.at(prng_.below(report->choices.size())).member);
-    keep_ = {kept.cluster, kept.timeline};
+    keep_ = kept.history;
     site_.report.choices += must_choose ? 0U : 1U;
     report = run_doctor(machine);
   }
@@ -99,7 +105,7 @@ std::string ObedientOperator::consult(ListedMachine& machine) {
   // `conclavectl recover` returns only when the recovery has ended, so the operator types nothing meanwhile.
   using Listed = advice::Report::Member;
   if (std::ranges::count(report->members, Listed::State::recovering, &Listed::state) != 0)
-    return keep_ = {}, "a recovery is under way";
+    return keep_ = std::nullopt, "a recovery is under way";
   bool is_accepted = false;
   for (const std::string& name : report->targets) {
     ListedMachine& target = site_.machine_named(name);
@@ -107,8 +113,8 @@ std::string ObedientOperator::consult(ListedMachine& machine) {
     if (report->step == Advice::start || report->step == Advice::configure) target.boot();
     if (advice::is_for_recover(report->step) && submit(target, report->plan)) is_accepted = true;
   }
-  commands_ += is_accepted && keep_.cluster.is_zero() ? 1 : 0;
-  if (report->step != Advice::evict || !report->leader.empty()) keep_ = {};
+  commands_ += is_accepted && !keep_ ? 1 : 0;
+  if (report->step != Advice::evict || !report->leader.empty()) keep_ = std::nullopt;
   if (report->step == Advice::wait && report->leader.empty() && site_.backup) discard_drill(machine);
   // conclavectl waits until the members have acted.
   if (is_accepted) site_.world.run_until(site_.world.now() + seconds(3));

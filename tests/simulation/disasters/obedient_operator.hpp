@@ -38,7 +38,7 @@ class ObedientOperator {
 
   Site& site_;
   Prng prng_;
-  Lineage keep_;
+  std::optional<HistoryId> keep_;
   int commands_ = 0;
   std::optional<std::uint64_t> choices_max_;
 };

@@ -9,7 +9,7 @@ constexpr Duration repair_span_max = seconds(200);
 /// The ids serve only as names here. Null: no such history has served.
 const ClusterLife* life_named(const Site& site, const advice::Report::Copy& copy) {
   for (const ClusterLife& life : site.oracle.lives())
-    if (!copy.timeline.is_zero() && life.timeline == copy.timeline) return &life;
+    if (!copy.history.timeline.is_zero() && life.timeline == copy.history.timeline) return &life;
   return nullptr;
 }
 

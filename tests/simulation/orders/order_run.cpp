@@ -176,7 +176,7 @@ void OrderRun::restore_on(const Machines& machines) {
   const Site& site = room_.site();
   const lifecycle::start::Found found{ClusterId(site.world.stream(site.world.steps()).next() | 1U),
                                       engine::founding_membership(site_token, list).value()};
-  const auto cluster = has_members ? restore::plan_restore(snapshot_->data.state, site_token, list, found)
+  const auto cluster = has_members ? restore::plan_restore(snapshot_->data.state, site_token, list, found.cluster, found.membership)
                                    : restore::plan_cluster(site_token, list, snapshot_->data.state);
   for (ListedMachine* machine : machines) {
     room_.wipe(*machine, has_members ? StartOptions{.own_members = list} : StartOptions{StartMode::initial_cluster, list});

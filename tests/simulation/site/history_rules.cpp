@@ -1,6 +1,7 @@
 #include "site/history_rules.hpp"
 #include <algorithm>
 #include <set>
+#include "conclave/doctor/wording.hpp"
 #include "site/listed_machine.hpp"
 
 namespace conclave::sim {
@@ -29,9 +30,10 @@ std::string endangered_key(const SavedState& other, const std::vector<KeptKey>& 
 }
 
 bool names_writes_of(const lifecycle::Diagnosis& diagnosis, const std::string& name) {
-  return diagnosis.loses.find(" of " + name + " (",
-                              diagnosis.step == lifecycle::Diagnosis::Step::recover ? diagnosis.loses.find(';') : 0) !=
-         std::string::npos;
+  return std::ranges::any_of(diagnosis.losses, [&](const doctor::Loss& lost) {
+    const auto* writes = std::get_if<doctor::loss::OfCopy>(&lost);
+    return writes != nullptr && name_of(writes->other) == name;
+  });
 }
 
 bool is_named_unseen(const lifecycle::Diagnosis& diagnosis, const std::string& name) {
@@ -57,7 +59,8 @@ bool is_covered_by_unseen(const Site& site, const lifecycle::Findings& findings,
 void check_revisions(const Site& site, const ListedMachine& machine, const lifecycle::Diagnosis& diagnosis, Revision first) {
   require(first.value() < std::uint64_t{1} << 53U, [&] { return "a recovery begins at revision " + to_string(first); });
   for (const ClusterLife& life : site.oracle.lives()) {
-    const bool is_seen = std::ranges::count(diagnosis.copies, life.cluster, &StateCopy::cluster) != 0;
+    const bool is_seen =
+        std::ranges::contains(diagnosis.copies, life.cluster, [](const StateCopy& copy) { return copy.history.cluster; });
     if (!is_seen && !(life.follows_true_time && machine.clock_error == Duration(0))) continue;
     for (const KeptKey& key : life.acknowledged)
       require(key.revision < first,
@@ -75,7 +78,7 @@ void check_recovery(const Site& site, const ListedMachine& machine, const lifecy
     const std::string key = endangered_key(copy, source.keys);
     require(key.empty() || (!is_unattended && (is_unseen || names_writes_of(diagnosis, name))), [&] {
       return "a recovery drops the acknowledged key " + key + " of " + name + (is_unattended ? ", unattended" : "") +
-             "; it says: " + diagnosis.loses;
+             "; it says: " + loss_text(diagnosis);
     });
   };
   for (const auto& other : site.machines) {
@@ -87,13 +90,13 @@ void check_recovery(const Site& site, const ListedMachine& machine, const lifecy
     const SavedState copy = committed_state(site, *other->directory());
     check_copy(copy, name, is_unseen || is_covered_by_unseen(site, findings, copy, name, source.keys));
   }
-  const bool names_backup = std::ranges::count(diagnosis.unseen, lifecycle::the_backup) != 0;
+  const bool names_backup = std::ranges::count(diagnosis.unseen, doctor::the_backup) != 0;
   require(findings.survey.backup_problem.empty() || names_backup,
           [] { return "a recovery ignores a backup that it cannot trust"; });
   if (!findings.survey.stored.empty()) {
     const StateCopy& listed = findings.survey.stored.back();
-    const SimBackup::Timeline* last = site.backup->find(listed.cluster);
-    if (last != nullptr && last->copy.index == listed.index) check_copy(last->saved, lifecycle::name_of(listed), names_backup);
+    const SimBackup::Timeline* last = site.backup->find(listed.history.cluster);
+    if (last != nullptr && last->copy.index == listed.index) check_copy(last->saved, name_of(listed), names_backup);
   }
   check_revisions(site, machine, diagnosis, first);
 }
@@ -114,7 +117,7 @@ void check_yield(const Site& site, const ListedMachine& machine) {
 }
 
 void check_eviction(const Site& site, const ListedMachine& machine, const lifecycle::Diagnosis& diagnosis) {
-  const auto kept = std::ranges::find(site.oracle.lives(), diagnosis.newest->cluster, &ClusterLife::cluster);
+  const auto kept = std::ranges::find(site.oracle.lives(), diagnosis.newest->history.cluster, &ClusterLife::cluster);
   const std::string& name = machine.listed().name;
   require(endangered_key(committed_state(site, *machine.directory()), kept->restored).empty() || names_writes_of(diagnosis, name),
           [&] { return name + " is to give up acknowledged writes, and the doctor does not say so"; });

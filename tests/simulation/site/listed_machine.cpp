@@ -205,7 +205,7 @@ void ListedMachine::upload_later() {
   });
 }
 
-void ListedMachine::run_engine(Index let_in_at, Index backup_end) {
+void ListedMachine::run_engine(Index let_in_at, Index known_commit) {
   config_.cluster = volume_.data->cluster;
   config_.self = volume_.data->member;
   config_.incarnation = volume_.data->incarnation;
@@ -215,7 +215,7 @@ void ListedMachine::run_engine(Index let_in_at, Index backup_end) {
   require(recovered.has_value(), [&] { return listed().name + " does not start: " + recovered.error().message(); });
   if (!volume_.data->is_clone) volume_.data->life->raft.booted(MemberId(config_.incarnation.value()));
   progress_ = {};
-  recovered->raft.backup_end = backup_end;
+  recovered->raft.known_commit = known_commit;
   engine::Ports ports{storage.log(), storage.state(), storage.snapshots(), peers_, door_, site_.batches, site_.events, passwords_};
   ports.wall_clock = [this] { return wall_clock(); };
   peers_.open(let_in_at);

@@ -93,7 +93,7 @@ class ListedMachine final : public DoorOwner {
   /// Begins a history with `saved`, from which `cluster` was planned.
   DataDirectory& restore(const restore::NewCluster& cluster, const SavedState& saved);
   void give_up(bool keeps_files, std::optional<StateCopy> summary);
-  void run_engine(Index let_in_at, Index backup_end);
+  void run_engine(Index let_in_at, Index known_commit);
   void close_engine();
 
   void receive(const Sender& from, const std::string& frame);

@@ -2,8 +2,8 @@
 
 #include <memory>
 #include <vector>
-#include "conclave/lifecycle_core/backup_choice.hpp"
-#include "conclave/lifecycle_core/survey_plan.hpp"
+#include "conclave/doctor/survey.hpp"
+#include "conclave/evidence/backup_choice.hpp"
 #include "site/founding_oracle.hpp"
 
 namespace conclave::sim {
@@ -25,13 +25,13 @@ class SimBackup {
   void confirm_successor_of(ClusterId cluster);
   void reclaim(ClusterId cluster);
 
-  [[nodiscard]] lifecycle::Survey listing() const;
+  [[nodiscard]] doctor::Survey listing() const;
   /// Null: it has no such timeline.
   [[nodiscard]] const Timeline* find(ClusterId cluster) const;
   [[nodiscard]] const std::vector<Timeline>& timelines() const { return timelines_; }
 
  private:
-  [[nodiscard]] std::vector<lifecycle::BackupTimeline> ranked() const;
+  [[nodiscard]] std::vector<evidence::BackupTimeline> ranked() const;
 
   std::vector<Timeline> timelines_;  // oldest first
 };

@@ -34,7 +34,8 @@ void SimDriver::begin() {
   restore_from_ = site_.restore_from;
   const StartOptions& options = machine_.volume().options;
   const bool discovers = options.mode == StartMode::discovery_url || options.mode == StartMode::discovery_srv;
-  config_ = {.mode = options.mode,
+  mode_ = options.mode;
+  config_ = {.start = rules_of(options.mode),
              .name = machine_.listed().name,
              .token = site_token,
              .peer_address = machine_.listed().peer_address,
@@ -111,7 +112,7 @@ void SimDriver::execute(const action::ReserveIncarnation& request) {
 void SimDriver::execute(const action::Remember& request) {
   finish<action::Remember>(file_operation_max, [this, request] {
     DataDirectory& data = *machine_.directory();
-    PeerReport report{.copies = {{.cluster = data.cluster}}};
+    PeerReport report{.copies = {{.history = {{data.cluster}}}}};
     lifecycle_->complete(report);
     const StateCopy& own = report.copies.front();
     data.knows_replaced = data.knows_replaced || (!own.successor_revision.is_zero() && !own.successor_is_unconfirmed);
@@ -162,12 +163,12 @@ void SimDriver::execute(const action::InspectDamage&) {
 }
 
 void SimDriver::execute(const action::GiveUp& request) {
-  ++site_.report.given_up_by_mode[config_.mode];
+  ++site_.report.given_up_by_mode[mode_];
   if (!request.copy) {
     ++site_.report.repairs;
-  } else if (request.copy->cluster == ordered_away_) {
+  } else if (request.copy->history.cluster == ordered_away_) {
     ++site_.report.evictions;
-  } else if (request.keeps_files && !request.copy->timeline.is_zero() && !machine_.directory()->is_clone) {
+  } else if (request.keeps_files && !request.copy->history.timeline.is_zero() && !machine_.directory()->is_clone) {
     check_yield(site_, machine_);
     ++site_.report.yields;
   }
@@ -204,7 +205,9 @@ void SimDriver::execute(const action::Restore& request) {
   begin_step();
   finish<action::Restore>(seconds(1), [this, request] {
     ++site_.report.listed_restores;
-    machine_.restore(restore::plan_restore(restore_from_->data.state, site_token, config_.members, request.cluster).value(),
+    machine_.restore(restore::plan_restore(restore_from_->data.state, site_token, config_.members, request.cluster.cluster,
+                                           request.cluster.membership)
+                         .value(),
                      *restore_from_);
     return Result<void>();
   });
@@ -212,7 +215,8 @@ void SimDriver::execute(const action::Restore& request) {
 
 void SimDriver::execute(const action::Recover& request) {
   const StateCopy::Kind kind = request.source.kind;
-  const SimBackup::Timeline* stored = kind == StateCopy::Kind::backup ? site_.backup->find(request.source.cluster) : nullptr;
+  const SimBackup::Timeline* stored =
+      kind == StateCopy::Kind::backup ? site_.backup->find(request.source.history.cluster) : nullptr;
   if (kind == StateCopy::Kind::backup && stored == nullptr)
     return finish<action::Recover>({}, [] { return "the backup has changed"; });
   const SavedState source =
@@ -225,7 +229,7 @@ void SimDriver::execute(const action::Recover& request) {
   require(!is_forced || (!config_.recovery_id.empty() && !machine_.volume().is_force_used),
           [&] { return config_.name + " recovers the cluster without an order, or for an option that has acted before"; });
   check_recovery(site_, machine_, findings_, source, is_unattended, cluster.state.meta.revision);
-  for (const StateCopy& later : request.revoked) site_.backup->revoke(later.cluster);
+  for (const StateCopy& later : request.revoked) site_.backup->revoke(later.history.cluster);
   begin_step();
   finish<action::Recover>(directory_operation_max, [=, this] {
     ++(kind == StateCopy::Kind::backup ? site_.report.from_backups : site_.report.from_members);
@@ -235,7 +239,7 @@ void SimDriver::execute(const action::Recover& request) {
     if (machine_.directory() != nullptr) machine_.give_up(true, request.view.report.copies.at(0));
     // A first recovery has no margins of others to add.
     const bool is_first =
-        std::max(request.succession.highest_seen, source.data.state.meta.revision).value() < lifecycle::revision_margin;
+        std::max(request.succession.highest_seen, source.data.state.meta.revision).value() < evidence::revision_margin;
     machine_.restore(cluster, source).life->follows_true_time = is_first && machine_.clock_error == Duration(0);
     return std::string();
   });
@@ -250,7 +254,10 @@ void SimDriver::create_directory(const action::Serve& request) {
   site_.report.foundings += founds ? 1U : 0U;
   DataDirectory& data = machine_.create(self.cluster, founds ? site_.oracle.begin(nullptr) : *life, request.bootstrap);
   data.member = self.id();
-  data.rejoining = !founds && std::ranges::count(answers_, self.incarnation, &peering::PeerAnswer::known_incarnation) == 0;
+  const auto knows_it = [&](const peering::PeerAnswer& peer) {
+    return (peer.report ? peer.report->known_incarnation : Incarnation()) == self.incarnation;
+  };
+  data.rejoining = !founds && std::ranges::none_of(answers_, knows_it);
 }
 
 void SimDriver::execute(const action::Serve& request) {
@@ -263,7 +270,7 @@ void SimDriver::execute(const action::Serve& request) {
                         [this, request]() -> action::Serve::Outcome {
                           if (machine_.directory() == nullptr) create_directory(request);
                           if (machine_.directory()->damaged) return damaged_data();
-                          machine_.run_engine(lifecycle_->identity().let_in_at, request.backup_end);
+                          machine_.run_engine(lifecycle_->identity().let_in_at, request.known_commit);
                           return machine_.incarnation();
                         });
 }
@@ -272,7 +279,7 @@ void SimDriver::execute(const action::Observe& request) {
   machine_.deliver(engine::RivalCluster{request.has_rival});
   finish<action::Observe>(milliseconds(1), [this] {
     if (machine_.engine()->core().leader()) failures_ = 0;
-    return action::Observe::Outcome{lifecycle::view_of(lifecycle_->identity(), *machine_.engine()), machine_.peers().traffic()};
+    return action::Observe::Outcome{evidence::view_of(lifecycle_->identity(), *machine_.engine()), machine_.peers().traffic()};
   });
 }
 
@@ -280,7 +287,7 @@ void SimDriver::execute(const action::Stop& request) { stop_engine(request.why.v
 
 void SimDriver::stop_engine(const Error& why, std::optional<peering::Disowned> how) {
   machine_.while_serving(prng_.between(Duration(0), file_operation_max), "engine ends", [this, why, how] {
-    const lifecycle::OwnView view = lifecycle::view_of(lifecycle_->identity(), *machine_.engine());
+    const lifecycle::OwnView view = evidence::view_of(lifecycle_->identity(), *machine_.engine());
     machine_.close_engine();
     next(lifecycle::Done<action::Stop>{{why, false, how, view}});
   });

@@ -32,7 +32,7 @@ class SimDriver final : private LogSink {
   /// What it tells an operator of itself. Nothing: its ports are closed.
   [[nodiscard]] std::optional<lifecycle::OwnView> view() const;
   /// As for `conclavectl doctor`. There is no call if the ports are closed, or if the process ends.
-  void diagnose(const Lineage& keep, OnFindings done);
+  void diagnose(std::optional<HistoryId> keep, OnFindings done);
   void take(const lifecycle::Order& order);
 
   /// Its last line in the log.
@@ -84,15 +84,16 @@ class SimDriver final : private LogSink {
   void close_client(lifecycle::Event outcome);
   void probe(const action::Probe& request, OnAnswers done);
   [[nodiscard]] peering::Greeting greet(const protocol::PeerHello& hello);
-  [[nodiscard]] lifecycle::Survey list_backup() const;
-  void survey(const lifecycle::OwnView& view, const Lineage& keep, OnFindings done);
-  void continue_survey(const std::shared_ptr<lifecycle::SurveyPlan>& plan, const OnFindings& done);
+  [[nodiscard]] doctor::Survey list_backup() const;
+  void survey(const lifecycle::OwnView& view, std::optional<HistoryId> keep, OnFindings done);
+  void continue_survey(const std::shared_ptr<doctor::SurveyPlan>& plan, const OnFindings& done);
   [[nodiscard]] SimClient& client() const { return *site_.clients.at(client_endpoint_); }
 
   Site& site_;
   ListedMachine& machine_;
   Endpoint client_endpoint_;
   Prng prng_;
+  lifecycle::StartMode mode_{};
   lifecycle::Config config_;
   std::shared_ptr<const SavedState> restore_from_;
   std::optional<lifecycle::Lifecycle> lifecycle_;

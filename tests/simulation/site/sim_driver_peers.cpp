@@ -7,15 +7,15 @@ namespace conclave::sim {
 namespace {
 
 action::ListMembers::List list_for(const std::string& name, const MemberList& list, const Status& status) {
-  peering::PeerAnswer answer{.name = status.name, .cluster = status.cluster, .membership_index = status.committed};
-  PeerReport& report = answer.report.emplace();
+  peering::PeerResponse report{{}, {status.cluster}};
+  report.membership_index = status.committed;
   for (const conclave::Member& member : list.members) {
     if (member.voter) report.voters.push_back({Incarnation(), member.name, member.peer_address, member.client_address, member.id});
     if (member.name != name) continue;
     report.asker_listed = true;
     report.asker_id = member.id;
   }
-  return {std::move(answer), list.cluster_token};
+  return {{status.name, std::move(report)}, list.cluster_token};
 }
 
 }  // namespace
@@ -33,7 +33,7 @@ peering::Greeting SimDriver::greet(const protocol::PeerHello& hello) {
     if (greeting.shows_visitor) on_visit(hello);
   }
   if (!greeting.welcome || !greeting.welcome->report) return greeting;
-  if (machine_.engine() != nullptr) lifecycle::describe_engine(*machine_.engine(), *greeting.welcome->report);
+  if (machine_.engine() != nullptr) evidence::describe_engine(*machine_.engine(), *greeting.welcome->report);
   lifecycle_->complete(*greeting.welcome->report);
   if (hello.roll_call) machine_.deliver(engine::RollCallAsked{});
   return greeting;
@@ -61,7 +61,7 @@ void SimDriver::probe(const action::Probe& request, OnAnswers done) {
   hello.roll_call = request.roll_call;
   for (const ListedMember& target : request.peers) {
     const std::size_t slot = round->answers.size();
-    round->answers.push_back({target.name, "timed out"});
+    round->answers.push_back(peering::no_answer(target.name, "timed out"));
     ListedMachine* const peer = site_.machine_at(target.peer_address);
     if (peer == nullptr) continue;
     ++round->open;
@@ -73,7 +73,7 @@ void SimDriver::probe(const action::Probe& request, OnAnswers done) {
       const auto take_answer = [=, this] {
         if (round->open == 0) return;
         round->answers[slot] =
-            welcome ? peering::answer_in(target.name, *welcome) : peering::PeerAnswer{target.name, "connection refused"};
+            welcome ? peering::answer_in(target.name, *welcome) : peering::no_answer(target.name, "connection refused");
         if (data != nullptr) lives_[data->cluster] = data->life;
         round->open == 1 ? end() : static_cast<void>(--round->open);
       };
@@ -92,7 +92,8 @@ void SimDriver::execute(const action::Probe& request) {
     answers_ = answers;
     const DataDirectory* closed = machine_.engine() == nullptr ? machine_.directory() : nullptr;
     for (const peering::PeerAnswer& answer : answers) {
-      const ClusterLife* life = answer.timeline.is_zero() ? nullptr : lives_.at(answer.cluster);
+      const ClusterLife* life =
+          !answer.report || answer.report->history.timeline.is_zero() ? nullptr : lives_.at(answer.report->history.cluster);
       if (closed != nullptr && life != nullptr && life->recovered && life->parent == closed->life) saw_successor_of_ = closed;
     }
     next(lifecycle::Done<action::Probe>{answers});
@@ -145,28 +146,26 @@ void SimDriver::execute(const action::ChangeMembers& request) {
   });
 }
 
-lifecycle::Survey SimDriver::list_backup() const {
+doctor::Survey SimDriver::list_backup() const {
   if (!machine_.has_backup()) return {};
-  return machine_.reaches_backup ? site_.backup->listing()
-                                 : lifecycle::Survey{.answers = {}, .backup_problem = "it is not mounted"};
+  return machine_.reaches_backup ? site_.backup->listing() : doctor::Survey{.answers = {}, .backup_problem = "it is not mounted"};
 }
 
-void SimDriver::survey(const lifecycle::OwnView& view, const Lineage& keep, OnFindings done) {
-  lifecycle::Survey listing = list_backup();
+void SimDriver::survey(const lifecycle::OwnView& view, std::optional<HistoryId> keep, OnFindings done) {
+  doctor::Survey listing = list_backup();
   listing.keep = keep;
   machine_.after(milliseconds(1), "survey",
-                 [this, plan = std::make_shared<lifecycle::SurveyPlan>(config_, view, std::move(listing)), done = std::move(done)] {
-                   continue_survey(plan, done);
-                 });
+                 [this, plan = std::make_shared<doctor::SurveyPlan>(plan_survey(config_, view, std::move(listing))),
+                  done = std::move(done)] { continue_survey(plan, done); });
 }
 
-void SimDriver::continue_survey(const std::shared_ptr<lifecycle::SurveyPlan>& plan, const OnFindings& done) {
-  using Plan = lifecycle::SurveyPlan;
+void SimDriver::continue_survey(const std::shared_ptr<doctor::SurveyPlan>& plan, const OnFindings& done) {
+  using Plan = doctor::SurveyPlan;
   Plan::Step step = plan->next();
   for (; std::holds_alternative<Plan::Read>(step); step = plan->next()) {
-    const SimBackup::Timeline* stored = site_.backup->find(std::get<Plan::Read>(step).copy.cluster);
-    Result<lifecycle::StoredContent> content = fail(Errc::io_error, "it has vanished");
-    if (stored != nullptr) content = lifecycle::StoredContent{stored->copy, backup::members_of(stored->saved.data.membership)};
+    const SimBackup::Timeline* stored = site_.backup->find(std::get<Plan::Read>(step).copy.history.cluster);
+    Result<doctor::StoredContent> content = fail(Errc::io_error, "it has vanished");
+    if (stored != nullptr) content = doctor::StoredContent{stored->copy, backup::members_of(stored->saved.data.membership)};
     if (content) content->copy.holder = config_.name;
     if (content) content->copy.standing = std::get<Plan::Read>(step).copy.standing;
     plan->read(content);
@@ -186,12 +185,12 @@ void SimDriver::execute(const action::TakeSurvey& request) {
 
 std::optional<lifecycle::OwnView> SimDriver::view() const {
   if (!lifecycle_) return std::nullopt;
-  auto own = machine_.engine() != nullptr ? lifecycle::view_of(lifecycle_->identity(), *machine_.engine()) : lifecycle_->waiting();
+  auto own = machine_.engine() != nullptr ? evidence::view_of(lifecycle_->identity(), *machine_.engine()) : lifecycle_->waiting();
   if (own) lifecycle_->complete(*own);
   return own;
 }
 
-void SimDriver::diagnose(const Lineage& keep, OnFindings done) {
+void SimDriver::diagnose(std::optional<HistoryId> keep, OnFindings done) {
   if (const auto own = view()) survey(*own, keep, std::move(done));
 }
 

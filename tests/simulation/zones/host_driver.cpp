@@ -84,11 +84,11 @@ void HostDriver::execute(const action::Probe& request) {
   std::vector<peering::PeerAnswer> answers;
   for (const ListedMember& target : request.peers) {
     EngineNode& peer = *fleet_.host(target.name).node;
-    answers.push_back({target.name, "timed out"});
+    answers.push_back(peering::no_answer(target.name, "timed out"));
     if (!reaches(peer)) continue;
     answers.back() =
         peering::answer_in(target.name, peer.peers().greet(hello, {}, peering::member_now(*peer.engine())).welcome.value());
-    lifecycle::describe_engine(*peer.engine(), *answers.back().report);
+    evidence::describe_engine(*peer.engine(), *answers.back().report);
   }
   finish(Done<action::Probe>{std::move(answers)});
 }
@@ -118,7 +118,7 @@ void HostDriver::execute(const action::Serve& request) {
 }
 
 void HostDriver::execute(const action::Observe&) {
-  action::Observe::Outcome observed{lifecycle::view_of(lifecycle_->identity(), *node_.engine())};
+  action::Observe::Outcome observed{evidence::view_of(lifecycle_->identity(), *node_.engine())};
   for (const Host& host : fleet_.hosts())
     if (reaches(*host.node)) observed.traffic[host.node->id()] = actions_;
   finish(Done<action::Observe>{std::move(observed)}, Duration(0));
@@ -127,7 +127,7 @@ void HostDriver::execute(const action::Observe&) {
 void HostDriver::execute(const action::Stop& request) { stop_engine(request.why.value(), {}); }
 
 void HostDriver::stop_engine(const Error& why, std::optional<peering::Disowned> how) {
-  const lifecycle::OwnView view = lifecycle::view_of(lifecycle_->identity(), *node_.engine());
+  const lifecycle::OwnView view = evidence::view_of(lifecycle_->identity(), *node_.engine());
   node_.crash();
   serves_ = false;
   finish(Done<action::Stop>{{why, false, how, view}});

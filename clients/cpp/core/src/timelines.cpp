@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "conclave/base/relation.hpp"
 #include "mutants.hpp"
 
 namespace conclave::client {
@@ -14,7 +13,7 @@ bool begins_later(const Lineage& one, const Lineage& other) {
 }
 
 bool succeeds(const Lineage& later, const Lineage& earlier) {
-  return claim_of(point_of(later), point_of(earlier)) == Claim::recovery;
+  return claim_of(history_of(later), history_of(earlier)) == Claim::recovery;
 }
 
 std::string lineage_text(const Lineage& lineage) {
@@ -23,7 +22,7 @@ std::string lineage_text(const Lineage& lineage) {
 
 }  // namespace
 
-bool is_same_timeline(const Lineage& one, const Lineage& other) { return is_one_timeline(relate(point_of(one), point_of(other))); }
+bool is_same_timeline(const Lineage& one, const Lineage& other) { return is_same_history(history_of(one), history_of(other)); }
 
 void Timelines::learn(const Lineage& own) {
   own_.cluster = own.cluster;

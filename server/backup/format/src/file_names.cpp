@@ -35,7 +35,7 @@ std::string text_of(const SegmentName& name) {
 std::string prefix_of_segments(Index first) { return std::string(segment_prefix) + hexadecimal(first.value()); }
 std::string prefix_of_snapshot(Index index) { return std::string(snapshot_prefix) + hexadecimal(index.value()); }
 
-std::string claim_name(const History& history) {
+std::string claim_name(const HistoryId& history) {
   return std::string(claim_prefix) + hexadecimal(history.cluster.value()) + "-" + hexadecimal(history.timeline.value());
 }
 
@@ -62,12 +62,12 @@ std::optional<SegmentName> parse_segment_name(std::string_view text) {
   return SegmentName{Index(first), Term(), starts_chain, last, (term & merged_bit) != 0};
 }
 
-std::optional<History> parse_claim_name(std::string_view text) {
+std::optional<HistoryId> parse_claim_name(std::string_view text) {
   std::uint64_t cluster = 0, timeline = 0;
   const bool good = take_prefix(text, claim_prefix) && take_hexadecimal(text, cluster) && take_prefix(text, "-") &&
                     take_hexadecimal(text, timeline);
   if (!good || !text.empty()) return std::nullopt;
-  return History{ClusterId(cluster), TimelineId(timeline)};
+  return HistoryId{ClusterId(cluster), TimelineId(timeline)};
 }
 
 std::optional<SnapshotPartName> parse_snapshot_part_name(std::string_view text) {

@@ -89,7 +89,7 @@ std::int64_t SegmentTime::committed(Index index, ClusterTime batch_stamp) const 
   return made - std::max<std::int64_t>(0, stamp - to_millis(batch_stamp));
 }
 
-std::string make_segment(const History& history, std::span<const raft::EntryPtr> entries, const SegmentTime& time, LogEnd& end,
+std::string make_segment(const HistoryId& history, std::span<const raft::EntryPtr> entries, const SegmentTime& time, LogEnd& end,
                          const Key* key) {
   ChecksummedWriter writer;
   std::string file;

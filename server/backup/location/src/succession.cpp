@@ -51,12 +51,12 @@ struct TimelineChain {
   std::string location;
   std::unique_ptr<Location> root;
   std::vector<Successor> successors;
-  std::vector<lifecycle::BackupTimeline> timelines{};  // the first, and then one for each successor
+  std::vector<evidence::BackupTimeline> timelines{};  // the first, and then one for each successor
   WriteTimes times{};
 
   [[nodiscard]] const StateCopy* find(TimelineId id) const {
-    for (const lifecycle::BackupTimeline& timeline : timelines)
-      if (!id.is_zero() && timeline.copy.timeline == id) return &timeline.copy;
+    for (const evidence::BackupTimeline& timeline : timelines)
+      if (!id.is_zero() && timeline.copy.history.timeline == id) return &timeline.copy;
     return nullptr;
   }
 };
@@ -70,8 +70,10 @@ Result<TimelineChain> read_chain(const std::string& location, const std::string&
   for (const Successor& successor : chain.successors) {
     const auto text = chain.root->get(successor.file());
     if (!text && text.error().code != Errc::key_not_found) return fail(text.error());
-    const auto lineage = text ? decode_copy(text->substr(text->find('\n') + 1)) : std::nullopt;
-    StateCopy copy = lineage && lineage->timeline == successor.timeline ? *lineage : StateCopy{.timeline = successor.timeline};
+    const auto recorded = text ? decode_copy(text->substr(text->find('\n') + 1)) : std::nullopt;
+    StateCopy copy = recorded && recorded->history.timeline == successor.timeline
+                         ? *recorded
+                         : StateCopy{.history = {{.timeline = successor.timeline}}};
     copy.kind = StateCopy::Kind::backup;
     copy.place = successor.place_in(location);
     chain.timelines.push_back({std::move(copy)});
@@ -96,7 +98,7 @@ Result<std::vector<TimelineChain>> read_chains(const std::string& location, cons
 Result<TimelineChain> with_first_id(Result<TimelineChain> chain, TimelineId wanted) {
   const auto files = chain ? chain->root->list_files(backup::claim_prefix) : fail(chain.error());
   if (!files) return fail(files.error());
-  TimelineId& first = chain->timelines.front().copy.timeline;
+  TimelineId& first = chain->timelines.front().copy.history.timeline;
   for (const FileInfo& file : *files)
     if (const auto claim = backup::parse_claim_name(file.name); claim && (first.is_zero() || claim->timeline == wanted))
       first = claim->timeline;
@@ -146,7 +148,7 @@ Result<std::string> find_overlaps(TimelineChain& chain, const std::string& endpo
     const std::string& earlier = chain.timelines[i].copy.place;
     const auto end = end_of_backup(earlier, endpoint, over);
     if (!end) return fail(end.error());
-    lifecycle::BackupTimeline& later = chain.timelines[i + 1];
+    evidence::BackupTimeline& later = chain.timelines[i + 1];
     later.overlaps = *end > successor.predecessor_end || (i > 0 && successor.number == chain.successors[i - 1].number);
     if (later.overlaps && conflict.empty())
       conflict = side_by_side(earlier, later.copy.place,
@@ -159,7 +161,7 @@ Result<std::string> find_overlaps(TimelineChain& chain, const std::string& endpo
 /// last chain, if it has one.
 Result<std::string> order_by_time(std::vector<TimelineChain>& chains, const std::string& endpoint, const std::atomic<bool>* over) {
   for (TimelineChain& chain : chains) {
-    for (const lifecycle::BackupTimeline& timeline : chain.timelines) {
+    for (const evidence::BackupTimeline& timeline : chain.timelines) {
       const auto store = open_location(timeline.copy.place, endpoint, over);
       if (auto added = store ? add_write_times(**store, chain.times) : fail(store.error()); !added) return fail(added.error());
     }
@@ -219,11 +221,11 @@ Result<std::vector<StateCopy>> announced_successors(const std::string& location,
                                                     const std::atomic<bool>* over) {
   const auto chains = read_chains(location, endpoint, over);
   if (!chains) return fail(chains.error());
-  std::vector<StateCopy> lineages;
+  std::vector<StateCopy> successors;
   for (const TimelineChain& chain : *chains)
-    for (const lifecycle::BackupTimeline& timeline : chain.timelines)
-      if (!timeline.copy.cluster.is_zero()) lineages.push_back(timeline.copy);
-  return lineages;
+    for (const evidence::BackupTimeline& timeline : chain.timelines)
+      if (!timeline.copy.history.cluster.is_zero()) successors.push_back(timeline.copy);
+  return successors;
 }
 
 Result<std::string> place_of(TimelineId timeline, const std::string& location, const std::string& endpoint,
@@ -251,7 +253,7 @@ Result<std::string> newest_location(const std::string& location, const std::stri
   return timelines->newest_place();
 }
 
-Result<void> revoke_succession(const std::string& location, const std::string& endpoint, const backup::History& self) {
+Result<void> revoke_succession(const std::string& location, const std::string& endpoint, const HistoryId& self) {
   auto chain = chain_of(self.timeline, location, endpoint, nullptr);
   if (!chain) return fail(chain.error());
   if (!chain->successors.empty() && chain->successors.back().timeline == self.timeline) {
@@ -281,7 +283,7 @@ Result<void> confirm_succession(const std::string& location, const std::string& 
   return {};
 }
 
-Result<void> reclaim(const std::string& location, const std::string& endpoint, const backup::History& self) {
+Result<void> reclaim(const std::string& location, const std::string& endpoint, const HistoryId& self) {
   const auto chain = chain_of(self.timeline, location, endpoint, nullptr);
   const auto listed = chain ? chain->root->list_files(successor_prefix) : fail(chain.error());
   if (!listed) return fail(listed.error());
@@ -306,26 +308,26 @@ Result<void> reclaim(const std::string& location, const std::string& endpoint, c
   return {};
 }
 
-Result<std::string> continue_at(const std::string& location, const std::string& endpoint, const StateCopy& lineage,
+Result<std::string> continue_at(const std::string& location, const std::string& endpoint, const History& history,
                                 const std::atomic<bool>* over) {
-  auto chain = chain_of(lineage.timeline, location, endpoint, over);
+  auto chain = chain_of(history.timeline, location, endpoint, over);
   if (!chain) return fail(chain.error());
-  if (const StateCopy* const own = chain->find(lineage.timeline)) return own->place;
+  if (const StateCopy* const own = chain->find(history.timeline)) return own->place;
   // Beside its parent, the successor is also found by the members whose --backup-to names the parent's folder.
-  chain = chain_of(lineage.parent, location, endpoint, over);
+  chain = chain_of(history.fork().parent.timeline, location, endpoint, over);
   if (!chain) return fail(chain.error());
   const StateCopy& newest = chain->timelines.back().copy;
-  if (newest.timeline.is_zero()) return location;
-  if (!lifecycle::may_continue(chain->timelines, lineage)) {
+  if (newest.history.timeline.is_zero()) return location;
+  if (!evidence::may_continue(chain->timelines, history)) {
     const auto all = timelines_at(location, endpoint, over);
     if (!all) return fail(all.error());
-    return mark_as_outdated(all->newest_place(), endpoint, lineage.cluster, over).transform([&] { return location; });
+    return mark_as_outdated(all->newest_place(), endpoint, history.cluster, over).transform([&] { return location; });
   }
   const auto end = end_of_backup(newest.place, endpoint, over);
   if (!end) return fail(end.error());
-  const Successor own{chain->successors.empty() ? 1 : chain->successors.back().number + 1, lineage.timeline, *end};
+  const Successor own{chain->successors.empty() ? 1 : chain->successors.back().number + 1, history.timeline, *end};
   const std::string place = own.place_in(chain->location);
-  if (auto put = chain->root->put(own.file(), "The backup continues in " + place + "\n" + encode_copy(lineage)); !put)
+  if (auto put = chain->root->put(own.file(), "The backup continues in " + place + "\n" + encode_copy({.history = history})); !put)
     return fail(put.error());
   return place;
 }

@@ -77,9 +77,9 @@ Result<SetupRows> newest_setup_rows(const Flags& flags, const backup::Key* key, 
 LaterTimelines later_timelines(const Result<location::Timelines>& timelines, const std::string& endpoint) {
   LaterTimelines later;
   if (!timelines) return later;
-  for (const lifecycle::BackupTimeline& timeline : timelines->all) {
-    if (timeline.copy.place != timelines->location) later.newest = timeline.copy.timeline;
-    later.highest = std::max(later.highest, timeline.copy.branch.first_revision);
+  for (const evidence::BackupTimeline& timeline : timelines->all) {
+    if (timeline.copy.place != timelines->location) later.newest = timeline.copy.history.timeline;
+    later.highest = std::max(later.highest, timeline.copy.history.fork().branch.first_revision);
     for (const auto& snapshot : snapshots_at(timeline.copy.place, endpoint).value_or({}))
       later.highest = std::max(later.highest, snapshot.end->revision);
   }
@@ -88,7 +88,7 @@ LaterTimelines later_timelines(const Result<location::Timelines>& timelines, con
 
 std::optional<ClusterId> cluster_that_awaits(const Flags& flags, const backup::Key* key, const location::Timelines& timelines) {
   const std::vector<std::string> names = flags.data_dir.empty() ? flags.only : std::vector{flags.name};
-  if (names.empty() || timelines.all.size() < 2 || timelines.all.back().copy.recovered) return std::nullopt;
+  if (names.empty() || timelines.all.size() < 2 || timelines.all.back().copy.history.is_recovered()) return std::nullopt;
   const auto state = state_at_place(timelines.newest_place(), {}, flags, key);
   // A majority could serve that cluster's first state again by itself.
   if (!state || 2 * state->awaited.size() >= state->members.size()) return std::nullopt;

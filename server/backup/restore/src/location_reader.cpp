@@ -34,8 +34,9 @@ Result<std::optional<backup::Labels>> LocationReader::head_of(const std::string&
 
 Unexpected LocationReader::two_histories(const Witness& one, const Witness& other, const std::string& evidence) const {
   return fail(Errc::wrong_cluster, store_.location() + " contains files of two histories: " + one.file + " belongs to " +
-                                       describe(one.history) + ", and " + other.file + " belongs to " + describe(other.history) +
-                                       evidence + "; move the files of one history away, or exclude them with --skip");
+                                       backup::describe(one.history) + ", and " + other.file + " belongs to " +
+                                       backup::describe(other.history) + evidence +
+                                       "; move the files of one history away, or exclude them with --skip");
 }
 
 Unexpected LocationReader::bad_file(const std::string& name, const Error& why) const {
@@ -54,8 +55,8 @@ Result<void> LocationReader::check_one_history() {
 
   std::optional<Witness> known;  // one with a timeline, once there is any
   const auto compare = [&](const Witness& next, bool is_later) -> Result<void> {
-    if (known && !may_follow(known->history, next.history)) {
-      if (is_later || !may_follow(next.history, known->history)) return two_histories(*known, next);
+    if (known && !backup::may_follow(known->history, next.history)) {
+      if (is_later || !backup::may_follow(next.history, known->history)) return two_histories(*known, next);
       return {};
     }
     known = next;
@@ -67,7 +68,7 @@ Result<void> LocationReader::check_one_history() {
     if (!*head) continue;
     if (auto same = compare({names[i], backup::history_in(**head)}, i < snapshot_count); !same) return same;
   }
-  for (const backup::History& claim : files_.claims)
+  for (const HistoryId& claim : files_.claims)
     if (auto same = compare({backup::claim_name(claim), claim}, true); !same) return same;
   return {};
 }

@@ -29,7 +29,7 @@ class LocationReader {
 
   struct Witness {
     std::string file;
-    backup::History history;
+    HistoryId history;
   };
   [[nodiscard]] Unexpected two_histories(const Witness& one, const Witness& other, const std::string& evidence = {}) const;
   /// The error with the file's path in front, and with advice where a flag helps.

@@ -11,17 +11,17 @@
 namespace conclave::restore {
 
 Result<NewCluster> plan_restore(RestoredState state, const std::string& token, const std::vector<ListedMember>& members,
-                                const lifecycle::start::Found& found) {
+                                ClusterId id, const raft::Membership& founders) {
   auto cluster = plan_cluster(token, members, std::move(state));
   if (!cluster) return cluster;
-  cluster->id = found.cluster;
-  cluster->membership.members = found.membership.members;
+  cluster->id = id;
+  cluster->membership.members = founders.members;
   return cluster;
 }
 
-Result<NewCluster> plan_recovery(RestoredState state, const lifecycle::Succession& succession, std::int64_t millis) {
+Result<NewCluster> plan_recovery(RestoredState state, const evidence::Succession& succession, std::int64_t millis) {
   const raft::ClusterSettings old = state.settings.value_or(raft::ClusterSettings{});
-  const Revision first = lifecycle::first_revision_after(std::max(state.meta.revision, succession.highest_seen), millis);
+  const Revision first = evidence::first_revision_after(std::max(state.meta.revision, succession.highest_seen), millis);
   auto founding = membership_after(state, first, succession.token, {succession.self});
   if (!founding) return fail(founding.error());
   mvcc::MetaRow meta = state.meta;

@@ -85,7 +85,8 @@ Unexpected Replay::damaged(const std::string& name, const Error& why) const {
 
 Result<void> Replay::check_history(const std::string& name, const backup::Segment& segment) {
   const bool is_later = segment.entries.back()->id.index > machine_->applied();
-  if (!may_follow(witness_.history, segment.history) && (is_later || !may_follow(segment.history, witness_.history)))
+  if (!backup::may_follow(witness_.history, segment.history) &&
+      (is_later || !backup::may_follow(segment.history, witness_.history)))
     return reader_.two_histories(witness_, {name, segment.history});
   if (is_later) witness_ = {name, segment.history};
   return {};

@@ -16,7 +16,7 @@ Result<backup::Segment> fetch_segment(const LocationReader& reader, const backup
   return segment ? std::move(segment) : reader.bad_file(text_of(name), segment.error());
 }
 
-Result<backup::History> history_of(const LocationReader& reader, const backup::SnapshotPartName& snapshot) {
+Result<HistoryId> history_of(const LocationReader& reader, const backup::SnapshotPartName& snapshot) {
   backup::ChecksummedReader checksummed(reader.reading().key);
   const std::string name = text_of(part_of(snapshot, 0));
   const auto file = reader.store().get(name);
@@ -43,7 +43,7 @@ Result<StateCopy> copy_in_timeline(const LocationReader& reader, StateCopy copy,
       return fail(fetched.error());
     }
   }
-  const auto history = segment ? Result<backup::History>(segment->history) : history_of(reader, snapshot);
+  const auto history = segment ? Result<HistoryId>(segment->history) : history_of(reader, snapshot);
   if (!history) return fail(history.error());
   if (segment) {
     const raft::EntryId last = segment->entries.back()->id;
@@ -51,8 +51,8 @@ Result<StateCopy> copy_in_timeline(const LocationReader& reader, StateCopy copy,
     if (last.index >= copy.index)
       std::tie(copy.term, copy.index, copy.millis) = std::tie(last.term, last.index, segment->time.made);
   }
-  copy.cluster = history->cluster;
-  copy.timeline = history->timeline;
+  copy.history.cluster = history->cluster;
+  copy.history.timeline = history->timeline;
   return copy;
 }
 
@@ -65,7 +65,7 @@ Result<std::vector<StateCopy>> copies_in_backup(const std::string& location, con
 
 Result<std::vector<StateCopy>> copies_of(location::Timelines timelines, const std::string& endpoint, const backup::Key* key,
                                          std::string* damage) {
-  for (lifecycle::BackupTimeline& timeline : timelines.all) {
+  for (evidence::BackupTimeline& timeline : timelines.all) {
     const auto store = location::open_location(timeline.copy.place, endpoint);
     if (!store) return fail(store.error());
     const Reading reading{key};
@@ -78,10 +78,10 @@ Result<std::vector<StateCopy>> copies_of(location::Timelines timelines, const st
     if (!copy && is_last) return fail(copy.error());
     if (copy) timeline.copy = std::move(*copy);
   }
-  std::erase_if(timelines.all, [](const lifecycle::BackupTimeline& timeline) { return timeline.copy.index.is_zero(); });
-  lifecycle::rank_timelines(timelines.all);
+  std::erase_if(timelines.all, [](const evidence::BackupTimeline& timeline) { return timeline.copy.index.is_zero(); });
+  evidence::rank_timelines(timelines.all);
   std::vector<StateCopy> copies;
-  for (lifecycle::BackupTimeline& timeline : timelines.all) copies.push_back(std::move(timeline.copy));
+  for (evidence::BackupTimeline& timeline : timelines.all) copies.push_back(std::move(timeline.copy));
   return copies;
 }
 
@@ -103,8 +103,7 @@ Result<StateCopy> copy_in_snapshot(const std::filesystem::path& file) {
   const backup::SnapshotTotals totals = backup::totals_in(*labels);
   return StateCopy{.kind = StateCopy::Kind::snapshot,
                    .place = file.string(),
-                   .cluster = ClusterId(backup::number_in(*labels, "cluster")),
-                   .timeline = backup::origin_in(*labels).timeline,
+                   .history = {{ClusterId(backup::number_in(*labels, "cluster")), backup::origin_in(*labels).timeline}},
                    .term = totals.term,
                    .index = totals.index,
                    .revision = totals.revision,
@@ -112,8 +111,8 @@ Result<StateCopy> copy_in_snapshot(const std::filesystem::path& file) {
 }
 
 StateCopy with_position_of(const RestoredState& state, StateCopy copy) {
-  copy.cluster = state.cluster;
-  copy.timeline = state.timeline;
+  copy.history.cluster = state.cluster;
+  copy.history.timeline = state.timeline;
   copy.term = state.meta.applied_term;
   copy.index = state.meta.applied;
   copy.revision = state.meta.revision;

@@ -8,6 +8,7 @@
 #include "conclave/base/address.hpp"
 #include "conclave/client.hpp"
 #include "conclave/codec/batch_codec.hpp"
+#include "conclave/engine/ancestry.hpp"
 #include "conclave/net/lookups.hpp"
 #include "conclave/operator_call.hpp"
 #include "conclave/peering/oldest_peer.hpp"
@@ -101,7 +102,9 @@ Result<StatusProbe> probe_status(const std::string& text, std::optional<TlsOptio
 
 Result<peering::PeerAnswer> ask_member(const raft::Member& member, const std::optional<TlsOptions>& tls,
                                        std::chrono::milliseconds timeout) {
-  peering::PeerAnswer answer{member.name};
+  const auto unresponsive = [&](std::string why) {
+    return peering::no_answer(member.name, std::move(why), peering::ProbeFailure::Kind::unresponsive);
+  };
   // A member that let the system choose its port has recorded port 0.
   if (parse_address(member.client_address)) {
     const auto probe = probe_status(member.client_address, tls, timeout);
@@ -111,16 +114,12 @@ Result<peering::PeerAnswer> ask_member(const raft::Member& member, const std::op
     // Only a member that waits to start refuses a client that expects no timeline with no_leader.
     if (state || state.error().code == Errc::no_leader) {
       const auto described = call_member(member.client_address, tls, {}, timeout);
-      if (described) answer.report = described->report;
-      if (answer.report) return answer;
-      answer.failure = "runs at " + member.client_address + ", but did not describe itself" +
-                       (described ? "" : ": " + described.error().context);
-      answer.may_run = true;
-      return answer;
+      if (described && described->report) return peering::PeerAnswer{member.name, peering::PeerResponse{*described->report}};
+      return unresponsive("runs at " + member.client_address + ", but did not describe itself" +
+                          (described ? "" : ": " + described.error().context));
     }
-    answer.failure = "could not be queried at " + member.client_address + ": " + state.error().context;
-    answer.may_run = true;
-    if (!shows_absence(state.error())) return answer;
+    if (!shows_absence(state.error()))
+      return unresponsive("could not be queried at " + member.client_address + ": " + state.error().context);
   }
   // The client address may be unknown, outdated or filtered. The peer port answers no client, but a running member turns one away,
   // with or without TLS.
@@ -128,16 +127,11 @@ Result<peering::PeerAnswer> ask_member(const raft::Member& member, const std::op
   if (!probe) return fail(probe.error());
   const auto& state = probe->state;
   const std::string client = member.client_address.empty() ? "" : member.client_address + " or ";
-  answer.may_run = state || !shows_absence(state.error());
-  if (!answer.may_run) {
-    answer.failure = "does not respond at " + client + member.peer_address;
-  } else if (!state && state.error().code == Errc::timeout) {
-    answer.failure = "could not be queried: " + state.error().context;
-  } else {
-    answer.failure = "could not be queried: a process responds at its peer address " + member.peer_address + ", but " +
-                     (client.empty() ? "its client address is not known" : "not at " + member.client_address);
-  }
-  return answer;
+  if (!state && shows_absence(state.error()))
+    return peering::no_answer(member.name, "does not respond at " + client + member.peer_address);
+  if (!state && state.error().code == Errc::timeout) return unresponsive("could not be queried: " + state.error().context);
+  return unresponsive("could not be queried: a process responds at its peer address " + member.peer_address + ", but " +
+                      (client.empty() ? "its client address is not known" : "not at " + member.client_address));
 }
 
 }  // namespace
@@ -169,13 +163,8 @@ Result<Survivor> open_survivor(const std::filesystem::path& directory, LogSink& 
 }
 
 StateCopy copy_of(const Survivor& survivor) {
-  const raft::Timeline& timeline = survivor.membership.timeline;
-  return with_position_of(survivor.state, {.holder = survivor.name,
-                                           .parent = timeline.parent,
-                                           .restored_from = timeline.restored_from,
-                                           .recovered = timeline.recovered,
-                                           .parent_cluster = timeline.parent_cluster,
-                                           .branch = timeline.branch});
+  const History history = engine::history_of(survivor.state.cluster, survivor.membership.timeline);
+  return with_position_of(survivor.state, {.holder = survivor.name, .history = history});
 }
 
 PeerReport report_of(const Survivor& survivor) {

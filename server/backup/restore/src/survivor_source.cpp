@@ -2,7 +2,8 @@
 #include <cstdio>
 
 #include "actions.hpp"
-#include "conclave/lifecycle_core/diagnosis.hpp"
+#include "conclave/doctor/wording.hpp"
+#include "conclave/evidence/newest_copy.hpp"
 #include "conclave/restore/stored_copies.hpp"
 #include "conclave/restore/survivor.hpp"
 
@@ -23,24 +24,24 @@ void show_copy(const std::string& name, const StateCopy& copy, const std::string
 /// means that history, so another one is only worth a warning.
 void examine_member(peering::PeerAnswer& answer, const StateCopy& own, std::vector<std::string>& warnings) {
   if (!answer.report) {
-    if (answer.may_run) warnings.push_back(answer.name + " could not be queried and may have a longer log");
-    return show_row(answer.name, "unknown", "", answer.failure);
+    if (answer.may_run()) warnings.push_back(answer.name + " could not be queried and may have a longer log");
+    return show_row(answer.name, "unknown", "", answer.report.error().text);
   }
   std::vector<StateCopy>& copies = answer.report->copies;
-  const auto data = lifecycle::copies_in(std::span(&answer, 1));
+  const auto data = peering::copies_in(std::span(&answer, 1));
   const bool has_data = !data.empty() && data.front().kind == StateCopy::Kind::member;
   if (!has_data) {
     show_row(answer.name, "unknown", "", "has no data; it is waiting to start");
-  } else if (!lifecycle::is_same_history(data.front(), own)) {
+  } else if (!is_same_history(data.front(), own)) {
     show_row(answer.name, "unknown", "", "is gone: another cluster responds at its address");
-    warnings.push_back(lifecycle::describe(data.front()) + " belongs to another cluster, whose writes this state lacks");
+    warnings.push_back(describe(data.front()) + " belongs to another cluster, whose writes this state lacks");
   } else {
     show_copy(answer.name, data.front(), data.front().open ? "is running" : "is waiting to start");
   }
-  std::erase_if(copies, [&](const StateCopy& copy) { return !lifecycle::is_same_history(copy, own); });
+  std::erase_if(copies, [&](const StateCopy& copy) { return !is_same_history(copy, own); });
 }
 
-void examine_backup(const Survivor& survivor, const Flags& flags, const backup::Key* key, lifecycle::Survey& survey,
+void examine_backup(const Survivor& survivor, const Flags& flags, const backup::Key* key, doctor::Survey& survey,
                     std::vector<std::string>& warnings) {
   const std::string& place = survivor.membership.timeline.backup_place;
   if (place.empty()) return;
@@ -49,27 +50,27 @@ void examine_backup(const Survivor& survivor, const Flags& flags, const backup::
   if (!copies || copies->empty())
     return warnings.push_back("the backup " + place + " may be newer: " + (copies ? "no backup is there" : copies.error().context));
   for (const StateCopy& copy : *copies) {
-    if (lifecycle::is_same_history(copy, copy_of(survivor))) {
+    if (is_same_history(copy, copy_of(survivor))) {
       show_copy("backup", copy, copy.place);
       survey.stored.push_back(copy);
     } else if (&copy == &copies->back()) {
-      warnings.push_back(lifecycle::describe(copy) + " belongs to a later timeline, whose writes this state lacks");
+      warnings.push_back(describe(copy) + " belongs to a later timeline, whose writes this state lacks");
     }
   }
 }
 
 /// Empty: the survivor may be restored.
-std::string objection_to(const Survivor& survivor, const lifecycle::Diagnosis& diagnosis) {
-  using Step = lifecycle::Diagnosis::Step;
+std::string objection_to(const Survivor& survivor, const doctor::Diagnosis& diagnosis) {
+  using Step = doctor::Diagnosis::Step;
   const StateCopy own = copy_of(survivor);
-  if (diagnosis.step == Step::query) return diagnosis.problem + "; if clients need TLS, pass --cacert, --cert and --key";
+  if (diagnosis.step == Step::query) return problem_text(diagnosis) + "; if clients need TLS, pass --cacert, --cert and --key";
   if (diagnosis.step != Step::recover)
     return "no restore is needed: " + survivor.name +
            " and the running members form a quorum; start it again, and replace the lost " +
            "members with 'conclavectl member replace'";
   const StateCopy& newest = *diagnosis.newest;
-  if (!lifecycle::lacks_writes_of(own, newest)) return {};
-  return lifecycle::describe(newest) + " has a newer log than " + lifecycle::describe(own) +
+  if (!evidence::lacks_writes_of(own, newest)) return {};
+  return describe(newest) + " has a newer log than " + describe(own) +
          (newest.kind == StateCopy::Kind::backup ? ": restore from that backup" : ": stop it and restore from its data directory");
 }
 
@@ -83,16 +84,16 @@ Result<Source> read_survivor(const Flags& flags, const backup::Key* key, LogSink
   const StateCopy own = copy_of(*survivor);
   show_row("MEMBER", "LAST ENTRY", "TERM", "");
   show_copy(survivor->name, own, "this directory, at revision " + to_string(own.revision));
-  lifecycle::Survey survey{std::move(*answers)};
+  doctor::Survey survey{std::move(*answers)};
   for (peering::PeerAnswer& answer : survey.answers) examine_member(answer, own, survivor->state.warnings);
   examine_backup(*survivor, flags, key, survey, survivor->state.warnings);
   if (!flags.prefix) std::printf("Writes acknowledged after log index %s will be lost.\n", to_string(own.index).c_str());
   // The only member of its cluster is a quorum by itself, which is no reason not to read it.
   const bool only_reads_one = survey.answers.empty() && !flags.writes_directories();
-  survey.answers.push_back({.name = survivor->name, .report = report_of(*survivor)});
+  survey.answers.push_back({survivor->name, peering::PeerResponse{report_of(*survivor)}});
   if (const auto old = std::ranges::find_if(survey.answers, &peering::PeerAnswer::is_too_old); old != survey.answers.end())
-    return fail(Errc::version_mismatch, old->failure);
-  const std::string objection = only_reads_one ? "" : objection_to(*survivor, lifecycle::diagnose(survey));
+    return fail(Errc::version_mismatch, old->report.error().text);
+  const std::string objection = only_reads_one ? "" : objection_to(*survivor, doctor::diagnose(survey));
   if (!objection.empty()) return fail(Errc::permission_denied, objection);
   return Source{std::move(survivor->state), Source::Member{survivor->name, survivor->token}};
 }

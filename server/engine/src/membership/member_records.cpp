@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "conclave/base/history.hpp"
 #include "conclave/base/member_list.hpp"
-#include "conclave/base/relation.hpp"
 #include "conclave/engine/first_revision.hpp"
 #include "conclave/engine/member_id.hpp"
 

@@ -42,7 +42,7 @@ OwnView Context::unread_view() const {
 
 OwnView Context::closed_view(const std::optional<OwnView>& data) const {
   OwnView view = unread_view();
-  view.report.copies = {{.cluster = self.cluster}};
+  view.report.copies = {{.history = {{self.cluster}}}};
   view.administrators = Administrators{true};
   if (!data) return view;
   view.report.voters = data->report.voters;
@@ -57,11 +57,11 @@ void Context::complete(PeerReport& report) const {
   report.client_address = config.client_address;
   report.name = self.name;
   for (StateCopy& copy : report.copies) {
-    if (!rival || copy.cluster != self.cluster) continue;
+    if (!rival || copy.history.cluster != self.cluster) continue;
     copy.successor_revision = rival->successor_revision;
     copy.successor_is_unconfirmed = rival->is_unconfirmed;
   }
-  if (!backup_end.is_zero()) report.backup_index = backup_end;
+  if (!known_commit.is_zero()) report.backup_index = known_commit;
   if (set_aside) report.copies.push_back(*set_aside);
   report.recovering = report.recovering || (order && order->kind == Order::Kind::recover);
   if (!report.recovering || report.state != MemberState::empty) return;
@@ -79,7 +79,7 @@ void Context::complete(OwnView& view) const {
 /// Until a recovered cluster has its voters back, it keeps calling its old peers. One of them may have recovered the cluster too,
 /// behind a broken link, and the two must meet. A member whose timeline was replaced keeps the peers that have shown it.
 void Context::follow(const raft::Membership& membership) {
-  const std::vector<ListedMember> earlier = std::exchange(peers, addresses_in(membership));
+  const std::vector<ListedMember> earlier = std::exchange(peers, evidence::addresses_in(membership));
   // Until its log arrives, a joining member knows only the voters that admitted it, and those may yield to another history.
   const bool is_joining = std::ranges::count(peers, self.name, &ListedMember::name) == 0;
   const bool is_whole = !is_joining && membership.voters.size() >= membership.timeline.former_voters;
@@ -91,7 +91,7 @@ void Context::follow(const raft::Membership& membership) {
 std::vector<ListedMember> Context::contacts(std::span<const PeerAnswer> answers) const {
   std::vector<ListedMember> known = known_members(config, self);
   known.insert(known.end(), peers.begin(), peers.end());
-  return peers_to_ask({self.name, {}, {}}, known, answers);
+  return peers_to_ask(self.name, known, answers);
 }
 
 action::RecordPeers Context::record_peers() const {
@@ -109,7 +109,7 @@ std::vector<ListedMember> Context::caller_addresses() const {
 
 action::TakeSurvey Context::survey(OwnView view) const {
   complete(view);
-  return {std::move(view), order ? order->recovery.keep : Lineage()};
+  return {std::move(view), order ? order->recovery.keep : std::nullopt};
 }
 
 action::Probe Context::probe(std::vector<ListedMember> targets, bool roll_call) const {
@@ -120,10 +120,10 @@ action::Probe Context::probe(std::vector<ListedMember> targets, bool roll_call) 
 bool Context::learn(const OwnView& own, Sightings seen) {
   seen.known = rival;
   const std::optional<Rival> found = find_rival(own, seen);
-  if (!found || (mutants::check_only_with_members && config.mode != StartMode::members)) return false;
+  if (!found || (mutants::check_only_with_members && !config.start.waits_for_all)) return false;
   const Rival both = combine(rival, *found);
   // The next recovery adds the margin, so the successor's ordinary writes need no new note.
-  const Revision known = is_replaced() ? rival->successor_revision.plus(revision_margin / 2) : Revision();
+  const Revision known = is_replaced() ? rival->successor_revision.plus(evidence::revision_margin / 2) : Revision();
   if (rival && found->successor_revision <= known && both.is_unconfirmed == rival->is_unconfirmed) return false;
   if (!found->reason.empty()) {
     log.warning("this member's timeline must not serve", {{"why", found->reason}});

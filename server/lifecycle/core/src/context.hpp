@@ -5,10 +5,18 @@
 #include <span>
 #include <string>
 #include <vector>
+#include "conclave/evidence/judge.hpp"
 #include "conclave/lifecycle_core/lifecycle.hpp"
-#include "conclave/lifecycle_core/who_serves.hpp"
 
 namespace conclave::lifecycle {
+
+using doctor::RecoveryOrder;
+using doctor::RecoveryVerdict;
+using evidence::gives_up;
+using evidence::Rival;
+using evidence::Sightings;
+using evidence::Verdict;
+namespace verdict = evidence::verdict;
 
 /// A member dials its peers at least once a second.
 inline constexpr Duration callers_remembered = seconds(3);
@@ -29,7 +37,7 @@ struct Context {
   std::optional<Owner> owner{};
   std::optional<StateCopy> set_aside{};
   std::optional<Rival> rival{};
-  Index backup_end{};  ///< of its own timeline at its start; zero: not known, or it has had a leader since
+  Index known_commit{};  ///< of its own timeline at its start; zero: not known, or it has had a leader since
   std::optional<Order> order{};
   std::string refusal{};
   std::map<std::string, Caller> callers{};   ///< recent ones, by name

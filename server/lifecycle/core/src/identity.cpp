@@ -5,8 +5,6 @@
 
 namespace conclave::lifecycle {
 
-MemberId Identity::id() const { return member.is_zero() ? engine::member_id(token, name) : member; }
-
 std::string encode_peers(const PeersNote& note) {
   if (note.peers.empty()) return {};
   std::string text = note.name + " " + note.token + "\n";
@@ -54,7 +52,8 @@ Identity identity_of(const Config& config, const Owner* owner) {
 std::uint64_t token_hash(const std::string& token) { return NameHash().add("token").add(token).value(); }
 
 ClusterId cluster_id(const Config& config, const Identity& self) {
-  return self.cluster.is_zero() ? engine::cluster_id(self.token, self.members, config.mode == StartMode::alone) : self.cluster;
+  if (!self.cluster.is_zero()) return self.cluster;
+  return engine::cluster_id(self.token, self.members, config.start.list == StartRules::List::self);
 }
 
 Result<raft::Membership> bootstrap_membership(const Config& config, const Identity& self) {
@@ -67,7 +66,7 @@ Result<raft::Membership> bootstrap_membership(const Config& config, const Identi
 }
 
 std::vector<ListedMember> known_members(const Config& config, const Identity& self) {
-  std::vector<ListedMember> members = config.mode == StartMode::members ? self.members : std::vector<ListedMember>();
+  std::vector<ListedMember> members = config.start.waits_for_all ? self.members : std::vector<ListedMember>();
   if (!config.recover_from.name.empty() && std::ranges::count(members, config.recover_from) == 0)
     members.push_back(config.recover_from);
   return members;

@@ -2,12 +2,13 @@
 #include <algorithm>
 #include <utility>
 #include "conclave/base/assert.hpp"
+#include "conclave/doctor/wording.hpp"
 #include "conclave/raft/membership_change.hpp"
 #include "states.hpp"
 
 namespace conclave::lifecycle {
 
-Result<Order> order_for(const Findings& findings, const std::string& plan, const std::string& user) {
+Result<Order> order_for(const Findings& findings, const advice::Plan& plan, const std::string& user) {
   using Advice = Diagnosis::Step;
   const Diagnosis& diagnosis = findings.diagnosis;
   const PeerAnswer& self = findings.survey.answers.back();
@@ -19,11 +20,17 @@ Result<Order> order_for(const Findings& findings, const std::string& plan, const
   std::vector<std::string> accepted = diagnosis.unseen;
   for (const PeerAnswer& answer : findings.survey.answers)
     if (answer.report && answer.report->state == MemberState::damaged) accepted.push_back(answer.name);
-  return Order{diagnosis.step == Advice::recover ? Order::Kind::recover : Order::Kind::set_aside,
-               {RecoveryOrder::Origin::command, std::move(accepted), diagnosis.newest->cluster, findings.survey.keep},
-               "conclavectl recover" + (user.empty() ? "" : " by " + user) + " accepts the loss of " +
-                   (diagnosis.loses.empty() ? "nothing" : diagnosis.loses),
-               diagnosis.step == Advice::evict ? data_in(self)->cluster : ClusterId()};
+  const std::string loses = loss_text(diagnosis);
+  return Order{
+      diagnosis.step == Advice::recover ? Order::Kind::recover : Order::Kind::set_aside,
+      {RecoveryOrder::Origin::command, std::move(accepted), diagnosis.newest->history.cluster, findings.survey.keep},
+      "conclavectl recover" + (user.empty() ? "" : " by " + user) + " accepts the loss of " + (loses.empty() ? "nothing" : loses),
+      diagnosis.step == Advice::evict ? data_in(self)->history.cluster : ClusterId()};
+}
+
+doctor::SurveyPlan plan_survey(const Config& config, OwnView view, doctor::Survey listing) {
+  const doctor::SurveyPlan::Options options{known_members(config, view.self), config.standbys, config.peer_address};
+  return {options, std::move(view), std::move(listing)};
 }
 
 struct Lifecycle::Parts {

@@ -21,10 +21,10 @@ bool is_on_loopback(const std::string& address) {
 }  // namespace
 
 Duration listening_time(const Config& config) {
-  if (config.mode == StartMode::alone && !config.peer_address_given) return {};
+  if (config.start.list == StartRules::List::self && !config.peer_address_given) return {};
   if (!is_on_loopback(config.peer_address)) return unanswered_dial_max + redial_pause_max + handshake_allowance;
   // Test suites start such a cluster for each test. It lies on one machine, and every member that it names has responded.
-  if (config.mode == StartMode::members && config.restore_from.empty()) return {};
+  if (config.start.waits_for_all && config.restore_from.empty()) return {};
   return redial_pause_max + handshake_allowance;
 }
 

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 #include "conclave/base/duration_text.hpp"
+#include "conclave/doctor/wording.hpp"
 
 namespace conclave::lifecycle {
 
@@ -26,11 +27,11 @@ void RecoveryTimer::judge(Context& member, const Result<Findings>& findings) {
   const std::vector<StateCopy> earlier = std::exchange(stored_, findings->survey.stored);
   if (!diagnosis.leader.empty() && member.waiting) return postpone(member, diagnosis.leader + " leads the cluster");
   if (diagnosis.step != Diagnosis::Step::recover || diagnosis.targets.front() != member.self.name) return certain_since_.reset();
-  if (const std::string growth = growth_of_backup(*diagnosis.newest, earlier, stored_); !growth.empty())
-    return postpone(member, growth);
+  if (const auto growth = doctor::growth_of_backup(diagnosis.newest->history, earlier, stored_))
+    return postpone(member, text_of(std::span(&*growth, 1), diagnosis));
   const RecoveryOrder order{RecoveryOrder::Origin::deadline};
-  const RecoveryVerdict verdict = judge_recovery(findings->survey, diagnosis, member.self.name, order);
-  if (verdict.kind != RecoveryVerdict::Kind::proceed) return postpone(member, verdict.reason);
+  const RecoveryVerdict found = judge_recovery(findings->survey, diagnosis, member.self.name, order);
+  if (found.kind != RecoveryVerdict::Kind::proceed) return postpone(member, text_of(found.reasons, diagnosis));
   if (!certain_since_) {
     certain_since_ = member.now;
     member.log.warning("no quorum can return; recovering unless that changes",

@@ -7,7 +7,8 @@
 #include "conclave/base/assert.hpp"
 #include "conclave/base/name_hash.hpp"
 #include "conclave/engine/member_id.hpp"
-#include "conclave/lifecycle_core/newest_copy.hpp"
+#include "conclave/evidence/judge.hpp"
+#include "conclave/evidence/newest_copy.hpp"
 #include "conclave/raft/membership_change.hpp"
 #include "mutants.hpp"
 
@@ -16,14 +17,10 @@ namespace {
 
 bool has_data(const PeerAnswer& answer) { return answer.report && runs_engine(answer.report->state); }
 
-std::string history_of(const PeerAnswer& answer) {
-  return answer.name + " belongs to cluster " + to_string(answer.cluster) +
-         (answer.timeline.is_zero() ? "" : ", timeline " + to_string(answer.timeline));
-}
-
-bool are_of_one_history(const PeerAnswer& one, const PeerAnswer& other) {
-  return is_same_history({.cluster = one.cluster, .timeline = one.timeline},
-                         {.cluster = other.cluster, .timeline = other.timeline});
+std::string history_text(const PeerAnswer& answer) {
+  const HistoryId history = answer.report->history;
+  return answer.name + " belongs to cluster " + to_string(history.cluster) +
+         (history.timeline.is_zero() ? "" : ", timeline " + to_string(history.timeline));
 }
 
 void set_incarnation(raft::Membership& membership, const std::string& name, Incarnation incarnation) {
@@ -51,7 +48,7 @@ Result<raft::Membership> joining_membership(std::string_view token, const PeerRe
 bool shows_later_history(const PeerAnswer& answer) {
   const StateCopy* const data = data_in(answer);
   return (answer.report && answer.report->recovering) ||
-         (data != nullptr && (data->recovered || !data->parent.is_zero() || !data->open));
+         (data != nullptr && (data->history.is_recovered() || data->history.has_parent() || !data->open));
 }
 
 /// The peer has had a cluster, although it cannot say which one.
@@ -68,13 +65,7 @@ std::string token_among(std::span<const PeerAnswer> answers, const std::string& 
     return answer.report->leads ? 3 : runs_engine(answer.report->state) ? 2 : 1;
   };
   const auto best = std::ranges::max_element(answers, {}, weight);
-  return best == answers.end() || weight(*best) == 0 || best->token.empty() ? own : best->token;
-}
-
-std::string exclusion_of(const std::string& name, const PeerReport& report) {
-  if (report.declared.empty() || report.declares(name)) return {};
-  return name + " is not declared in the cluster settings; add it to members, spare-members or replica-members with " +
-         "`conclavectl cluster apply`, or stop it";
+  return best == answers.end() || weight(*best) == 0 || best->report->token.empty() ? own : best->report->token;
 }
 
 StartPlan::StartPlan(Options options) : options_(std::move(options)) {
@@ -105,16 +96,16 @@ void StartPlan::learn_peers(std::span<const PeerAnswer* const> running) {
 }
 
 start::Step StartPlan::next(std::span<const PeerAnswer> answers, const std::string& obstacle) {
-  CONCLAVE_ASSERT(options_.mode == StartMode::members);
+  CONCLAVE_ASSERT(options_.start.waits_for_all);
   std::vector<const PeerAnswer*> running;
   for (const PeerAnswer& answer : answers) {
     // A member of a cluster that was replaced is about to join its successor, too.
     const auto replaces_it = [&](const PeerAnswer& other) {
-      const StateCopy successor{.cluster = other.cluster, .parent = other.parent_timeline, .parent_cluster = other.parent_cluster};
-      if (!is_child_of(successor, {.cluster = answer.cluster, .timeline = answer.timeline})) return false;
+      const StateCopy* const data = has_data(other) ? data_in(other) : nullptr;
+      if (data == nullptr || !is_child_of(data->history, answer.report->history)) return false;
       const auto copies = copies_in(answers);
-      const StateCopy* newest = newest_copy(copies);
-      return newest != nullptr && newest->cluster == other.cluster;
+      const StateCopy* newest = evidence::newest_copy(copies);
+      return newest != nullptr && newest->history.cluster == data->history.cluster;
     };
     if (has_data(answer) && std::ranges::none_of(answers, replaces_it)) running.push_back(&answer);
   }
@@ -123,7 +114,7 @@ start::Step StartPlan::next(std::span<const PeerAnswer> answers, const std::stri
   const auto old = std::ranges::find_if(answers, &PeerAnswer::is_too_old);
   if (old != answers.end() && std::ranges::none_of(running, [](const PeerAnswer* answer) { return answer->report->leads; })) {
     empty_before_.clear();
-    return start::Wait{old->failure};
+    return start::Wait{old->report.error().text};
   }
   if (running.empty() && asked == peers_.size()) {
     std::vector<PeerAnswer> deciding;
@@ -139,30 +130,32 @@ start::Step StartPlan::among_running(std::span<const PeerAnswer* const> running)
   const PeerAnswer* leader = nullptr;
   for (const PeerAnswer* answer : running) {
     for (const PeerAnswer* other : running) {
-      if (are_of_one_history(*answer, *other)) continue;
-      return start::Wait{"the listed members belong to different clusters: " + history_of(*answer) + "; " + history_of(*other) +
+      if (is_same_history(answer->report->history, other->report->history)) continue;
+      return start::Wait{"the listed members belong to different clusters: " + history_text(*answer) + "; " + history_text(*other) +
                          "; stop the members of the obsolete one"};
     }
-    const bool is_newer = leader == nullptr || answer->membership_index > leader->membership_index;
+    const bool is_newer = leader == nullptr || answer->report->membership_index > leader->report->membership_index;
     if (answer->report->leads && is_newer) leader = answer;
   }
   // Only an initial member is known by an incarnation whose directory does not exist yet.
   for (const PeerAnswer* answer : running)
-    if (answer->known_incarnation == options_.incarnation) return join_or_wait(*answer);
+    if (answer->report->known_incarnation == options_.incarnation) return join_or_wait(*answer);
   // A member does not ask its own name, so only the followers can report that its namesake leads.
   const auto is_connected = [](const PeerAnswer* answer) { return answer->report->asker_connected; };
   if (leader != nullptr ? is_connected(leader) : std::ranges::any_of(running, is_connected))
     return start::Wait{"another member named " + options_.name + " is running in this cluster: stop it, or choose another --name"};
   if (leader == nullptr) {
     return start::Wait{
-        history_of(*running.front()) +
+        history_text(*running.front()) +
         ", which has no leader to admit this member; start the other members that have data, or, if a majority is lost, "
         "run `conclavectl doctor`"};
   }
   const PeerReport& report = *leader->report;
-  if (std::string excluded = exclusion_of(options_.name, report); !excluded.empty()) return start::Wait{std::move(excluded)};
+  if (std::string excluded = evidence::exclusion_of(options_.name, report); !excluded.empty())
+    return start::Wait{std::move(excluded)};
   if (has_vacant_entry(*leader)) return join_or_wait(*leader);
-  start::RequestAdmission request{leader->cluster, {}, report.asker_listed, report.asker_standby, report.asker_replica};
+  start::RequestAdmission request{
+      leader->report->history.cluster, {}, report.asker_listed, report.asker_standby, report.asker_replica};
   for (const PeerReport::Voter& voter : report.voters)
     if (voter.name != options_.name && !voter.client_address.empty()) request.endpoints.push_back(voter.client_address);
   if (request.endpoints.empty()) return start::Wait{leader->name + " has not recorded its client address yet"};
@@ -175,7 +168,7 @@ bool StartPlan::is_voter_in(const PeerReport& report) const {
 
 /// A voter may have voted and acknowledged before its incarnation was recorded, so only a learner's entry may be reused.
 bool StartPlan::has_vacant_entry(const PeerAnswer& answer) const {
-  return answer.report->asker_listed && !is_voter_in(*answer.report) && answer.known_incarnation.is_zero();
+  return answer.report->asker_listed && !is_voter_in(*answer.report) && answer.report->known_incarnation.is_zero();
 }
 
 start::Step StartPlan::join_or_wait(const PeerAnswer& answer) const {
@@ -191,14 +184,14 @@ Result<start::Join> StartPlan::join(const PeerAnswer& answer) const {
   if (!bootstrap) return fail(bootstrap.error());
   if (report.founding)
     for (const PeerReport::Voter& voter : report.voters) set_incarnation(*bootstrap, voter.name, voter.incarnation);
-  return start::Join{answer.cluster, std::move(*bootstrap), answer.membership_index, report.asker_id};
+  return start::Join{answer.report->history.cluster, std::move(*bootstrap), answer.report->membership_index, report.asker_id};
 }
 
 /// The id of a cluster that was restored or founded with --members does not follow from a list. A member that has been added to it,
 /// or replaced, learns the id from the others.
 Result<start::DirectStep> StartPlan::decide(std::span<const PeerAnswer> answers) const {
-  CONCLAVE_ASSERT(options_.mode != StartMode::members);
-  if (options_.mode == StartMode::join_endpoint) {
+  CONCLAVE_ASSERT(!options_.start.waits_for_all);
+  if (options_.start.admits_itself) {
     CONCLAVE_ASSERT(answers.size() == 1 && answers.front().report.has_value());
     return decide_at_endpoint(answers.front());
   }
@@ -208,32 +201,32 @@ Result<start::DirectStep> StartPlan::decide(std::span<const PeerAnswer> answers)
   std::string reasons;
   for (const PeerAnswer& answer : answers) {
     reasons += (reasons.empty() ? "" : "; ") + answer.name + ": " +
-               (answer.failure.empty() ? "expects no such new member" : answer.failure);
+               (answer.report ? "expects no such new member" : answer.report.error().text);
     if (!answer.report || !runs_engine(answer.report->state)) continue;
     if (std::ranges::count(options_.members, answer.name, &InitialMember::name) == 0) return start::OnlyJoin{};  // it has called
     // Beside a member that has imported etcd's data, this one would bootstrap a second, empty cluster.
-    if (!options_.only_cluster.is_zero() && answer.cluster != options_.only_cluster && is_voter_in(*answer.report))
+    if (!options_.only_cluster.is_zero() && answer.report->history.cluster != options_.only_cluster && is_voter_in(*answer.report))
       return fail(Errc::wrong_cluster, options_.data_dir + " is empty, but " + answer.name +
                                            " has the data of a cluster that lists " + name +
                                            "; import the same file here with conclave-restore, or, if this member has lost " +
                                            "its data, run `etcdctl member remove` and `member add`, or " +
                                            "`conclavectl doctor` if the others have no quorum");
     if (vacant == nullptr && has_vacant_entry(answer)) vacant = &answer;
-    if (lost == nullptr && !answer.known_incarnation.is_zero()) lost = &answer;
+    if (lost == nullptr && !answer.report->known_incarnation.is_zero()) lost = &answer;
   }
   // A member that lags may still have the entry that an operator has replaced.
   if (vacant != nullptr) return join(*vacant).transform([](start::Join step) { return start::DirectStep(std::move(step)); });
   if (lost != nullptr)
     return fail(Errc::wrong_member,
-                "member " + lost->name + " knows this member with another data directory (" + to_string(lost->known_incarnation) +
-                    "), and the data directory " + options_.data_dir +
+                "member " + lost->name + " knows this member with another data directory (" +
+                    to_string(lost->report->known_incarnation) + "), and the data directory " + options_.data_dir +
                     " is empty: its votes and acknowledgements are lost. Restore the original data directory. " +
                     "If it is lost, run `conclavectl member replace " + name + "` against the other members and start " + name +
                     " with an empty directory. If they have no quorum, run `conclavectl doctor`");
   if (const auto old = std::ranges::find_if(answers, &PeerAnswer::is_too_old); old != answers.end())
-    return fail(Errc::version_mismatch, old->failure);
+    return fail(Errc::version_mismatch, old->report.error().text);
   // etcd's list for a running cluster has today's members, so no cluster id follows from it.
-  if (options_.mode == StartMode::etcd_existing) return start::Wait{std::move(reasons)};
+  if (options_.start.list == StartRules::List::current) return start::Wait{std::move(reasons)};
   if (std::ranges::any_of(answers, shows_later_history) || std::ranges::any_of(answers, shows_lost_history))
     return start::OnlyJoin{};
   return start::AssumeList{};
@@ -247,7 +240,7 @@ Result<start::DirectStep> StartPlan::decide_at_endpoint(const PeerAnswer& answer
   // address is answered only after the commit, even if it changes nothing.
   const bool must_confirm = has_vacant_entry(answer) && !options_.is_admitted;
   if (!answer.report->asker_listed || must_confirm)
-    return start::RequestAdmission{.cluster = answer.cluster, .endpoints = {}, .move = must_confirm};
+    return start::RequestAdmission{.cluster = answer.report->history.cluster, .endpoints = {}, .move = must_confirm};
   return join(answer).transform([](start::Join step) { return start::DirectStep(std::move(step)); });
 }
 
@@ -270,8 +263,8 @@ start::Step StartPlan::among_empty(std::span<const PeerAnswer> answers, const st
   std::string silent;
   std::size_t answered = 1;
   for (const PeerAnswer& answer : answers) {
-    answered += answer.failure.empty() ? 1U : 0U;
-    if (!answer.failure.empty()) silent += (silent.empty() ? "" : ", ") + answer.name + " (" + answer.failure + ")";
+    answered += answer.report ? 1U : 0U;
+    if (!answer.report) silent += (silent.empty() ? "" : ", ") + answer.name + " (" + answer.report.error().text + ")";
   }
   const bool silence_counts = mutants::found_on_silence && answered > options_.members.size() / 2;
   if (!silent.empty() && !silence_counts)
@@ -280,8 +273,8 @@ start::Step StartPlan::among_empty(std::span<const PeerAnswer> answers, const st
   if (!obstacle.empty()) return start::Wait{obstacle};
   std::vector<Incarnation> now;
   for (const PeerAnswer& answer : answers) {
-    now.push_back(answer.incarnation);
     if (!answer.report) continue;
+    now.push_back(answer.report->incarnation);
     if (answer.report->starting) return start::Wait{answer.name + " is starting"};
     if (answer.report->plan != plan_ && lacks_data(answer.report->state) && !answer.report->recovering)
       return start::Wait{answer.name +
@@ -303,8 +296,9 @@ start::Step StartPlan::found(std::span<const PeerAnswer> answers) const {
   start::Found step{engine::drawn_cluster_id(options_.token, options_.incarnation), std::move(*membership)};
   set_incarnation(step.membership, options_.name, options_.incarnation);
   for (const PeerAnswer& answer : answers) {
-    set_incarnation(step.membership, answer.name, answer.incarnation);
-    if (!answer.report || answer.report->backup_index <= step.backup_index) continue;
+    if (!answer.report) continue;
+    set_incarnation(step.membership, answer.name, answer.report->incarnation);
+    if (answer.report->backup_index <= step.backup_index) continue;
     step.backup_index = answer.report->backup_index;
     step.backup_seen_by = answer.name;
   }

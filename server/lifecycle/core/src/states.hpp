@@ -110,7 +110,7 @@ class Serving {
     std::uint64_t count = 0;
     Instant changed{};
   };
-  [[nodiscard]] Step judge(Context& member);
+  [[nodiscard]] Step decide(Context& member);
   [[nodiscard]] Step probe(const Context& member);
   [[nodiscard]] Step probe_with_visitors(const Context& member, std::vector<ListedMember> peers);
   [[nodiscard]] std::vector<ListedMember> unheard_peers(const Context& member) const;
@@ -125,17 +125,16 @@ class Serving {
   Instant note_due_{};                                // after a failure to record the peers
   std::optional<Instant> backup_due_;                 // nothing while it has a leader
   std::optional<DamagedDirectory> damaged_;           // as of the last probe
-  DamagePlan damage_plan_;
-  std::optional<rejoin::Step> verdict_;  // why it stops
-  bool is_rolled_back_ = false;
+  evidence::DamagePlan damage_plan_;
+  std::optional<Verdict> verdict_;  // once it stops the engine
   RecoveryTimer timer_;
 };
 
 /// Keeps its data closed, because a peer has rejected it, its timeline was replaced, or its disk was rolled back.
 class Excluded {
  public:
-  Excluded(OwnView view, Error why, bool is_rolled_back = false)
-      : view_(std::move(view)), why_(std::move(why)), is_rolled_back_(is_rolled_back) {}
+  Excluded(OwnView view, Error why, std::optional<verdict::RolledBack> rollback = {})
+      : view_(std::move(view)), why_(std::move(why)), rollback_(std::move(rollback)) {}
   Step on(Context& member, const Begin& event);
   Step on(Context& member, const Done<action::Probe>& event);
   Step on(Context& member, const Done<action::Remember>& event);
@@ -144,12 +143,11 @@ class Excluded {
 
  private:
   [[nodiscard]] Step probe(Context& member) const;
-  [[nodiscard]] Step judge(Context& member);
+  [[nodiscard]] Step decide(Context& member);
 
   OwnView view_;
   Error why_;
-  bool is_rolled_back_;
-  std::string later_leader_;  // that has shown the rollback; its silence changes nothing
+  std::optional<verdict::RolledBack> rollback_;
   std::vector<PeerAnswer> answers_;
   bool resumes_ = false;
   RecoveryTimer timer_;
@@ -170,14 +168,14 @@ class Damaged {
   Error why_;
   bool has_served_;
   std::optional<DamagedDirectory> directory_;
-  DamagePlan plan_;
+  evidence::DamagePlan plan_;
   std::vector<PeerAnswer> answers_;
   int hopeless_rounds_ = 0;
 };
 
 /// Sets its data aside or deletes it. No other state does, except that a recovery sets its own source aside.
 struct GivingUp {
-  rejoin::Step verdict;  ///< SetAside or Discard
+  Verdict how;  ///< SetAside or Discard
   std::optional<StateCopy> copy{};
   std::string damage{};
   bool is_ordered = false;  ///< by an operator
@@ -218,6 +216,5 @@ struct Step : std::variant<Action, State> {
 [[nodiscard]] Step join(Context& member, const start::Join& step, bool standby);
 /// Requires an order. `own` is the closed data.
 [[nodiscard]] Step obey(Context& member, const StateCopy& own);
-[[nodiscard]] bool gives_up(const rejoin::Step& verdict);
 
 }  // namespace conclave::lifecycle

@@ -103,7 +103,7 @@ Result<void> Auditor::list(bool whole) {
 
 Result<void> Auditor::check_claims() {
   const auto& claims = inventory_.names().claims;
-  for (const backup::History& claim : claims)
+  for (const HistoryId& claim : claims)
     if (claim != order_.self) current_.conflict = Conflict{backup::claim_name(claim), claim};
   if (!claims.empty() || order_.self.timeline.is_zero()) return {};
   return write_claim(target_, order_.self);

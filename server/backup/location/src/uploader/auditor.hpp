@@ -20,7 +20,7 @@ namespace conclave::uploader {
 class Auditor {
  public:
   struct Order {
-    backup::History self;
+    HistoryId self;
     bool adopted = false;  ///< the cluster is older than its timeline
     Plan plan;             ///< with the place of this timeline
     std::string location;  ///< as configured

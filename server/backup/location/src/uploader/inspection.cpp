@@ -55,7 +55,7 @@ std::vector<Incarnation> incarnations_in(const backup::Segment& segment) {
 
 class Inspector {
  public:
-  Inspector(const Target& target, Member& member, const backup::History& self) : target_(target), member_(member), self_(self) {}
+  Inspector(const Target& target, Member& member, const HistoryId& self) : target_(target), member_(member), self_(self) {}
 
   Result<Inspection> run() {
     const auto names = target_.store->list();
@@ -78,7 +78,7 @@ class Inspector {
   }
 
  private:
-  void refuse(const std::string& file, const backup::History& theirs, std::string evidence = {}) {
+  void refuse(const std::string& file, const HistoryId& theirs, std::string evidence = {}) {
     if (!inspection_.conflict) inspection_.conflict = Conflict{file, theirs, std::move(evidence)};
   }
   [[nodiscard]] bool is_claimed() const { return std::ranges::count(files_.claims, self_) != 0; }
@@ -88,7 +88,7 @@ class Inspector {
   /// Two clusters that start at an empty location together each write a claim and then list the claims, so at least one sees the
   /// other. That one withdraws its claim and tries again later.
   Result<void> check_claims(const backup::BackupFiles& files) {
-    for (const backup::History& claim : files.claims)
+    for (const HistoryId& claim : files.claims)
       if (claim != self_) refuse(backup::claim_name(claim), claim);
     if (!inspection_.conflict || std::ranges::count(files.claims, self_) == 0) return {};
     // After a crash or a failed request, the winner may have written data already. A claim that stayed would stop both for good.
@@ -98,7 +98,7 @@ class Inspector {
   }
 
   /// Judges by the first part of each snapshot and by both ends of the log. True for an empty location.
-  Result<bool> has_only_data_of(const backup::History& other) {
+  Result<bool> has_only_data_of(const HistoryId& other) {
     std::vector<std::string> names;
     for (const backup::SnapshotPartName& part : files_.parts)
       if (part.part == 0) names.push_back(text_of(part));
@@ -122,8 +122,8 @@ class Inspector {
     return check_claims(backup::BackupFiles(names));
   }
 
-  void check_history(const std::string& file, const backup::History& theirs) {
-    if (!may_follow(theirs, self_)) refuse(file, theirs);
+  void check_history(const std::string& file, const HistoryId& theirs) {
+    if (!backup::may_follow(theirs, self_)) refuse(file, theirs);
     if (theirs.timeline.is_zero() && !predates_timeline()) refuse(file, theirs, "which has had its timeline since it was created");
     if (newest_.cluster.is_zero() || theirs.timeline > newest_.timeline) newest_ = theirs;
   }
@@ -248,11 +248,11 @@ class Inspector {
 
   const Target& target_;
   Member& member_;
-  const backup::History self_;
+  const HistoryId self_;
   Member::Now now_;
   backup::BackupFiles files_;
   Inspection inspection_;
-  backup::History newest_;  // of the files that were read; one with a timeline if there is any
+  HistoryId newest_;  // of the files that were read; one with a timeline if there is any
   bool has_snapshot_ = false;
   bool log_is_usable_ = true;
   bool proven_ = false;  // the log there ends with entries of our own log
@@ -262,12 +262,12 @@ class Inspector {
 
 }  // namespace
 
-Result<Inspection> inspect_location(const Target& target, Member& member, const backup::History& self) {
+Result<Inspection> inspect_location(const Target& target, Member& member, const HistoryId& self) {
   return Inspector(target, member, self).run();
 }
 
-Result<void> write_claim(const Target& target, const backup::History& self) {
-  backup::Labels labels = labels_of(self);
+Result<void> write_claim(const Target& target, const HistoryId& self) {
+  backup::Labels labels = backup::labels_of(self);
   labels["kind"] = "claim";
   backup::ChecksummedWriter writer;
   std::string file;

@@ -22,10 +22,10 @@ struct Inspection {
 /// Decides whether the location holds this member's history, and claims it if it does or if it is empty. The member must have
 /// applied an entry of its own term, so that it knows everything that earlier leaders uploaded. Errors: permission_denied (the
 /// backup has another key), not_leader, and the location's.
-[[nodiscard]] Result<Inspection> inspect_location(const Target& target, Member& member, const backup::History& self);
+[[nodiscard]] Result<Inspection> inspect_location(const Target& target, Member& member, const HistoryId& self);
 
 /// Writes the file that tells other clusters that the location is taken.
-[[nodiscard]] Result<void> write_claim(const Target& target, const backup::History& self);
+[[nodiscard]] Result<void> write_claim(const Target& target, const HistoryId& self);
 
 /// Whether the backup lacks writes that an earlier leader had time to upload. `now` is the member's state when it became leader.
 [[nodiscard]] Result<bool> is_stale(Member& member, const Member::Now& now, const backup::LogEnd& end);

@@ -110,20 +110,14 @@ void LeaderTask::order_snapshot() {
 
 Result<void> LeaderTask::begin(const Member::Now& now) {
   plan_ = first_.plan;
+  const History history{self_, first_.origin};
   // The recovery may have gone on without the backup. A new one beneath the mount point would look healthy, and vanish at the
   // mount.
-  if (const std::string why = first_.recovered ? location::why_unmounted(plan_.to) : ""; !why.empty())
+  if (const std::string why = history.is_recovered() ? location::why_unmounted(plan_.to) : ""; !why.empty())
     return fail(Errc::io_error, plan_.to + ": " + why);
   // An imported cluster has no parent, but it must not leave an older backup looking current either.
-  if (!first_.parent.is_zero() || (!first_.restored_from.is_zero() && !self_.timeline.is_zero())) {
-    const StateCopy lineage{.cluster = self_.cluster,
-                            .timeline = self_.timeline,
-                            .parent = first_.parent,
-                            .restored_from = first_.restored_from,
-                            .recovered = first_.recovered,
-                            .parent_cluster = first_.parent_cluster,
-                            .branch = first_.branch};
-    auto place = location::continue_at(plan_.to, plan_.endpoint, lineage, &context_.over);
+  if (history.has_parent() || (!history.fork().restored_from.is_zero() && !self_.timeline.is_zero())) {
+    auto place = location::continue_at(plan_.to, plan_.endpoint, history, &context_.over);
     if (!place) return fail(place.error());
     status_.place = plan_.to = std::move(*place);
   }

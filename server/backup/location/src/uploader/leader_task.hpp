@@ -67,7 +67,7 @@ class LeaderTask {
 
   const Context context_;
   const Member::Now first_;  // the member's state when the task began
-  const backup::History self_;
+  const HistoryId self_;
   Plan plan_;  // that of `first_`, with the place of this timeline at its location
   Target target_;
   std::optional<Conflict> conflict_;

@@ -15,7 +15,7 @@ constexpr std::size_t upload_bytes_max = std::size_t{4} << 20;
 
 bool only_renews(const raft::EntryPtr& entry) { return engine::only_renews(*entry, codec::BatchCodec()); }
 
-LogUpload::LogUpload(const backup::History& history, Member& member, const Target& target, const std::optional<backup::LogEnd>& end,
+LogUpload::LogUpload(const HistoryId& history, Member& member, const Target& target, const std::optional<backup::LogEnd>& end,
                      const Member::Now& now)
     : history_(history),
       member_(member),

@@ -17,7 +17,7 @@ inline constexpr seconds renewals_upload_every{6};
 class LogUpload {
  public:
   /// Continues after `end`; without one it starts with the entry applied last.
-  LogUpload(const backup::History& history, Member& member, const Target& target, const std::optional<backup::LogEnd>& end,
+  LogUpload(const HistoryId& history, Member& member, const Target& target, const std::optional<backup::LogEnd>& end,
             const Member::Now& now);
 
   enum class Progress : std::uint8_t {
@@ -35,7 +35,7 @@ class LogUpload {
   [[nodiscard]] Index uploaded() const { return end_.last.index; }
 
  private:
-  backup::History history_;
+  HistoryId history_;
   Member& member_;
   const Target& target_;
   const Term term_;

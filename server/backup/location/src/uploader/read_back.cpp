@@ -68,9 +68,9 @@ void ReadBack::plan_scrub(const Inventory::Chain& chain) {
 void ReadBack::check_history(const std::string& name, ByteView bytes) {
   const auto head = backup::read_head(bytes);
   if (!head || conflict_) return;
-  const backup::History theirs = backup::history_in(*head);
+  const HistoryId theirs = backup::history_in(*head);
   // Only a cluster that is older than its timeline has files without one.
-  if (theirs != self_ && !(adopted_ && may_follow(theirs, self_))) conflict_ = Conflict{name, theirs};
+  if (theirs != self_ && !(adopted_ && backup::may_follow(theirs, self_))) conflict_ = Conflict{name, theirs};
 }
 
 bool ReadBack::record(const std::string& name, const std::string& part, const Result<void>& outcome) {

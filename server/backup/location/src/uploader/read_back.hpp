@@ -13,7 +13,7 @@ namespace conclave::uploader {
 class ReadBack {
  public:
   /// `adopted`: the cluster is older than its timeline. All references outlive it.
-  ReadBack(const backup::History& self, bool adopted, const Target& target, Inventory& inventory)
+  ReadBack(const HistoryId& self, bool adopted, const Target& target, Inventory& inventory)
       : self_(self), adopted_(adopted), target_(target), inventory_(inventory) {}
 
   /// Queues what is new, changed, or in `chain` and not read yet. It also queues a few files of the chain again, in
@@ -43,7 +43,7 @@ class ReadBack {
   /// Returns whether it is bad. `part` is the file that was read; `name` keeps the state.
   bool record(const std::string& name, const std::string& part, const Result<void>& outcome);
 
-  const backup::History self_;
+  const HistoryId self_;
   const bool adopted_;
   const Target& target_;
   Inventory& inventory_;

@@ -23,7 +23,7 @@ class SnapshotThread {
   SnapshotThread& operator=(const SnapshotThread&) = delete;
 
   struct Order {
-    backup::History history;
+    HistoryId history;
     Plan plan;
     std::string key;  ///< the name of the log's key: with another one there are no snapshots
     bool has_snapshot = false;

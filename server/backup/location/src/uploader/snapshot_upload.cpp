@@ -57,7 +57,7 @@ Result<void> SnapshotUpload::read() {
     last_ = (*piece)->last;
     if (auto room = make_room(); !room || done_) return room;
     labels_ = backup::labels_of(backup::Origin{history_.timeline, (*piece)->settings, (*piece)->members, (*piece)->awaited});
-    labels_.merge(labels_of(history_));
+    labels_.merge(backup::labels_of(history_));
     labels_["kind"] = "copy";
     writer_.begin(labels_, waiting_, target_.key.get());
   }

@@ -15,7 +15,7 @@ namespace conclave::uploader {
 class SnapshotUpload {
  public:
   /// `replace`: a snapshot of the same state that is already there is not trusted.
-  SnapshotUpload(const backup::History& history, Member& member, const Target& target, bool replace)
+  SnapshotUpload(const HistoryId& history, Member& member, const Target& target, bool replace)
       : history_(history), member_(member), target_(target), replace_(replace) {}
 
   /// Uploads the next piece. False: the snapshot is whole. After an error of the location the next call tries the same again.
@@ -30,7 +30,7 @@ class SnapshotUpload {
   [[nodiscard]] Result<void> finish_file();
   [[nodiscard]] Result<void> put();
 
-  backup::History history_;
+  HistoryId history_;
   Member& member_;
   const Target& target_;
   const bool replace_;

@@ -46,22 +46,22 @@ class FailureLog {
 /// Proof that the location holds another history. While `file` exists, this cluster writes and deletes nothing there.
 struct Conflict {
   std::string file;
-  backup::History theirs;
+  HistoryId theirs;
   std::string evidence{};  ///< why it is another history, if the identities do not show it
 
   /// Names both histories and says what to do.
-  [[nodiscard]] Error error(const std::string& location, const backup::History& ours) const {
+  [[nodiscard]] Error error(const std::string& location, const HistoryId& ours) const {
     if (theirs == ours && !ours.timeline.is_zero() && !evidence.empty()) {
       return {Errc::wrong_cluster,
               location + " has writes that this cluster lacks, as after a rollback of its disks: " + file + " does not fit " +
-                  describe(ours) + " (" + evidence +
+                  backup::describe(ours) + " (" + evidence +
                   "); nothing is written there. To go back to the "
                   "backup's state and lose the writes since the rollback, stop all members, move their data directories away, "
                   "start them and run `conclavectl recover`; to keep the present state, set backup-to to an empty location"};
     }
-    const std::string whose = theirs.cluster.is_zero() ? "cannot be read" : "belongs to " + describe(theirs);
+    const std::string whose = theirs.cluster.is_zero() ? "cannot be read" : "belongs to " + backup::describe(theirs);
     return {Errc::wrong_cluster, location + " has the backup of another cluster: " + file + " " + whose + ", and this is " +
-                                     describe(ours) + (evidence.empty() ? "" : " (" + evidence + ")") +
+                                     backup::describe(ours) + (evidence.empty() ? "" : " (" + evidence + ")") +
                                      "; nothing is written there: restore that backup with conclave-restore if you need its "
                                      "data, or set backup-to to an empty location"};
   }

@@ -1,4 +1,5 @@
 #include <algorithm>
+#include "conclave/engine/ancestry.hpp"
 #include "states.hpp"
 
 namespace conclave::lifecycle {
@@ -27,7 +28,7 @@ Step Checking::on(Context& member, const Begin&) {
 Step Checking::on(Context& member, const Done<action::Load>& event) {
   if (!event.outcome) return after_failure(member, event.outcome.error());
   const raft::Membership& membership = event.outcome->membership;
-  view_ = {member.self, {.copies = {copy_of(member.self.cluster, membership.timeline)}}, membership};
+  view_ = {member.self, {.copies = {{.history = engine::history_of(member.self.cluster, membership.timeline)}}}, membership};
   view_.self.incarnation = event.outcome->incarnation;
   member.follow(view_.membership);
   return member.probe(member.contacts());
@@ -37,7 +38,7 @@ Step Checking::on(Context& member, const Done<action::Probe>& event) {
   if (event.outcome) answers_ = *event.outcome;  // else opening the ports reports the certificate error
   // An ordinary restart beside a leader does not wait for the backup.
   const auto leads = [&](const PeerAnswer& answer) {
-    return data_in(answer) != nullptr && answer.report->leads && is_same_history(*data_in(answer), view_.report.copies.front());
+    return data_in(answer) != nullptr && answer.report->leads && is_same_history(*data_in(answer), view_.data());
   };
   if (std::ranges::any_of(answers_, leads)) return decide(member);
   return action::FindSuccessors{view_.membership, true};
@@ -47,8 +48,8 @@ Step Checking::on(Context& member, const Done<action::FindSuccessors>& event) {
   if (event.outcome) {
     backup_ = *event.outcome;
     for (const StateCopy& copy : backup_) {
-      const bool is_own = !copy.timeline.is_zero() && copy.timeline == view_.membership.timeline.id;
-      if (is_own) member.backup_end = std::max(member.backup_end, copy.index);
+      const bool is_own = !copy.history.timeline.is_zero() && copy.history.timeline == view_.membership.timeline.id;
+      if (is_own) member.known_commit = std::max(member.known_commit, copy.index);
     }
   } else {
     member.log.warning("backup",

@@ -27,10 +27,10 @@ Step Damaged::on(Context& member, const Done<action::Probe>& event) {
   constexpr int hopeless_rounds_max = 20;  // after a power cut the others are starting too
   if (!event.outcome) return member.cannot_start(event.outcome.error());
   answers_ = *event.outcome;
-  const rejoin::Step step = plan_.next(*directory_, answers_);
-  if (gives_up(step)) return GivingUp{.verdict = step, .damage = why_.context};
+  const Verdict step = plan_.next(*directory_, answers_);
+  if (gives_up(step)) return GivingUp{.how = step, .damage = why_.context};
   const std::string damage = "its data is damaged (" + why_.context + ")";
-  if (const auto* wait = std::get_if<rejoin::Wait>(&step)) {
+  if (const auto* wait = std::get_if<verdict::Wait>(&step)) {
     hopeless_rounds_ = 0;
     member.announce(damage + "; " + wait->reason);
   } else if (++hopeless_rounds_ <= hopeless_rounds_max) {

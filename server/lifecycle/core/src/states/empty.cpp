@@ -18,9 +18,8 @@ bool lists(const std::vector<ListedMember>& members, const std::string& name) {
 }  // namespace
 
 Step Empty::on(Context& member, const Begin&) {
-  const StartMode mode = member.config.mode;
   if (!is_first_start_) return action::ReserveIncarnation{};
-  if (mode == StartMode::discovery_url || mode == StartMode::discovery_srv) return action::Discover{};
+  if (member.config.start.list == StartRules::List::discovered) return action::Discover{};
   return probe(member);
 }
 
@@ -28,7 +27,7 @@ Step Empty::on(Context& member, const Done<action::ReserveIncarnation>& event) {
   if (!event.outcome) return after_failure(member, event.outcome.error());
   const Config& config = member.config;
   member.self.incarnation = *event.outcome;
-  const bool has_list = config.mode == StartMode::members;
+  const bool has_list = config.start.waits_for_all;
   StartPlan::Options options{member.self.token, member.self.name, *event.outcome,
                              has_list ? config.members : std::vector<ListedMember>(), !config.restore_from.empty()};
   if (!config.recover_from.name.empty()) options.contacts.push_back(config.recover_from);
@@ -50,7 +49,7 @@ Step Empty::on(Context& member, const Done<action::ReserveIncarnation>& event) {
 /// A spare that has recovered the cluster leads it, and only its calls tell the listed members of it.
 Step Empty::probe(Context& member) {
   if (member.has_order()) return Inspecting();
-  if (is_first_start_ && member.config.mode == StartMode::join_endpoint) return action::ListMembers{};
+  if (is_first_start_ && member.config.start.admits_itself) return action::ListMembers{};
   std::vector<ListedMember> peers = is_first_start_ ? member.self.members : plan_->peers();
   visitors_.clear();
   const bool may_found_empty = (is_first_start_ || is_founder_) && member.config.restore_from.empty();
@@ -71,7 +70,8 @@ void Empty::judge_visitors(Context& member) {
     if (answer == answers_.end()) continue;
     if (counts_on({member.self.name, member.config.peer_address}, *answer)) {
       const StateCopy* const data = data_in(*answer);
-      member.callers[visitor.name] = {visitor, data != nullptr ? data->cluster : answer->cluster, member.now};
+      member.callers[visitor.name] = {visitor, data != nullptr ? data->history.cluster : answer->report->history.cluster,
+                                      member.now};
     } else if (!member.callers.contains(visitor.name) && !(answer->report && answer->report->starting)) {
       answers_.erase(answer);
     }
@@ -83,15 +83,14 @@ Step Empty::on(Context& member, const Done<action::Probe>& event) {
   answers_ = *event.outcome;
   judge_visitors(member);
   if (is_first_start_) return decide(member);
-  std::erase_if(answers_, [&](const PeerAnswer& answer) {
-    return !lists(plan_->peers(), answer.name) && !(answer.report && answer.report->leads);
-  });
+  std::erase_if(answers_, [&](const PeerAnswer& answer) { return !lists(plan_->peers(), answer.name) && !answer.leads(); });
   if (const std::string token = token_among(answers_, member.self.token); token != member.self.token) {
     member.self.token = token;
     return Empty();
   }
   // Joining must not depend on the backup, which may be unreachable on the same bad day.
-  const bool may_found = is_founder_ && std::ranges::all_of(answers_, &ClusterId::is_zero, &PeerAnswer::cluster);
+  const auto runs = [](const PeerAnswer& answer) { return answer.report && !answer.report->history.cluster.is_zero(); };
+  const bool may_found = is_founder_ && std::ranges::none_of(answers_, runs);
   if (may_found && is_backup_check_due(member)) return action::CheckBackup{};
   return decide(member);
 }

@@ -3,6 +3,21 @@
 #include "states.hpp"
 
 namespace conclave::lifecycle {
+namespace {
+
+std::string advice_after_rollback(const Context& member, const verdict::RolledBack& rollback, const StateCopy& own) {
+  const std::string& name = member.self.name;
+  const std::string& leader = rollback.later_leader;
+  if (!leader.empty())
+    return leader + " leads this cluster with voters that this data does not know, as after a rollback of the disk; stop " + name +
+           ", move its data directory away, run `conclavectl member replace " + name + "` against " + leader + ", and start " +
+           name + " with the present members in its options";
+  return "the backup reaches log entry " + to_string(member.known_commit) + ", but this member only " + to_string(own.index) +
+         ", and no voter that responds has it, as after a rollback of the disks; start all members, and run "
+         "`conclavectl recover` to go on from the newest copy";
+}
+
+}  // namespace
 
 Step Excluded::on(Context& member, const Begin&) {
   member.wait_as(member.closed_view(view_), "contacting the other members");
@@ -14,23 +29,23 @@ Step Excluded::on(Context& member, const Begin&) {
 Step Excluded::probe(Context& member) const {
   if (member.has_order()) {
     member.peers = member.contacts(answers_);
-    return obey(member, view_.report.copies.front());
+    return obey(member, view_.data());
   }
   std::vector<ListedMember> known = member.contacts();
   known.insert(known.end(), member.left_behind.begin(), member.left_behind.end());
   for (ListedMember& caller : member.caller_addresses()) known.push_back(std::move(caller));
-  return member.probe(peers_to_ask(directory_in(view_), known, answers_));
+  known.append_range(evidence::addresses_in(view_.membership));
+  return member.probe(peers_to_ask(member.self.name, known, answers_));
 }
 
 Step Excluded::on(Context& member, const Done<action::Probe>& event) {
   if (!event.outcome) return member.cannot_start(event.outcome.error());
   answers_ = *event.outcome;
-  const StateCopy& own = view_.report.copies.front();
+  const StateCopy& own = view_.data();
   if (member.learn(view_, {answers_})) return member.remember();
-  const auto leader = std::ranges::find_if(answers_, [&](const PeerAnswer& answer) {
-    return answer.report && answer.report->leads && is_same_history({.cluster = answer.cluster, .timeline = answer.timeline}, own);
-  });
-  if (!member.rival || !member.rival->is_unconfirmed || leader == answers_.end()) return judge(member);
+  const auto leader = std::ranges::find_if(
+      answers_, [&](const PeerAnswer& answer) { return answer.leads() && is_same_history(answer.report->history, own.history); });
+  if (!member.rival || !member.rival->is_unconfirmed || leader == answers_.end()) return decide(member);
   member.log.warning("serving again, because the timeline still has a leader",
                      {{"leader", leader->name}, {"despite", member.rival->witness}});
   CONCLAVE_RARE_BRANCH("lifecycle: a member serves again after an unconfirmed successor");
@@ -42,39 +57,23 @@ Step Excluded::on(Context& member, const Done<action::Probe>& event) {
 Step Excluded::on(Context& member, const Done<action::Remember>& event) {
   member.remembered(event.outcome);
   if (resumes_) return action::Pause{member.config.election_timeout};
-  return judge(member);
+  return decide(member);
 }
 
-Step Excluded::judge(Context& member) {
-  OwnDirectory own = directory_in(view_);
-  if (is_rolled_back_ && !member.is_replaced()) {
-    for (const PeerAnswer& answer : answers_)
-      if (shows_rollback(view_, answer)) later_leader_ = answer.name;
-    resumes_ = later_leader_.empty() && !is_quorum_behind(view_, answers_, member.backup_end);
-    if (!later_leader_.empty())
-      member.announce(later_leader_ +
-                      " leads this cluster with voters that this data does not know, as after a rollback of the disk; stop " +
-                      own.name + ", move its data directory away, run `conclavectl member replace " + own.name + "` against " +
-                      later_leader_ + ", and start " + own.name + " with the present members in its options");
-    else if (!resumes_)
-      member.announce("the backup reaches log entry " + to_string(member.backup_end) + ", but this member only " +
-                      to_string(own.copy.index) +
-                      ", and no voter that responds has it, as after a rollback of the disks; start all members, and run "
-                      "`conclavectl recover` to go on from the newest copy");
-    return action::Pause{member.config.election_timeout};
-  }
-  if (member.rival) {
-    own.copy.successor_revision = member.rival->successor_revision;
-    own.copy.successor_is_unconfirmed = member.rival->is_unconfirmed;
-  }
-  const rejoin::Step step = judge_directory(own, answers_);
-  if (gives_up(step)) {
+Step Excluded::decide(Context& member) {
+  const Verdict found =
+      judge(view_, {.answers = answers_, .known = member.rival, .known_commit = member.known_commit, .rollback = rollback_});
+  if (gives_up(found)) {
     member.peers = member.contacts(answers_);
-    return GivingUp{step, own.copy};
+    return GivingUp{found, view_.data()};
   }
-  if (std::holds_alternative<rejoin::Exit>(step)) return member.cannot_go_on(why_);
-  if (const auto* wait = std::get_if<rejoin::Wait>(&step)) member.announce(wait->reason);
-  resumes_ = std::holds_alternative<rejoin::Resume>(step);
+  if (std::holds_alternative<verdict::Exit>(found)) return member.cannot_go_on(why_);
+  if (const auto* wait = std::get_if<verdict::Wait>(&found)) member.announce(wait->reason);
+  if (const auto* rollback = std::get_if<verdict::RolledBack>(&found)) {
+    rollback_ = *rollback;
+    member.announce(advice_after_rollback(member, *rollback, view_.data()));
+  }
+  resumes_ = std::holds_alternative<verdict::Serve>(found);
   // Also before a restart, since a peer that lags may reject the member again.
   return action::Pause{member.config.election_timeout};
 }

@@ -13,14 +13,13 @@ constexpr Duration listening_round = milliseconds(100);
 
 Result<start::DirectStep> decide_directly(const Context& member, std::span<const PeerAnswer> answers, bool is_admitted) {
   const Config& config = member.config;
-  const bool has_etcds_list =
-      !config.import_token.empty() && config.mode != StartMode::etcd_existing && config.mode != StartMode::join_added;
+  const bool has_etcds_list = !config.import_token.empty() && config.start.may_bootstrap;
   const std::string& token = is_same_token(member.self.token, config.token) ? member.self.token : config.token;
   return StartPlan({.token = member.self.token,
                     .name = member.self.name,
                     .incarnation = {},
                     .members = member.self.members,
-                    .mode = config.mode,
+                    .start = config.start,
                     .is_admitted = is_admitted,
                     .data_dir = config.data_dir,
                     .only_cluster = has_etcds_list ? engine::cluster_id(token, member.self.members, false) : ClusterId()})
@@ -98,9 +97,9 @@ Step Empty::follow_options(Context& member) {
 Step Empty::found_as_listed(Context& member) {
   // A first member that starts after the first election founds nothing, and finds the backup that the others have begun.
   const auto has_begun = [id = cluster_id(member.config, member.self)](const StateCopy& copy) {
-    return copy.open && copy.cluster == id && !copy.timeline.is_zero();
+    return copy.open && copy.history.cluster == id && !copy.history.timeline.is_zero();
   };
-  if (member.config.mode == StartMode::join_added || std::ranges::any_of(copies_in(answers_), has_begun)) return Serving();
+  if (!member.config.start.may_bootstrap || std::ranges::any_of(copies_in(answers_), has_begun)) return Serving();
   // Once the location has shown a backup, its silence must not count as consent.
   if (is_backup_check_due(member)) return action::CheckBackup{backup_ && !backup_->obstacle.empty()};
   if (!plan_) return action::ReserveIncarnation{};
@@ -109,7 +108,7 @@ Step Empty::found_as_listed(Context& member) {
     if (answer.report && !answer.report->starting) member.callers.erase(answer.name);
   const std::string reason = obstacle(member);
   if (reason.empty()) {
-    if (member.config.mode == StartMode::alone)
+    if (member.config.start.list == StartRules::List::self)
       member.self.cluster = engine::drawn_cluster_id(member.self.token, member.self.incarnation);
     return Serving();
   }

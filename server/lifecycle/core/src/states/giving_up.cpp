@@ -4,14 +4,10 @@
 
 namespace conclave::lifecycle {
 
-bool gives_up(const rejoin::Step& verdict) {
-  return std::holds_alternative<rejoin::SetAside>(verdict) || std::holds_alternative<rejoin::Discard>(verdict);
-}
-
 Step obey(Context& member, const StateCopy& own) {
   if (member.order.value().kind == Order::Kind::recover) return Inspecting();
-  CONCLAVE_ASSERT(member.order->given_up == own.cluster);
-  return GivingUp{.verdict = rejoin::SetAside{std::exchange(member.order, std::nullopt)->reason}, .copy = own, .is_ordered = true};
+  CONCLAVE_ASSERT(member.order->given_up == own.history.cluster);
+  return GivingUp{.how = verdict::SetAside{std::exchange(member.order, std::nullopt)->reason}, .copy = own, .is_ordered = true};
 }
 
 /// A member that has accepted an order carries it out even if it knows no peer. It then names itself, and waits to be called.
@@ -23,7 +19,7 @@ action::RecordPeers GivingUp::note(const Context& member) const {
 }
 
 Step GivingUp::on(Context& member, const Begin&) const {
-  CONCLAVE_ASSERT(gives_up(verdict) && (copy.has_value() || !damage.empty()));
+  CONCLAVE_ASSERT(gives_up(how) && (copy.has_value() || !damage.empty()));
   action::RecordPeers request = note(member);
   if (request.peers_note != member.peers_note) return request;
   return on(member, Done<action::RecordPeers>{});
@@ -32,14 +28,14 @@ Step GivingUp::on(Context& member, const Begin&) const {
 Step GivingUp::on(Context& member, const Done<action::RecordPeers>& event) const {
   // With no note at all, the emptied directory would look like that of a first start, which only --members makes safe.
   const bool has_note = !(event.outcome ? note(member).peers_note : member.peers_note).empty();
-  if (!has_note && member.config.mode != StartMode::members)
+  if (!has_note && !member.config.start.waits_for_all)
     return member.cannot_start(event.outcome
                                    ? Error{Errc::wrong_member, "this member keeps its data, because it knows no peer to join"}
                                    : event.outcome.error());
   member.stop_waiting();
-  const auto* aside = std::get_if<rejoin::SetAside>(&verdict);
+  const auto* aside = std::get_if<verdict::SetAside>(&how);
   const std::string reason =
-      (copy ? "" : "it is damaged, and ") + (aside != nullptr ? aside->reason : std::get<rejoin::Discard>(verdict).reason);
+      (copy ? "" : "it is damaged, and ") + (aside != nullptr ? aside->reason : std::get<verdict::Discard>(how).reason);
   if (aside != nullptr) {
     member.log.warning("setting the data aside to join again", {{"why", reason}, {"to", member.config.data_dir + "/set-aside"}});
   } else {

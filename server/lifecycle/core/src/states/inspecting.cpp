@@ -45,7 +45,7 @@ Step Inspecting::on(Context& member, const Begin&) {
   member.self = identity_of(member.config);
   member.owner.reset();
   member.left_behind.clear();
-  member.backup_end = {};
+  member.known_commit = {};
   return action::Inspect{};
 }
 
@@ -59,7 +59,7 @@ Step Inspecting::on(Context& member, const Done<action::Inspect>& event) {
   if (owner) member.self = identity_of(config, &*owner);
   // Opening the directory of another member says what differs.
   if (owner && (owner->name != member.self.name || owner->token != member.self.token)) return Serving();
-  const auto rival = decode_rival(event.outcome->rival_note);
+  const auto rival = evidence::decode_rival(event.outcome->rival_note);
   if (!rival) return after_failure(member, rival.error());
   if (!owner || !member.is_replaced()) member.rival = owner ? *rival : std::nullopt;
 
@@ -77,7 +77,7 @@ Step Inspecting::on(Context& member, const Done<action::Inspect>& event) {
 /// A member that has given up its data must not do again what its options once meant, such as founding a cluster alone.
 Step Inspecting::on(Context& member, const Done<action::UseRecoveryId>& event) {
   if (!event.outcome) return member.cannot_start(event.outcome.error());
-  return Empty(member.config.mode != StartMode::members && member.peers_note.empty());
+  return Empty(!member.config.start.waits_for_all && member.peers_note.empty());
 }
 
 }  // namespace conclave::lifecycle

@@ -1,8 +1,8 @@
 #include <algorithm>
 #include <utility>
 #include "conclave/base/duration_text.hpp"
+#include "conclave/doctor/wording.hpp"
 #include "conclave/engine/member_id.hpp"
-#include "mutants.hpp"
 #include "states.hpp"
 
 namespace conclave::lifecycle {
@@ -62,7 +62,7 @@ std::vector<raft::Member> waiting_members(const Context& member, const Findings&
 
 /// A declaration of members survives unless --members contradicts it.
 std::vector<ListedMember> expected_members(const Context& member) {
-  if (member.config.mode == StartMode::members) return member.self.members;
+  if (member.config.start.waits_for_all) return member.self.members;
   std::vector<ListedMember> declared;
   for (const std::string& name : member.waiting->membership.settings.members) declared.push_back({name, {}});
   return declared;
@@ -102,18 +102,18 @@ Step Recovering::on(Context& member, const Done<action::TakeSurvey>& event) {
   using Kind = RecoveryVerdict::Kind;
   if (!event.outcome) return recovery_failed(member, event.outcome.error());
   const std::vector<StateCopy> earlier = std::exchange(findings_, *event.outcome).survey.stored;
-  const RecoveryVerdict verdict =
-      judge_recovery(findings_.survey, findings_.diagnosis, member.self.name, member.order.value().recovery);
-  if (verdict.kind == Kind::refuse) return refuse_recovery(member, verdict.reason);
-  if (const std::string growth = growth_of_backup(verdict.source, earlier, findings_.survey.stored); !growth.empty())
-    return refuse_recovery(member, growth);
-  source_ = verdict.source;
-  const Duration needed = member.config.election_timeout * findings_.diagnosis.election_timeouts;
-  if (verdict.kind == Kind::wait) {
-    if (!verdict.keeps_time) certain_since_ = member.now;
-    member.announce("cannot recover the cluster yet: " + verdict.reason);
+  const Diagnosis& diagnosis = findings_.diagnosis;
+  const RecoveryVerdict found = judge_recovery(findings_.survey, diagnosis, member.self.name, member.order.value().recovery);
+  if (found.kind == Kind::refuse) return refuse_recovery(member, text_of(found.reasons, diagnosis));
+  if (const auto growth = doctor::growth_of_backup(found.source.history, earlier, findings_.survey.stored))
+    return refuse_recovery(member, text_of(std::span(&*growth, 1), diagnosis));
+  source_ = found.source;
+  const Duration needed = member.config.election_timeout * diagnosis.election_timeouts;
+  if (found.kind == Kind::wait) {
+    if (!found.keeps_time) certain_since_ = member.now;
+    member.announce("cannot recover the cluster yet: " + text_of(found.reasons, diagnosis));
   } else if (member.now - certain_since_ < needed) {
-    member.announce(verdict.reason + "; recovering it from " + describe(source_) + " unless one forms within " +
+    member.announce("the cluster has no quorum; recovering it from " + describe(source_) + " unless one forms within " +
                     duration_text(needed));
   } else {
     return recover(member);
@@ -139,10 +139,8 @@ Step Recovering::recover(Context& member) const {
                            membership.settings,
                            self.incarnation}};
   request.succession.former_voters = findings_.diagnosis.voters;
-  for (const StateCopy& copy : findings_.diagnosis.copies)
-    if (!mutants::fixed_revision_margin)
-      request.succession.highest_seen = std::max(request.succession.highest_seen, highest_revision(copy));
-  if (member.order->recovery.origin == RecoveryOrder::Origin::deadline) request.succession.loss = findings_.diagnosis.loses;
+  request.succession.highest_seen = evidence::highest_seen_in(findings_.diagnosis.copies);
+  if (member.order->recovery.origin == RecoveryOrder::Origin::deadline) request.succession.loss = loss_text(findings_.diagnosis);
   // The new cluster can continue only the last timeline of the backup. The diagnosis has named the loss of those after the
   // source's.
   const auto& stored = findings_.survey.stored;
@@ -159,9 +157,9 @@ Step Recovering::on(Context& member, const Done<action::Recover>& event) {
   member.log.warning("recovered the cluster from this member; writes after its last revision are lost",
                      {{"revision", source_.revision.value()},
                       {"from", describe(source_)},
-                      {"loses", findings_.diagnosis.loses},
+                      {"loses", loss_text(findings_.diagnosis)},
                       {"why", member.order->reason},
-                      {"old_cluster", to_string(source_.cluster)},
+                      {"old_cluster", to_string(source_.history.cluster)},
                       {"cluster", to_string(engine::drawn_cluster_id(member.self.token, member.self.incarnation))},
                       {"old_data", member.owner ? member.config.data_dir + "/set-aside" : "none"}});
   member.order.reset();

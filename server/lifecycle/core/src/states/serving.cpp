@@ -20,8 +20,7 @@ std::string advice_after(const Context& member, peering::Disowned how) {
            "empty its data directory. Use --members to prevent this";
   if (how == peering::Disowned::other_directory)
     return "Restore the original data directory. If it is lost, " +
-           (config.mode == StartMode::members ? ""
-                                              : "run `conclavectl member replace " + name + "` against the other members and ") +
+           (config.start.waits_for_all ? "" : "run `conclavectl member replace " + name + "` against the other members and ") +
            "start " + name + " with an empty directory";
   // An id that was drawn for the member is not given again, so its directory fits no new entry.
   const bool is_drawn = member.self.id() != engine::member_id(member.self.token, name);
@@ -39,7 +38,7 @@ Step Serving::on(Context& member, const Begin&) {
   member.self.cluster = cluster_id(member.config, member.self);
   auto bootstrap = bootstrap_ ? *bootstrap_ : bootstrap_membership(member.config, member.self);
   if (!bootstrap) return member.cannot_start(bootstrap.error());
-  return action::Serve{std::move(*bootstrap), member.backup_end};
+  return action::Serve{std::move(*bootstrap), member.known_commit};
 }
 
 Step Serving::on(Context& member, const Done<action::Serve>& event) {
@@ -62,7 +61,8 @@ bool Serving::is_split_over(const Context& member) const {
   if (!member.rival || member.is_replaced() || find_rival(view_, {answers_})) return false;
   const std::string& witness = member.rival->witness;
   const auto has_left_it = [&](const PeerAnswer& answer) {
-    return answer.name == witness && answer.report && (lacks_data(answer.report->state) || answer.cluster == member.self.cluster);
+    return answer.name == witness && answer.report &&
+           (lacks_data(answer.report->state) || answer.report->history.cluster == member.self.cluster);
   };
   const bool is_retired = std::ranges::count(member.peers, witness, &ListedMember::name) == 0 &&
                           view_.membership.voters.size() >= view_.membership.timeline.former_voters;
@@ -81,41 +81,36 @@ Step Serving::on(Context& member, const Done<action::Observe>& event) {
   member.follow(view_.membership);
   const auto backup = std::exchange(successors_, std::nullopt);
   if (member.learn(view_, {answers_, backup.value_or(std::vector<StateCopy>()), !backup})) return member.remember();
-  if (!is_split_over(member)) return judge(member);
+  if (!is_split_over(member)) return decide(member);
   member.rival.reset();
   return member.remember();
 }
 
 Step Serving::on(Context& member, const Done<action::Remember>& event) {
   member.remembered(event.outcome);
-  return judge(member);
+  return decide(member);
 }
 
-Step Serving::judge(Context& member) {
+Step Serving::decide(Context& member) {
   // The note comes first, because a member that stops for a visitor knows of it in no other way.
   if (auto request = member.record_peers(); request.peers_note != member.peers_note && member.now >= note_due_) return request;
-  const OwnDirectory own = directory_in(view_);
-  verdict_ = judge_succession(own, answers_);
-  if (!verdict_ && view_.must_replace_log)
-    verdict_ = rejoin::SetAside{"this member lacks log entries that it had acknowledged, or the leader does"};
-  if (!verdict_ && !own.copy.serves) {
-    if (rejoin::Step step = judge_directory(own, answers_); gives_up(step)) verdict_ = std::move(step);
+  Verdict found = judge(view_, {.answers = answers_, .known = member.rival, .known_commit = member.known_commit});
+  if (member.has_order() || !std::holds_alternative<verdict::Serve>(found)) {
+    verdict_ = std::move(found);
+    return action::Stop{Error{Errc::wrong_member, "the cluster has gone on without this member"}};
   }
-  const auto shows = [this](const PeerAnswer& answer) { return shows_rollback(view_, answer); };
-  is_rolled_back_ = !verdict_ && (is_quorum_behind(view_, answers_, member.backup_end) || std::ranges::any_of(answers_, shows));
-  if (member.has_order() || member.is_replaced() || is_rolled_back_) verdict_ = rejoin::Resume{};
-  if (verdict_) return action::Stop{Error{Errc::wrong_member, "the cluster has gone on without this member"}};
   if (view_.scrub.needs_rejoin && damaged_ && gives_up(damage_plan_.next(*damaged_, answers_)))
     return action::Stop{Error{Errc::corruption, view_.scrub.problem.substr(0, view_.scrub.problem.rfind(';'))}};
-  if (own.copy.serves) {
+  if (view_.data().serves) {
     timer_ = {};
     backup_due_.reset();
-    member.backup_end = {};
+    member.known_commit = {};
   } else if (!backup_due_) {
     backup_due_ = member.now + successor_search_interval;
   }
   // The peer may belong to a successor, of which it tells a revoked machine nothing.
-  if (std::ranges::any_of(answers_, &PeerAnswer::refuses_key)) backup_due_ = member.now;
+  const auto refuses_key = [](const PeerAnswer& answer) { return answer.failed_with(peering::ProbeFailure::Kind::revoked_key); };
+  if (std::ranges::any_of(answers_, refuses_key)) backup_due_ = member.now;
   return action::Pause{member.config.election_timeout};
 }
 
@@ -126,7 +121,7 @@ Step Serving::on(Context& member, const Done<action::RecordPeers>& event) {
     member.log.warning("cannot record the peers", {{"why", event.outcome.error().message()}});
     note_due_ = member.now + seconds(60);
   }
-  return judge(member);
+  return decide(member);
 }
 
 Step Serving::on(Context& member, const Done<action::Pause>&) {
@@ -142,13 +137,12 @@ Step Serving::on(Context& member, const Done<action::InspectDamage>& event) {
 }
 
 Step Serving::probe(const Context& member) {
-  const OwnDirectory own = directory_in(view_);
   if (backup_due_ && member.now >= *backup_due_) return action::FindSuccessors{view_.membership};
-  if (own.copy.serves && !damaged_) return probe_with_visitors(member, unheard_peers(member));
-  if (!own.copy.serves && timer_.wants_survey(member)) return member.survey(view_);
+  if (view_.data().serves && !damaged_) return probe_with_visitors(member, unheard_peers(member));
+  if (!view_.data().serves && timer_.wants_survey(member)) return member.survey(view_);
   std::vector<ListedMember> peers = member.contacts(answers_);
   // After a rollback, only their calls have shown the members that joined later.
-  for (ListedMember& caller : own.copy.index < member.backup_end ? member.caller_addresses() : std::vector<ListedMember>())
+  for (ListedMember& caller : view_.data().index < member.known_commit ? member.caller_addresses() : std::vector<ListedMember>())
     if (std::ranges::count(peers, caller) == 0) peers.push_back(std::move(caller));
   return probe_with_visitors(member, std::move(peers));
 }
@@ -199,11 +193,12 @@ Step Serving::on(Context& member, const Done<action::Stop>& event) {
   if (why.code == Errc::corruption) return Damaged(why, true);
   const bool is_rejected = end.disowned && end.disowned != peering::Disowned::older_history;
   if (why.code != Errc::wrong_member || !(verdict_ || is_rejected)) return member.cannot_go_on(why);
-  const StateCopy& own = end.view.report.copies.at(0);
+  const StateCopy& own = end.view.data();
   if (member.has_order()) return obey(member, own);
   if (member.is_replaced()) return Inspecting();
   if (verdict_ && gives_up(*verdict_)) return GivingUp{*verdict_, own};
-  return Excluded(end.view, why, is_rolled_back_);
+  const auto* rollback = verdict_ ? std::get_if<verdict::RolledBack>(&*verdict_) : nullptr;
+  return Excluded(end.view, why, rollback != nullptr ? std::optional(*rollback) : std::nullopt);
 }
 
 }  // namespace conclave::lifecycle

@@ -19,8 +19,8 @@ class RunningMember {
   [[nodiscard]] virtual const Identity& identity() const = 0;
   /// The newest in the data. Only before start().
   [[nodiscard]] virtual raft::Membership stored_membership() const = 0;
-  /// Opens the ports and makes the engine. The functions below require it. `backup_end` as in raft::Recovered.
-  [[nodiscard]] virtual Result<void> start(Index backup_end) = 0;
+  /// Opens the ports and makes the engine. The functions below require it. `known_commit` as in raft::Recovered.
+  [[nodiscard]] virtual Result<void> start(Index known_commit) = 0;
   /// Only on the loop thread, or while the loop does not run.
   [[nodiscard]] virtual const engine::Engine& engine() const = 0;
   [[nodiscard]] virtual transport::Transport& transport() = 0;

@@ -22,8 +22,8 @@ struct Recovered {
   std::vector<EntryPtr> entries;         ///< contiguous, from snapshot->last + 1 (or 1); all durable
   Index applied;                         ///< the state store's applied index; >= snapshot->last
   Stamp stamp;                           ///< the greatest cluster time in state and log
-  /// The backup shows that this index was committed. Until the member has followed a leader, it helps to elect no shorter log.
-  Index backup_end{};
+  /// The backup or a peer shows that this index was committed. Until the member has followed a leader, it helps to elect no shorter log.
+  Index known_commit{};
 };
 
 /// What one peer looks like from the leader.

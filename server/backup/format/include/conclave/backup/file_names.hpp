@@ -56,10 +56,10 @@ struct SnapshotPartName {
 
 [[nodiscard]] std::string text_of(const SegmentName& name);
 [[nodiscard]] std::string text_of(const SnapshotPartName& name);
-[[nodiscard]] std::string claim_name(const History& history);
+[[nodiscard]] std::string claim_name(const HistoryId& history);
 [[nodiscard]] std::optional<SegmentName> parse_segment_name(std::string_view text);
 [[nodiscard]] std::optional<SnapshotPartName> parse_snapshot_part_name(std::string_view text);
-[[nodiscard]] std::optional<History> parse_claim_name(std::string_view text);
+[[nodiscard]] std::optional<HistoryId> parse_claim_name(std::string_view text);
 
 /// The name prefix of all parts of a snapshot, and that of all segments that start at an entry.
 [[nodiscard]] std::string prefix_of_snapshot(Index index);
@@ -80,7 +80,7 @@ struct BackupFiles {
 
   std::vector<SegmentName> segments;
   std::vector<SnapshotPartName> parts;
-  std::vector<History> claims;
+  std::vector<HistoryId> claims;
 };
 
 }  // namespace conclave::backup

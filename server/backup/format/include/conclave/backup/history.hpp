@@ -3,24 +3,18 @@
 #include <string>
 
 #include "conclave/backup/key.hpp"
-#include "conclave/base/ids.hpp"
+#include "conclave/base/history.hpp"
 
+/// The history that a backup file belongs to. Files that were written before the cluster had a timeline name none.
 namespace conclave::backup {
 
-/// The cluster and timeline that a backup file belongs to. The timeline is zero in files written before the cluster had one.
-struct History {
-  ClusterId cluster{};
-  TimelineId timeline{};
-  auto operator<=>(const History&) const = default;
-};
-
 /// "cluster 7, timeline 9", for messages.
-[[nodiscard]] std::string describe(const History& history);
-[[nodiscard]] Labels labels_of(const History& history);
-[[nodiscard]] History history_in(const Labels& labels);
+[[nodiscard]] std::string describe(const HistoryId& history);
+[[nodiscard]] Labels labels_of(const HistoryId& history);
+[[nodiscard]] HistoryId history_in(const Labels& labels);
 
 /// Whether a file of `later` may follow a file of `earlier` in one backup. A cluster can get a timeline, but never changes or
 /// loses it.
-[[nodiscard]] bool may_follow(const History& earlier, const History& later);
+[[nodiscard]] bool may_follow(const HistoryId& earlier, const HistoryId& later);
 
 }  // namespace conclave::backup

@@ -40,11 +40,11 @@ struct SegmentTime {
 
 /// Encodes a segment of `entries`, which follow `end`, and advances `end`. Without a key it is not encrypted. The login secret is
 /// left out of membership entries.
-[[nodiscard]] std::string make_segment(const History& history, std::span<const raft::EntryPtr> entries, const SegmentTime& time,
+[[nodiscard]] std::string make_segment(const HistoryId& history, std::span<const raft::EntryPtr> entries, const SegmentTime& time,
                                        LogEnd& end, const Key* key = nullptr);
 
 struct Segment {
-  History history;
+  HistoryId history;
   SegmentTime time;
   std::vector<raft::EntryPtr> entries;
   std::vector<std::uint32_t> checksums;  ///< of their rows

@@ -9,6 +9,7 @@
 
 #include "conclave/base/backup_status.hpp"
 #include "conclave/base/bytes.hpp"
+#include "conclave/base/history.hpp"
 #include "conclave/base/log_sink.hpp"
 #include "conclave/base/member_list.hpp"
 #include "conclave/base/result.hpp"
@@ -59,13 +60,9 @@ class Member {
     std::vector<Incarnation> incarnations{};  ///< of all members
     bool first_use = false;                   ///< no leader of an earlier term can have written to the plan's location
     bool stopping = false;                    ///< the member takes no more writes and waits for drained()
-    ClusterId parent_cluster{};               ///< as in raft::Timeline
-    TimelineId parent{};
-    Index durable{};         ///< a member applies what a quorum has flushed, so its own log may end before `applied`
-    bool recovered = false;  ///< this and the rest as in raft::Timeline
-    Revision restored_from{};
-    BranchPoint branch{};
-    std::string backup_place{};
+    Index durable{};  ///< a member applies what a quorum has flushed, so its own log may end before `applied`
+    HistoryOrigin origin{};
+    std::string backup_place{};  ///< as in raft::Timeline
   };
   [[nodiscard]] virtual Result<Now> now() = 0;
   /// Blocks until a backup location may be configured.

@@ -9,7 +9,7 @@
 #include "conclave/location/succession.hpp"
 #include "conclave/restore/state_rows.hpp"
 
-/// Describes backups and snapshot files for lifecycle::newest_copy(), without building their state. `holder` is left empty.
+/// Describes backups and snapshot files for evidence::newest_copy(), without building their state. `holder` is left empty.
 namespace conclave::restore {
 
 /// One copy for each timeline at `location` that has a snapshot, oldest first. It reads the newest file of each, and so proves the

@@ -9,7 +9,7 @@
 
 #include "conclave/base/log_sink.hpp"
 #include "conclave/client.hpp"
-#include "conclave/lifecycle_core/start_plan.hpp"
+#include "conclave/peering/inquiry.hpp"
 #include "conclave/restore/state_rows.hpp"
 
 /// Restoring from the data directory of a stopped member after the cluster has lost quorum.

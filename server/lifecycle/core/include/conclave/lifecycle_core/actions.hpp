@@ -6,13 +6,19 @@
 #include <string>
 #include <variant>
 #include <vector>
-#include "conclave/lifecycle_core/damage_plan.hpp"
-#include "conclave/lifecycle_core/succession.hpp"
-#include "conclave/lifecycle_core/survey_plan.hpp"
+#include "conclave/doctor/survey_plan.hpp"
+#include "conclave/evidence/damage_plan.hpp"
+#include "conclave/evidence/succession.hpp"
+#include "conclave/lifecycle_core/identity.hpp"
+#include "conclave/lifecycle_core/start_plan.hpp"
 #include "conclave/peering/member_now.hpp"
 
 /// What a Lifecycle asks its driver to do. The `Outcome` of each action is the next event.
 namespace conclave::lifecycle {
+
+using doctor::Diagnosis;
+using doctor::Findings;
+using evidence::DamagedDirectory;
 
 /// How long a probe waits for its answer.
 inline constexpr Duration probe_timeout = seconds(1);
@@ -123,7 +129,7 @@ struct CheckBackup {
     Index restorable{};      ///< --restore-from reaches at least this index; zero: this machine cannot read it
   };
 };
-/// The lineages that the backup has, if it responds within seconds.
+/// The timelines that the backup has, if it responds within seconds.
 struct FindSuccessors {
   raft::Membership membership{};  ///< its settings may name the backup
   bool with_own_end = false;      ///< add the backup of the membership's own timeline, with its last entry
@@ -132,7 +138,7 @@ struct FindSuccessors {
 /// List the backup, and carry out a SurveyPlan.
 struct TakeSurvey {
   OwnView view;
-  Lineage keep{};
+  std::optional<HistoryId> keep{};
   using Outcome = Result<Findings>;
 };
 /// Write the directory of a new cluster from --restore-from.
@@ -144,7 +150,7 @@ struct Restore {
 struct Recover {
   OwnView view;
   StateCopy source;
-  Succession succession;
+  evidence::Succession succession;
   std::vector<StateCopy> revoked{};     ///< timelines of the backup that no longer count as successors, newest first
   using Outcome = Result<std::string>;  ///< why the source cannot be used; empty: done
 };
@@ -154,7 +160,7 @@ struct Recover {
 /// Open the directory or create it, unless it is loaded, and start the engine. Gives the directory's incarnation.
 struct Serve {
   raft::Membership bootstrap;  ///< of a new directory
-  Index backup_end{};          ///< as in raft::Recovered
+  Index known_commit{};        ///< as in raft::Recovered
   using Outcome = Result<Incarnation>;
 };
 struct Observe {

@@ -6,16 +6,24 @@
 #include <vector>
 #include "conclave/base/time.hpp"
 #include "conclave/engine/initial_members.hpp"
+#include "conclave/evidence/own_view.hpp"
 #include "conclave/lifecycle_core/start_mode.hpp"
 
+/// What a member's options say of it, and how its data directory completes that.
 namespace conclave::lifecycle {
+
+using evidence::Administrators;
+using evidence::Identity;
+using evidence::OwnView;
+using evidence::unknown_incarnation;
+using peering::PeerAnswer;
 
 /// The Config::recovery_id that stands for this option of etcd. A start without the option forgets that the id was used.
 inline constexpr const char* forced_recovery_id = "the option --force-new-cluster";
 
 /// The options that a member's life depends on.
 struct Config {
-  StartMode mode = StartMode::members;
+  StartRules start{};
   std::string name;
   std::string token;
   bool name_given = true;  ///< false: a data directory's own name counts
@@ -24,7 +32,7 @@ struct Config {
   std::string peer_address{};
   bool peer_address_given = true;  ///< false: it is the default, or has a random port
   std::string client_address{};
-  std::vector<ListedMember> members{};   ///< the list of `mode`, sorted by name
+  std::vector<ListedMember> members{};   ///< as StartRules::list says, sorted by name
   std::vector<ListedMember> standbys{};  ///< spares and replicas, whose data prevents a new cluster
   bool standby = false;                  ///< it joins as a spare
   bool replica = false;                  ///< it joins as a read replica
@@ -35,22 +43,6 @@ struct Config {
   Duration election_timeout = seconds(1);
   std::string import_token{};  ///< with etcd's flags: the token that an imported cluster has by default; else empty
 };
-
-/// Who a member is. It begins as the options say, and the data directory, discovery or the cluster completes it.
-struct Identity {
-  std::string name;
-  std::string token;
-  std::vector<ListedMember> members{};  ///< Config::members, or those that were discovered
-  ClusterId cluster{};                  ///< zero: not known yet
-  MemberId member{};                    ///< zero: the id that follows from the name
-  Incarnation incarnation{};            ///< of its data directory, or reserved for it
-  Index let_in_at{};                    ///< not zero: the cluster has admitted it by this index
-
-  [[nodiscard]] MemberId id() const;
-};
-
-/// Stands in for the incarnation of a directory that has not been opened.
-inline constexpr Incarnation unknown_incarnation{1};
 
 /// Whose data a directory holds.
 struct Owner {

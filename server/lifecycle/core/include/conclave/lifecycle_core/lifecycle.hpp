@@ -12,13 +12,16 @@ namespace conclave::lifecycle {
 struct Order {
   enum class Kind : std::uint8_t { recover, set_aside };
   Kind kind = Kind::recover;
-  RecoveryOrder recovery{};
+  doctor::RecoveryOrder recovery{};
   std::string reason{};  ///< for the log
   ClusterId given_up{};  ///< for `set_aside`
 };
 /// This member's part of the `plan` that `user` has accepted. `findings` are its own, taken after the request came. With
 /// Diagnosis::Step::reclaim only the reason counts. invalid_argument: it sees something else than the operator saw.
-[[nodiscard]] Result<Order> order_for(const Findings& findings, const std::string& plan, const std::string& user);
+[[nodiscard]] Result<Order> order_for(const Findings& findings, const advice::Plan& plan, const std::string& user);
+
+/// The survey of a member with these options. `listing` as in doctor::SurveyPlan.
+[[nodiscard]] doctor::SurveyPlan plan_survey(const Config& config, OwnView view, doctor::Survey listing);
 
 /// A member's whole life outside the engine, from an empty directory through founding, joining, serving, damage, rejoining and
 /// recovery to its removal. It has no clock, thread or I/O: the driver carries out one action at a time, and reports the outcome.

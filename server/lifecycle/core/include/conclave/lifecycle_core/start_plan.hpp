@@ -20,8 +20,6 @@ using peering::PeerAnswer;
 
 /// The token to join with: that of the peer which knows most of a cluster, and else `own`.
 [[nodiscard]] std::string token_among(std::span<const PeerAnswer> answers, const std::string& own);
-/// Why the declaration in `report` keeps `name` out of the cluster; empty: it has the name, or there is none.
-[[nodiscard]] std::string exclusion_of(const std::string& name, const PeerReport& report);
 
 namespace start {
 
@@ -75,7 +73,7 @@ class StartPlan {
     std::vector<InitialMember> contacts{};
     /// Spares, replicas and former peers. Their silence is no obstacle to founding a cluster, but their data is.
     std::vector<InitialMember> standbys{};
-    StartMode mode = StartMode::members;
+    StartRules start{};
     /// Only for decide(), like the rest: the cluster has acknowledged this member's RequestAdmission.
     bool is_admitted = false;
     std::string data_dir{};
@@ -90,8 +88,8 @@ class StartPlan {
   [[nodiscard]] const std::vector<InitialMember>& peers() const { return peers_; }
   /// `answers` has one for each of peers(), all probed after the previous call. `obstacle` as in report().
   [[nodiscard]] start::Step next(std::span<const PeerAnswer> answers, const std::string& obstacle);
-  /// next() for the modes other than StartMode::members, which decide on one round and never replace a lost member. With
-  /// StartMode::join_endpoint the one answer is the member list that a client gets. Errors: wrong_member or wrong_cluster if this
+  /// next() without StartRules::waits_for_all: it decides on one round, and never replaces a lost member. With
+  /// StartRules::admits_itself the one answer is the member list that a client gets. Errors: wrong_member or wrong_cluster if this
   /// member must not start.
   [[nodiscard]] Result<start::DirectStep> decide(std::span<const PeerAnswer> answers) const;
 
