@@ -14,7 +14,6 @@ DISTURBED = "disturbed"  # from a fault until the doctor finds the cluster healt
 UNSERVED = "unserved"  # a client has no sound quorum within its reach
 REPLACING = "replacing"  # a recovery or restore is under way
 GIVEN_UP = "given-up"  # the writes of this time may be lost
-ROLLED_BACK_BESIDE_PEER = "rolled-back-beside-a-peer"  # the same, but a member that has them was in reach
 QUORUM_ROLLED_BACK = "quorum-rolled-back"  # from the rollback of a majority of the disks until the programs have been restarted
 FORGOT = "forgot"  # from a probe that a machine has lost without a recovery or restore, until the cluster is healthy
 
@@ -71,12 +70,12 @@ class Journal:
         finally:
             self.end(name, host=host)
 
-    def give_up(self, since: float, until: float, name: str = GIVEN_UP) -> None:
-        self.periods.append(Period(name, "", since, until))
+    def give_up(self, since: float, until: float) -> None:
+        self.periods.append(Period(GIVEN_UP, "", since, until))
 
     @property
     def losses(self) -> list[Loss]:
-        return [Loss(period.begin, period.end) for period in self.periods if period.name in (GIVEN_UP, ROLLED_BACK_BESIDE_PEER)]
+        return [Loss(period.begin, period.end) for period in self.periods if period.name == GIVEN_UP]
 
     def current(self, host: str = "") -> set[str]:
         return {period.name for period in self.periods if period.host == host and period.end == math.inf}

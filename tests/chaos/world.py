@@ -9,7 +9,7 @@ from clients import TTL_SECONDS, Client, Shared
 from drivers import Call
 from harness import Group, Process, wait_for
 from hosts import BALANCER_ADDRESS, Host
-from journal import QUORUM_ROLLED_BACK, REPLACING, ROLLED_BACK_BESIDE_PEER, UNSERVED, Journal
+from journal import QUORUM_ROLLED_BACK, REPLACING, UNSERVED, Journal
 from machines import MACHINES_MAX, METRICS_PORT, Machine, address_of
 from observer import Connection, Observer, Row
 from program import Program
@@ -76,9 +76,7 @@ class World:
         self.journal.begin(QUORUM_ROLLED_BACK)
         if self.cluster.backup:
             return
-        if any(peer.host.reaches(machine.host) for peer in members if not self.has(peer, *UNSOUND) for machine in rolled_back):
-            self.journal.give_up(since, time.monotonic(), ROLLED_BACK_BESIDE_PEER)
-        else:
+        if not any(peer.host.reaches(machine.host) for peer in members if not self.has(peer, *UNSOUND) for machine in rolled_back):
             self.journal.give_up(since, time.monotonic())
             self.journal.begin("no-evidence")
 

@@ -159,7 +159,11 @@ class Member final : public lifecycle::RunningMember {
   Result<void> open(const raft::Membership& bootstrap, const std::optional<std::string>& zone);
 
   [[nodiscard]] const lifecycle::Identity& identity() const override { return self_; }
-  [[nodiscard]] raft::Membership stored_membership() const override { return newest_membership(recovered_.value().raft); }
+  [[nodiscard]] lifecycle::action::Load::Contents contents() const override {
+    const raft::Recovered& log = recovered_.value().raft;
+    const raft::EntryId last = !log.entries.empty() ? log.entries.back()->id : log.snapshot ? log.snapshot->last : raft::EntryId();
+    return {newest_membership(log), self_.incarnation, last.term};
+  }
   Result<void> start(Index known_commit) override;
   [[nodiscard]] const engine::Engine& engine() const override { return *engine_; }
   [[nodiscard]] transport::Transport& transport() override { return *transport_; }

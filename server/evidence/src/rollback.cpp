@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "conclave/evidence/judge.hpp"
 #include "rejoin.hpp"
 
 namespace conclave::evidence {
@@ -16,6 +17,21 @@ bool shows_rollback(const OwnView& own, const PeerAnswer& answer) {
   return data != nullptr && answer.report->leads && !data->history.timeline.is_zero() &&
          data->history.timeline == own.membership.timeline.id && is_only_voter(own) &&
          answer.report->membership_index > own.membership_index;
+}
+
+Index known_commit_in(const OwnView& own, const Sightings& seen) {
+  const TimelineId timeline = own.data().history.timeline;
+  Index committed;
+  if (timeline.is_zero()) return committed;
+  for (const StateCopy& copy : seen.backup)
+    if (copy.history.timeline == timeline) committed = std::max(committed, copy.index);
+  for (const PeerAnswer& answer : seen.answers) {
+    // A peer with an earlier term is what an earlier rollback has left behind. It could never win, so nobody would lead.
+    const StateCopy* const data = data_in(answer);
+    if (data != nullptr && data->history.timeline == timeline && data->term >= own.data().term)
+      committed = std::max(committed, std::min(answer.report->stored, data->index));
+  }
+  return committed;
 }
 
 bool is_quorum_behind(const OwnView& own, std::span<const PeerAnswer> answers, Index known_commit) {

@@ -70,7 +70,7 @@ class Driver {
     auto member = program_.open(owner, {});
     if (!member) return fail(member.error());
     loaded_ = std::move(*member);
-    return action::Load::Contents{loaded_->stored_membership(), loaded_->identity().incarnation};
+    return loaded_->contents();
   }
   action::ReadData::Outcome execute(const action::ReadData& request) {
     loaded_.reset();

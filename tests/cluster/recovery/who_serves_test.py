@@ -110,6 +110,26 @@ class Listed(Site):
         self.await_healthy("late")
         self.assertGreater(self.put("next", self.n2), last)
 
+    def test_a_rolled_back_quorum_elects_the_running_follower_that_has_the_writes(self):
+        self.start(self.members)
+        self.put("early", self.n1)
+        self.await_healthy("early")
+        self.group.kill(self.n1, self.n2)
+        for member in self.n1, self.n2:
+            shutil.copytree(member.directory, f"{member.directory}.image")
+        self.group.start(self.n1, self.n2)
+        self.await_healthy("early")
+        self.group.hand_over("n1")
+        self.put("late", self.n1)
+        self.await_healthy("late")
+        self.group.kill(self.n1, self.n2)
+        for member in self.n1, self.n2:
+            self.wipe(member)
+            shutil.move(f"{member.directory}.image", member.directory)
+        self.group.start(self.n1, self.n2)
+        self.await_healthy("late")
+        self.assertFalse((self.n3.directory / "set-aside").exists())
+
 
 class KubeadmMember(EtcdMember):
     """Its list has the members that were there when it was added."""

@@ -292,6 +292,20 @@ TEST_CASE("what only a backup has shown does not count beside a leader, and any 
   CHECK(fate_beside(leaderless(own), peer) == Fate::serves);
 }
 
+TEST_CASE("a running peer shows how far its timeline was committed, unless an earlier rollback has left it behind") {
+  StateCopy mine = founded_copy(1);
+  mine.term = Term(3);
+  const OwnView own = member_among(mine, "123");
+  std::vector answers{answer_to(own, leaderless(member_among(mine, "312")))};
+  StateCopy& theirs = answers.front().report->copies.front();
+  theirs.index = Index(30);
+  answers.front().report->stored = Index(20);
+  CHECK(known_commit_in(own, {answers}) == Index(20));
+  SECTION("an earlier term") { theirs.term = Term(2); }
+  SECTION("another timeline") { theirs.history = founded_copy(2).history; }
+  CHECK(known_commit_in(own, {answers}).is_zero());
+}
+
 TEST_CASE("a quorum waits if the backup is ahead of all its logs") {
   const OwnView own = leaderless(member_among(founded_copy(1), "123"));
   std::vector answers{answer_to(own, leaderless(member_among(founded_copy(1), "213")))};

@@ -139,7 +139,8 @@ void SimDriver::execute(const action::RecordPeers& request) {
 void SimDriver::execute(const action::Load&) {
   finish<action::Load>(prng_.chance(1, 4) ? directory_operation_max : file_operation_max, [this]() -> action::Load::Outcome {
     if (machine_.directory()->damaged) return damaged_data();
-    return action::Load::Contents{machine_.directory()->newest_membership(), machine_.directory()->incarnation};
+    return action::Load::Contents{machine_.directory()->newest_membership(), machine_.directory()->incarnation,
+                                  machine_.directory()->storage->log_disk().image().last().term};
   });
 }
 

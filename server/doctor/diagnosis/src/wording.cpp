@@ -150,7 +150,7 @@ struct FindingWording {
            ", so that data can serve again only after a recovery";
   }
   std::string operator()(finding::BehindCommit) const {
-    return "the backup has writes that the voters lack, as after a rollback of their disks";
+    return "the backup or another member has writes that the voters lack, as after a rollback of their disks";
   }
   std::string operator()(const finding::NoQuorum& found) const {
     return "the cluster has no quorum: it needs " + std::to_string(found.needed) +

@@ -37,7 +37,7 @@ struct Context {
   std::optional<Owner> owner{};
   std::optional<StateCopy> set_aside{};
   std::optional<Rival> rival{};
-  Index known_commit{};  ///< of its own timeline at its start; zero: not known, or it has had a leader since
+  Index known_commit{};  ///< as it was shown at its start; zero: not known, or it has had a leader since
   std::optional<Order> order{};
   std::string refusal{};
   std::map<std::string, Caller> callers{};   ///< recent ones, by name

@@ -24,6 +24,10 @@ struct Sightings {
 /// The history for which this member must stop, or else one that only raises the alarm, because it has writes which `own` lacks.
 [[nodiscard]] std::optional<Rival> find_rival(const OwnView& own, const Sightings& seen);
 
+/// The last entry of the member's timeline that the backup or a running peer shows to be committed. No shorter log may lead, even
+/// if a quorum has only such logs.
+[[nodiscard]] Index known_commit_in(const OwnView& own, const Sightings& seen);
+
 /// A member that runs goes on unless something speaks against it. One that has closed its data, because a peer has rejected it or
 /// on an earlier verdict, needs a reason to serve again. `answers` are responses to inquiries that were sent after the directory
 /// was created.

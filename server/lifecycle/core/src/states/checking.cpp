@@ -28,7 +28,10 @@ Step Checking::on(Context& member, const Begin&) {
 Step Checking::on(Context& member, const Done<action::Load>& event) {
   if (!event.outcome) return after_failure(member, event.outcome.error());
   const raft::Membership& membership = event.outcome->membership;
-  view_ = {member.self, {.copies = {{.history = engine::history_of(member.self.cluster, membership.timeline)}}}, membership};
+  view_ = {
+      member.self,
+      {.copies = {{.history = engine::history_of(member.self.cluster, membership.timeline), .term = event.outcome->last_term}}},
+      membership};
   view_.self.incarnation = event.outcome->incarnation;
   member.follow(view_.membership);
   return member.probe(member.contacts());
@@ -47,10 +50,6 @@ Step Checking::on(Context& member, const Done<action::Probe>& event) {
 Step Checking::on(Context& member, const Done<action::FindSuccessors>& event) {
   if (event.outcome) {
     backup_ = *event.outcome;
-    for (const StateCopy& copy : backup_) {
-      const bool is_own = !copy.history.timeline.is_zero() && copy.history.timeline == view_.membership.timeline.id;
-      if (is_own) member.known_commit = std::max(member.known_commit, copy.index);
-    }
   } else {
     member.log.warning("backup",
                        {{"warning", "starting without knowing whether it shows a successor: " + event.outcome.error().context}});
@@ -60,7 +59,9 @@ Step Checking::on(Context& member, const Done<action::FindSuccessors>& event) {
 
 /// Only applying the log shows what the data holds. That doubles the time of a start, so it is done only if the data stays closed.
 Step Checking::decide(Context& member) const {
-  const std::optional<Rival> rival = find_rival(view_, {.answers = answers_, .backup = backup_, .known = member.rival});
+  const Sightings seen{.answers = answers_, .backup = backup_, .known = member.rival};
+  member.known_commit = known_commit_in(view_, seen);
+  const std::optional<Rival> rival = find_rival(view_, seen);
   if (rival && rival->replaces()) return read_closed_data(member);
   return Serving();
 }

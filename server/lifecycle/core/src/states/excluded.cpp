@@ -12,7 +12,8 @@ std::string advice_after_rollback(const Context& member, const verdict::RolledBa
     return leader + " leads this cluster with voters that this data does not know, as after a rollback of the disk; stop " + name +
            ", move its data directory away, run `conclavectl member replace " + name + "` against " + leader + ", and start " +
            name + " with the present members in its options";
-  return "the backup reaches log entry " + to_string(member.known_commit) + ", but this member only " + to_string(own.index) +
+  return "the backup or a peer reaches log entry " + to_string(member.known_commit) + ", but this member only " +
+         to_string(own.index) +
          ", and no voter that responds has it, as after a rollback of the disks; start all members, and run "
          "`conclavectl recover` to go on from the newest copy";
 }

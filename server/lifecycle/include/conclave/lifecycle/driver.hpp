@@ -17,8 +17,8 @@ class RunningMember {
  public:
   virtual ~RunningMember() = default;
   [[nodiscard]] virtual const Identity& identity() const = 0;
-  /// The newest in the data. Only before start().
-  [[nodiscard]] virtual raft::Membership stored_membership() const = 0;
+  /// Only before start().
+  [[nodiscard]] virtual action::Load::Contents contents() const = 0;
   /// Opens the ports and makes the engine. The functions below require it. `known_commit` as in raft::Recovered.
   [[nodiscard]] virtual Result<void> start(Index known_commit) = 0;
   /// Only on the loop thread, or while the loop does not run.

@@ -68,6 +68,7 @@ struct Load {
   struct Contents {
     raft::Membership membership{};  ///< the newest, which may never be committed
     Incarnation incarnation{};
+    Term last_term{};  ///< of its last log entry
   };
   using Outcome = Result<Contents>;
 };
