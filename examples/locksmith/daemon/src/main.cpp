@@ -84,11 +84,14 @@ class ConnectionStatus {
     if (event.kind != ConnectionEvent::Kind::unreachable && !is_connected) return;
     trouble_ = event.kind == ConnectionEvent::Kind::unreachable ? text : "";
     show_on(host_);
+    if (const auto running = agent.lock(); running && event.kind == ConnectionEvent::Kind::replaced) running->on_cluster_replaced();
   }
   void show_on(SystemHost* host) {
     host_ = host;
     if (host_ != nullptr) host_->set_connection_trouble(trouble_);
   }
+
+  std::weak_ptr<fleet::Agent> agent;
 
  private:
   SystemHost* host_ = nullptr;
@@ -134,6 +137,7 @@ int run(Options options) {
   const auto agent = std::make_shared<fleet::Agent>(fleet::Group(base.hub, keeper, options.group), host, options.agent);
   base.loop->post([agent, connection, &host, &journal] {
     connection->show_on(&host);
+    connection->agent = agent;
     agent->start(std::move(*journal));
   });
   (void)sd_notify(0, "READY=1");

@@ -1,6 +1,7 @@
 #include <systemd/sd-daemon.h>
 
 #include <asio/io_context.hpp>
+#include <asio/post.hpp>
 #include <asio/signal_set.hpp>
 #include <asio/thread_pool.hpp>
 #include <cstdio>
@@ -57,13 +58,19 @@ int run(const Options& options) {
   asio::io_context io(1);
   ClientOptions connection = options.client;
   connection.follow_restore = true;  // it holds nothing: the slots are keys
-  connection.on_news = [&log](const ConnectionEvent& event) {
+  std::weak_ptr<Service> started;  // only for the thread of `io`
+  connection.on_news = [&](const ConnectionEvent& event) {
     log.info("connection", {{"event", program::connection_event_text(event)}});
+    if (event.kind != ConnectionEvent::Kind::replaced) return;
+    asio::post(io, [&started] {
+      if (const auto running = started.lock()) running->on_cluster_replaced();
+    });
   };
   auto client = Client::open(std::move(connection));
   if (!client) return complain(client.error());
   asio::thread_pool workers(check_threads);
   const auto service = std::make_shared<Service>(io, workers, *client, options, log);
+  started = service;
   http::Router router;
   service->add_routes(router);
   auto server = http::Server::open(

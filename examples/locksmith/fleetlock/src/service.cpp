@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <asio/io_context.hpp>
 #include <asio/post.hpp>
+#include <asio/steady_timer.hpp>
 #include <asio/thread_pool.hpp>
 #include <chrono>
 #include <stop_token>
 
 #include "conclave/http/post_once.hpp"
+#include "lost_slots.hpp"
 
 namespace conclave::locksmith::fleetlock {
 namespace {
@@ -110,7 +112,27 @@ void Service::pre_reboot(const CallPtr& call) { look(call, &Service::take); }
 void Service::take(const CallPtr& call, const GroupView& view) {
   if (const SlotView* const slot = slot_of(view, call->params.id)) return confirm(call, *slot);
   if (view.broken) return lock(call);  // which reports it
-  check(call, std::nullopt, &Service::lock);
+  auto checked = here<Result<void>>([call](Service& self, const Result<void>& done) {
+    if (!done) return self.refuse(call, done.error());
+    self.check(call, std::nullopt, &Service::lock);
+  });
+  asio::post(workers_, [this, checked, name = call->params.group] {
+    checked(pause_if_slots_may_be_lost(client_, name, false, options_.store_timeout));
+  });
+}
+
+void Service::on_cluster_replaced() {
+  for (const std::string& name : groups_seen_) pause_after_replacement(*groups_to_pause_.insert(name));
+}
+
+void Service::pause_after_replacement(const std::string& name) {
+  auto tried = here<Result<void>>([name](Service& self, const Result<void>& done) {
+    if (done) return static_cast<void>(self.groups_to_pause_.extract(name));
+    self.log_.warning("cannot pause the group yet", {{"group", name}, {"why", done.error().message()}});
+    const auto timer = std::make_shared<asio::steady_timer>(self.io_, self.options_.store_timeout);
+    timer->async_wait([timer, service = self.shared_from_this(), name](std::error_code) { service->pause_after_replacement(name); });
+  });
+  asio::post(workers_, [this, tried, name] { tried(pause_if_slots_may_be_lost(client_, name, true, options_.store_timeout)); });
 }
 
 void Service::check(const CallPtr& call, std::optional<SlotView> slot, void (Service::*then)(const CallPtr&)) {
@@ -138,6 +160,7 @@ void Service::confirm(const CallPtr& call, const SlotView& slot) {
 }
 
 void Service::lock(const CallPtr& call) {
+  if (groups_to_pause_.contains(call->params.group)) return refuse(call, Error{Errc::wrong_cluster, "the cluster has just been replaced"});
   Claim claim;
   claim.machine = call->params.id;
   claim.reason = "FleetLock from " + call->exchange->request().remote.address;

@@ -3,8 +3,10 @@
 import contextlib
 import http.client
 import json
+import shutil
+import subprocess
 
-from harness import Group, MemberGroup, TestCase, free_ports, main, wait_for
+from harness import Cluster, Group, MemberGroup, TestCase, free_ports, main, wait_for
 from harness.cluster import Member
 
 
@@ -53,6 +55,50 @@ class FleetLockMembersTest(TestCase):
         self.await_answer("pre-reboot", second.address, "failed_lock_cluster")
         first.start()
         self.await_answer("pre-reboot", second.address, "ok")
+
+    def start_server(self):
+        """Beside a cluster of one member, on none of the machines."""
+        self.port, = free_ports(1)
+        self.servers = self.own(Group())
+        self.servers.spawn("fleetlock", [self.cluster.program("locksmith-fleetlock"), "--endpoints", self.cluster.endpoints(), "--listen", f"127.0.0.1:{self.port}"])
+
+    def assert_paused_until_a_resume(self):
+        self.await_answer("pre-reboot", "127.0.0.19", "failed_lock_group_paused")
+        subprocess.run([self.cluster.program("locksmithctl"), "--endpoints", self.cluster.endpoints(), "--group", "g9", "resume"], check=True)
+        self.assertEqual(self.request("pre-reboot", "127.0.0.19"), "ok")
+
+    def test_a_restore_that_forgets_a_slot_pauses_the_group_even_if_the_server_was_down(self):
+        cluster = self.cluster = self.own(Cluster(self.programs, 1))
+        cluster.start()
+        cluster.await_ready()
+        self.start_server()
+        self.await_answer("pre-reboot", "127.0.0.9", "ok")
+        self.assertEqual(self.request("steady-state", "127.0.0.9"), "ok")
+        cluster.ctl("snapshot", "save", cluster.directory / "snapshot")
+        self.assertEqual(self.request("pre-reboot", "127.0.0.9"), "ok")
+        self.servers.kill()
+        cluster.kill()
+        shutil.rmtree(cluster[0].directory)
+        cluster[0].flags += ["--restore-from", cluster.directory / "snapshot"]
+        cluster.start()
+        cluster.await_ready()
+        self.start_server()
+        self.assert_paused_until_a_resume()
+
+    def test_a_rollback_that_forgets_a_slot_pauses_the_group(self):
+        cluster = self.cluster = self.own(Cluster(self.programs, 1))
+        cluster.start()
+        cluster.await_ready()
+        cluster.kill()
+        shutil.copytree(cluster[0].directory, cluster.directory / "image")
+        cluster.start()
+        self.start_server()
+        self.await_answer("pre-reboot", "127.0.0.9", "ok")
+        cluster.kill()
+        shutil.rmtree(cluster[0].directory)
+        shutil.move(cluster.directory / "image", cluster[0].directory)
+        cluster.start()
+        self.assert_paused_until_a_resume()
 
 
 if __name__ == "__main__":

@@ -69,6 +69,28 @@ class Interruptions(FleetTest):
         self.locksmithctl("resume")
         self.await_drain(machine)
 
+    def test_a_rollback_that_forgets_a_slot_pauses_the_group_and_a_restart_does_not(self):
+        self.cluster.kill()
+        for member in self.cluster.members:
+            shutil.copytree(member.directory, f"{member.directory}.image")
+        self.cluster.start()
+        first = self.draining()
+        second = self.machine("b").start_daemon()
+        second.await_state("", stage="queueing")
+        self.cluster.kill()
+        self.cluster.start()
+        self.assertNotIn("paused", self.locksmithctl("status").stdout)
+        self.cluster.kill()
+        for member in self.cluster.members:
+            shutil.rmtree(member.directory)
+            shutil.move(f"{member.directory}.image", member.directory)
+        self.cluster.start()
+        for machine in first, second:
+            self.await_undone(machine, "rolled back", blocked_by="paused")
+        self.others.kill(second.daemon)
+        self.locksmithctl("resume")
+        self.await_drain(first)
+
     def test_an_instance_that_fails_after_the_release_stops_the_others_but_not_its_own_fix(self):
         first = self.machine("a").start_daemon()
         first.reboot()

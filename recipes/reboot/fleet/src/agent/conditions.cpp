@@ -32,6 +32,8 @@ Now ConditionMonitor::now() const {
     if (!registrar.is_settled() || !last_read_.is_known) at.connection = "not yet connected to the cluster";
     at.identity = registrar.hindrance().empty() ? agent_.slots.ownership().other_slot() : registrar.hindrance();
   }
+  if (replacements_to_check_ != 0 && agent_.options.life.strategy != Strategy::off)
+    at.connection = "the cluster has just been replaced or rolled back";
   const std::string own_slots = agent_.group.directory("slot");
   at.is_only_slot_taken =
       last_read_.policy.slots == Amount{Amount::Kind::absolute, 1} &&
@@ -69,6 +71,35 @@ void ConditionMonitor::check_cluster_id(const GroupView& view) {
         "the cluster was restored or replaced, and may have lost pauses and slots; check them with `locksmithctl groups`, then run "
         "`locksmithctl --group " +
         agent_.group.name() + " resume`";
+}
+
+/// A rollback keeps the cluster's id, and shows only to the daemons that were running. So the first of them stops all the others.
+Detached ConditionMonitor::pause_if_rolled_back() {
+  const auto kept = agent_.keep();
+  const ClusterId known = last_read_.cluster;
+  const std::string by = "locksmithd of " + agent_.options.machine.host;
+  const std::string why = "the cluster was rolled back, and may have lost pauses and slots";
+  const Group::Edit edit = [&](Policy policy) -> Result<Policy> {
+    if (!std::exchange(policy.paused, true)) policy.paused_by = by + ": " + why;
+    return policy;
+  };
+  ++replacements_to_check_;
+  agent_.handle(happened::Woken{});
+  while (!agent_.is_stopped() && !agent_.store().is_closed()) {
+    const Call call = agent_.within(agent_request_timeout);
+    const Result<GroupView> view = co_await agent_.group.look_own(agent_.machine(), call);
+    if (agent_.is_stopped()) co_return;
+    if (view) use(*view);
+    if (view && (view->cluster != known || view->policy.paused || view->broken)) break;
+    if (view) {
+      const Entry entry{0, Deed::paused, {}, {}, why, by};
+      const Result<Policy> paused = co_await agent_.group.change(edit, entry, call);
+      if (paused) break;
+    }
+    (void)co_await pause(agent_.store(), agent_.options.life.retry_pause, agent_.until_stop());
+  }
+  --replacements_to_check_;
+  agent_.handle(happened::Woken{});
 }
 
 void ConditionMonitor::note_objection(const Obstacle& objection) {

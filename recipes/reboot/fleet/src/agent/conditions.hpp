@@ -35,6 +35,8 @@ class ConditionMonitor {
   };
   [[nodiscard]] const LastRead& last_read() const { return last_read_; }
   void use(const GroupView& view);
+  /// After the client has found its cluster replaced.
+  Detached pause_if_rolled_back();
   void note_trouble(std::string trouble) { last_read_.trouble = std::move(trouble); }
   /// Stores what a service has said against the drain.
   void note_objection(const Obstacle& objection);
@@ -74,6 +76,7 @@ class ConditionMonitor {
   bool is_polling_need_ = false;
   bool is_polling_services_ = false;
   bool is_refreshing_ = false;
+  int replacements_to_check_ = 0;
   std::uint64_t looks_ = 0;  ///< each one outdates the checks that are running
 };
 

@@ -28,6 +28,7 @@ void Agent::start(std::optional<Journal> journal) { core_->start(std::move(journ
 void Agent::leave(std::function<void()> done) { core_->leave(std::move(done)); }
 void Agent::stop() { core_->stop(); }
 void Agent::look_now() { core_->poll_now.tell(); }
+void Agent::on_cluster_replaced() { core_->conditions.pause_if_rolled_back(); }
 const Life& Agent::life() const { return core_->life; }
 
 AgentCore::AgentCore(Group own_group, Host& own_host, AgentOptions own_options)

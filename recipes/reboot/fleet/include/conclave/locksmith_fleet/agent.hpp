@@ -37,6 +37,8 @@ class Agent {
   void stop();
   /// The machine's own need is looked at now and not at the next time.
   void look_now();
+  /// The client has found its cluster restored, recreated or rolled back.
+  void on_cluster_replaced();
   [[nodiscard]] const Life& life() const;
 
  private:
