@@ -11,7 +11,8 @@ namespace {
 
 const std::string queue_directory = directory_of("queue", "work");
 const std::string service_directory = directory_of("service", "workers");
-constexpr Duration item_comes_within = seconds(45);
+constexpr Duration queue_empties_within = seconds(45);
+constexpr Duration time_per_item = seconds(2);
 
 }  // namespace
 
@@ -231,11 +232,11 @@ Detached QueueProgram::look(LifePtr life) {
   }
 }
 
-/// The instance is registered again, and the consumers empty the queue. The backlog has any size, but its attempts are limited, so each
-/// item that is taken gives new time.
+/// The instance is registered again, and the consumers empty the queue. The backlog has any size, so each item that is
+/// taken adds to the time.
 Detached QueueProgram::prove(LifePtr life) {
   Call call;
-  call.deadline = life->store.now() + item_comes_within;
+  call.deadline = life->store.now() + queue_empties_within;
   while (life->is_deregistering) {
     require(life->store.now() < call.deadline, [] { return "liveness: a deregistration does not end in a healed cluster"; });
     (void)co_await pause(life->store, milliseconds(200), Call{});
@@ -259,8 +260,8 @@ Detached QueueProgram::prove(LifePtr life) {
       return "liveness: a queue in a healed cluster is not emptied: " + left + " are left; " + item.error().message();
     });
     if (*item) {
-      call.deadline = life->store.now() + item_comes_within;
-      works_until_ = shared_.world.now() + item_comes_within;
+      call.deadline += time_per_item;
+      works_until_ = shared_.world.now() + (call.deadline - life->store.now());
       (void)co_await dispose(life, std::move(*item));
       continue;
     }

@@ -15,7 +15,8 @@ namespace {
 
 constexpr Duration grace_max = seconds(4);
 constexpr milliseconds agent_ttl(3000);
-constexpr Duration job_ends_within = seconds(50);
+constexpr Duration work_ends_within = seconds(50);
+constexpr Duration time_per_job = seconds(5);
 constexpr std::uint64_t specs_max = 12;
 
 LeaderOptions leader_options(Prng& prng, Endpoint endpoint) {
@@ -220,11 +221,11 @@ Detached SchedulerProgram::use(LifePtr life) {
   }
 }
 
-/// With no more mishaps all work ends. It may have to pass through one slot, so each job that ends gives the others new time.
+/// With no more mishaps all work ends. It may have to pass through one slot, so the time grows with the backlog.
 Detached SchedulerProgram::prove(LifePtr life) {
   Call call;
-  call.deadline = life->store.now() + job_ends_within;
-  std::optional<std::size_t> fewest_open;
+  call.deadline = life->store.now() + work_ends_within;
+  bool has_counted = false;
   for (const auto& [endpoint, client] : shared_.clients) {
     (void)co_await life->board.undrain("a" + std::to_string(endpoint), call);
   }
@@ -237,11 +238,10 @@ Detached SchedulerProgram::prove(LifePtr life) {
     for (const auto& [name, job] : picture->jobs)
       if (!is_final(job.record.phase)) open += " " + name + " (" + std::string(name_of(job.record.phase)) + ")";
     if (open.empty()) break;
-    if (fewest_open && picture->unfinished.size() < *fewest_open) {
-      call.deadline = life->store.now() + job_ends_within;
-      works_until_ = shared_.world.now() + job_ends_within;
+    if (!std::exchange(has_counted, true)) {
+      call.deadline += time_per_job * std::ssize(picture->unfinished);
+      works_until_ = shared_.world.now() + (call.deadline - life->store.now());
     }
-    fewest_open = std::min(fewest_open.value_or(SIZE_MAX), picture->unfinished.size());
     require(life->store.now() + seconds(1) < call.deadline,
             [&] { return "liveness: work does not end in a healed cluster:" + open; });
     (void)co_await pause(life->store, milliseconds(300), Call{});
