@@ -130,6 +130,26 @@ class Listed(Site):
         self.await_healthy("late")
         self.assertFalse((self.n3.directory / "set-aside").exists())
 
+    def test_the_writes_that_a_rolled_back_quorum_has_lost_can_be_copied_from_the_member_that_had_them(self):
+        self.start(self.members)
+        self.put("early", self.n1)
+        self.await_healthy("early")
+        self.group.kill(self.n1, self.n2)
+        for member in self.n1, self.n2:
+            shutil.copytree(member.directory, f"{member.directory}.image")
+        self.group.start(self.n1, self.n2)
+        self.put("late", self.n1)
+        self.await_healthy("late")
+        self.group.kill()
+        for member in self.n1, self.n2:
+            self.wipe(member)
+            shutil.move(f"{member.directory}.image", member.directory)
+        self.group.start(self.n1, self.n2)
+        self.n1.await_caught_up()
+        subprocess.run([self.group.program("conclave-restore"), "--from", self.n3.directory, "--prefix", "k", "--apply", "--endpoints", self.n1.endpoint],
+                       timeout=TIMEOUT, check=True)
+        self.assertEqual(self.group.ctl("get", "k", "--print-value-only", endpoints=self.n1.endpoint).stdout.strip(), "late")
+
 
 class KubeadmMember(EtcdMember):
     """Its list has the members that were there when it was added."""

@@ -182,8 +182,7 @@ TEST_CASE("a marker that misleads a restore fails the backup until it is removed
   auto place = root.path();
   if (GENERATE(false, true)) {
     std::ofstream(root.path() / backup::claim_name({ClusterId(1), TimelineId(1)})) << "claim";
-    leader.look.parent_cluster = ClusterId(1);
-    leader.look.parent = TimelineId(1);
+    leader.look.origin = origin::Restored{{.parent = {ClusterId(1), TimelineId(1)}}};
     place /= "timeline-" + to_string(timeline);
   }
   leader.start().await_healthy();
@@ -214,8 +213,7 @@ TEST_CASE("a successor notices when a restore would not arrive at its backup") {
   std::ofstream(root / backup::claim_name({ClusterId(1), TimelineId(1)})) << "claim";
   WrittenLog log(11, 3);
   FakeLeader leader(log, root);
-  leader.look.parent_cluster = ClusterId(1);
-  leader.look.parent = TimelineId(1);
+  leader.look.origin = origin::Restored{{.parent = {ClusterId(1), TimelineId(1)}}};
   leader.start().await_healthy();
 
   SECTION("its successor file is deleted") {

@@ -88,12 +88,12 @@ Result<Source> read_survivor(const Flags& flags, const backup::Key* key, LogSink
   for (peering::PeerAnswer& answer : survey.answers) examine_member(answer, own, survivor->state.warnings);
   examine_backup(*survivor, flags, key, survey, survivor->state.warnings);
   if (!flags.prefix) std::printf("Writes acknowledged after log index %s will be lost.\n", to_string(own.index).c_str());
-  // The only member of its cluster is a quorum by itself, which is no reason not to read it.
-  const bool only_reads_one = survey.answers.empty() && !flags.writes_directories();
+  // Copying keys into a running cluster starts no second one. Nor does reading the only member, which is a quorum by itself.
+  const bool only_reads = flags.prefix || (survey.answers.empty() && !flags.writes_directories());
   survey.answers.push_back({survivor->name, peering::PeerResponse{report_of(*survivor)}});
   if (const auto old = std::ranges::find_if(survey.answers, &peering::PeerAnswer::is_too_old); old != survey.answers.end())
     return fail(Errc::version_mismatch, old->report.error().text);
-  const std::string objection = only_reads_one ? "" : objection_to(*survivor, doctor::diagnose(survey));
+  const std::string objection = only_reads ? "" : objection_to(*survivor, doctor::diagnose(survey));
   if (!objection.empty()) return fail(Errc::permission_denied, objection);
   return Source{std::move(survivor->state), Source::Member{survivor->name, survivor->token}};
 }
