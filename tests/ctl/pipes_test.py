@@ -109,6 +109,7 @@ class Pipes(Bench):
         for words, text in ((["--endpoints", f"ftp://{self.member.endpoint}", "get", "a"], "expected HOST:PORT"), (["lease", "revoke", ""], "invalid value ''"),
                             (["lock", "x", "-l", "ls"], "unknown option '-l'"), (["put", "a", "b", "--lease", "-1"], "invalid value '-1': expected a non-negative"),
                             (["lock", "x", "--show", "--", "true"], "excludes"), (["del", "a", "b", "--prefix"], "excludes"),
+                            (["del", "", "--prefix"], "run `del --all`"), (["del", "", "--from-key"], "run `del --all`"), (["del", "a", "--all"], "excludes"),
                             (["elect", "x", "./deploy", "--version", "1.4"], "unknown option '--version'"),
                             (["gte", "a"], "unknown command 'gte'")):
             ran = self.ctl(*words)

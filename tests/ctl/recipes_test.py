@@ -174,7 +174,7 @@ class Recipes(Bench):
             undone = group.ctl("undo", f"{first}..{last}")
             self.assertEqual((undone.stdout, keys()), ("deleted /a\ndeleted z\n", spared))
             self.assertIn("left the keys under '/conclave/' alone", undone.stderr)
-            for selection in (["", "--prefix"], ["/", "--from-key"], ["/", "{", "--if-revision", "0"]):
+            for selection in (["--all"], ["/", "--from-key"], ["/", "{", "--if-revision", "0"]):
                 for key in ("/a", "/conclave0", "blue/a", "z"):
                     group.ctl("put", key, "1")
                 deleted = group.ctl("del", *selection)

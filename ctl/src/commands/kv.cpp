@@ -191,7 +191,7 @@ int run_get(Session& session, const GetFlags& flags) {
 
 struct DelFlags {
   std::string key, range_end;
-  bool prefix = false, from_key = false, previous = false;
+  bool prefix = false, from_key = false, all = false, previous = false;
   Conditions conditions;
 };
 
@@ -224,7 +224,9 @@ Result<std::optional<Answer<DeleteResult>>> delete_ranges(Session& session, cons
 int run_del(Session& session, const DelFlags& flags) {
   const auto guards = parse_guards(flags.conditions.guards);
   if (!guards) return report(guards.error());
-  const Keys keys = select_keys(flags.key, flags.range_end, flags.prefix, flags.from_key);
+  // An empty key is what an unset variable gives.
+  if (flags.key.empty() && !flags.all) return usage_error("KEY is missing or empty; to delete every key, run `del --all`");
+  const Keys keys = select_keys(flags.key, flags.range_end, flags.prefix || flags.all, flags.from_key);
   const auto spared = spared_prefixes(session, keys);
   if (!spared) return report(spared.error());
   const std::vector<Keys> ranges = recipe_keys::without_prefixes(keys, *spared);
@@ -316,11 +318,12 @@ void add_del(CLI::App& app, Run& run) {
   auto flags = std::make_shared<DelFlags>();
   CLI::App* del = add_verb(app, run, "del", "Delete a key or a range of keys and print the number deleted", flags, run_del);
   del->footer("Locks, queues and the other keys under /conclave/ are deleted only if KEY begins with /conclave.");
-  del->add_option("KEY", flags->key, "Key, or start of the key range")->required();
-  del->add_option("END,--range-end", flags->range_end, "End of the key range (exclusive); may be given as --range-end END");
+  CLI::Option* key = del->add_option("KEY", flags->key, "Key, or start of the key range");
+  CLI::Option* end = del->add_option("END,--range-end", flags->range_end, "End of the key range (exclusive); may be given as --range-end END");
   del->add_flag("--prefix", flags->prefix,
                 "Select all keys that start with KEY; if the server refuses so many, they are deleted in batches, not atomically");
-  del->add_flag("--from-key", flags->from_key, "Select all keys greater than or equal to KEY");
+  CLI::Option* from_key = del->add_flag("--from-key", flags->from_key, "Select all keys greater than or equal to KEY");
+  del->add_flag("--all", flags->all, "Select every key outside /conclave/")->excludes(key)->excludes(end)->excludes(from_key);
   del->add_flag("--prev-kv", flags->previous, "Also print the deleted keys and values");
   add_conditions(*del, flags->conditions, false);
 }
