@@ -18,8 +18,10 @@ Result<void> pause_if_slots_may_be_lost(Client& client, const std::string& group
     const auto view = slots.status({timeout, {}});
     if (!view) return fail(view.error());
     if (!view->policy.paused && !(is_restored && view->resumed_in == cluster)) {
-      const auto paused =
-          slots.pause("locksmith-fleetlock", "the cluster was restored or rolled back, and may have lost slots", {timeout, {}});
+      const auto paused = slots.pause("locksmith-fleetlock",
+                                      "the cluster was restored or rolled back, and may have lost slots; check which machines are "
+                                      "rebooting, then run `locksmithctl resume`",
+                                      {timeout, {}});
       if (!paused) return fail(paused.error());
     }
   }
