@@ -22,7 +22,7 @@ COMMANDS = {
     SCHEDULER: "submit -- true, list, show j, top, logs j, fetch j f, cancel j, retry j, discard j, agents, drain m1, undrain m1, "
     "abandon m1, forget m1, resume, unfreeze, schedule add s --cron @daily -- true, schedule list, schedule pause s",
     DISCOVERY: "ls, top, show web, drain web m1:web, undrain web m1:web, maintenance start m1, maintenance end m1, forget m1, "
-    "render --once --template haproxy",
+    "render --once --template haproxy --tag public",
     "locksmithctl": "status, status --check, groups, machines, history, lock, unlock, evict m1, need-reboot m1, accept m1, forget m1, "
     "run deploy --all, cancel --run, set-max 2, group show, group set slots=2, group remove, pause, resume --all",
 }

@@ -164,7 +164,7 @@ class Production(ProductionPage):
         job = guest.run(f"{scheduler} submit --wait -- hostname")
         self.assertIn(guest.name, guest.run(f"{scheduler} logs {job}"))
         guest.write({"/etc/conclave/services.d/web.toml": toml({"name": "web", "port": 80})})
-        guest.run("echo RENDER_FLAGS=--template haproxy --output /etc/haproxy.cfg >>/etc/default/conclave-discovery; systemctl start conclave-discovery-render")
+        guest.run("echo RENDER_FLAGS=--template haproxy --tag \\* --output /etc/haproxy.cfg >>/etc/default/conclave-discovery; systemctl start conclave-discovery-render")
         guest.await_success(f"grep {guest.address}:80 /etc/haproxy.cfg")
         for unit in PROGRAM_UNITS.split():
             self.assertCountEqual(guest.run(f"systemctl show --value -p NRestarts -p ActiveState {unit}").split(), ["0", "active"], unit)

@@ -163,5 +163,5 @@ class Programs(OnEachRelease, MachineTest):
         self.guest.write({"/etc/conclave/services.d/private.toml": service, "/tmp/alive": ""}, 0o600)
         self.addCleanup(self.guest.run, "rm /etc/conclave/services.d/private.toml")
         self.guest.run("systemctl start conclave-discovery-agent")
-        slow_wait("the service gets traffic", lambda: f"{self.guest.address}:80" in self.call("conclave-discovery", "render", "--template", "haproxy"),
+        slow_wait("the service gets traffic", lambda: f"{self.guest.address}:80" in self.call("conclave-discovery", "render", "--template", "haproxy", "--tag", "*"),
                   details=lambda: self.call("conclave-discovery", "show", "private"))

@@ -33,7 +33,7 @@ class Upgrade(MachineTest):
         guest.run(f"systemctl enable --now conclaved {' '.join(RESTARTED)}")
 
     def await_service(self):
-        slow_wait("the service is published", lambda: f"{self.guest.address}:80" in self.call("conclave-discovery", "render", "--template", "haproxy"))
+        slow_wait("the service is published", lambda: f"{self.guest.address}:80" in self.call("conclave-discovery", "render", "--template", "haproxy", "--tag", "*"))
 
     def pids(self):
         return {unit: self.guest.run(f"systemctl show --value -p MainPID {unit}") for unit in ("conclaved", *RESTARTED)}

@@ -119,7 +119,7 @@ def measure(directory: str, options: argparse.Namespace) -> None:
         with open(place / "churn.log", "ab") as log:
             how: dict[str, typing.Any] = {"stdout": log, "stderr": log, "start_new_session": True}
             dns = processes.start([*program, "dns", "--listen", f"127.0.0.1:{port}", "--rate", "0"], **how)
-            render = processes.start([*program, "render", "--template", "haproxy", "--output", place / "haproxy.cfg",
+            render = processes.start([*program, "render", "--template", "haproxy", "--tag", "*", "--output", place / "haproxy.cfg",
                                       "--interval", RELOAD_EVERY, "--reload", f"date +%s.%N >> {reloads}"], **how)
         try:
             questions = Questions(port, place)

@@ -132,7 +132,7 @@ class AgentsTest(TestCase):
         created = self.stored("/conclave/service/")[0]["create_revision"]
         pid_file, reloads = world.directory / "haproxy.pid", world.directory / "reloads"
         world.start_verb("dns", "dns", "--listen", f"127.0.0.1:{world.dns_port}")
-        world.start_verb("render", "render", "--template", "haproxy", "--output", world.directory / "haproxy.cfg", "--settle", "0",
+        world.start_verb("render", "render", "--template", "haproxy", "--tag", "*", "--output", world.directory / "haproxy.cfg", "--settle", "0",
                          "--interval", "0", "--set", f"bind=127.0.0.1:{world.proxy_port}",
                          "--reload", f'echo reload >>"{reloads}"; haproxy -D -f "$FILE" -p "{pid_file}" -sf $(cat "{pid_file}" 2>/dev/null)')
         wait_for("HAProxy serves it", lambda: self.request() == 200, ignore=OSError)

@@ -67,14 +67,14 @@ class BalancersTest(TestCase):
         place = self.world.directory
         (place / "nginx.conf").write_text(f"daemon off;\nmaster_process off;\npid {place}/nginx.pid;\nerror_log stderr;\nevents {{}}\n"
                                           f"http {{\n  access_log off;\n  include {self.output};\n}}\n")
-        words = ["--template", "nginx", "--set", f"listen=127.0.0.1:{self.world.proxy_port}"]
+        words = ["--template", "nginx", "--tag", "*", "--set", f"listen=127.0.0.1:{self.world.proxy_port}"]
         command = ["nginx", "-p", place, "-c", place / "nginx.conf"]
         self.check(words, command, {"shop.example.org": 503})
         self.register("admin")
         self.check(words, command, {"admin.example.org": "admin", "shop.example.org": 503, "127.0.0.1": 503})
 
     def test_haproxy_loads_while_its_default_service_is_gone(self):
-        words = ["--template", "haproxy", "--set", f"bind=127.0.0.1:{self.world.proxy_port}", "--set", "default=shop"]
+        words = ["--template", "haproxy", "--tag", "*", "--set", f"bind=127.0.0.1:{self.world.proxy_port}", "--set", "default=shop"]
         command = ["haproxy", "-db", "-f", self.output]
         self.register("admin")
         self.check(words, command, {"admin.example.org": "admin", "shop.example.org": 503, "other.example.org": 503})

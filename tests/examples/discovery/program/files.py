@@ -113,7 +113,7 @@ def see_templates(world, cluster):
     (place / "nginx.conf").write_text(f"pid {place}/nginx.pid;\nerror_log {place}/nginx.log;\nevents {{}}\nhttp {{\n  access_log off;\n  include @FILE@;\n}}\n")
     check = f'sed "s#@FILE@#$FILE#" {place}/nginx.conf >{place}/nginx-test.conf && nginx -t -q -p {place} -c {place}/nginx-test.conf'
     output = place / "services.conf"
-    words = ["render", "--template", "nginx", "--output", str(output), "--check", check]
+    words = ["render", "--template", "nginx", "--tag", "*", "--output", str(output), "--check", check]
     tried = world.run(*words, "--dry-run")
     assert tried.returncode == 0 and "\n+upstream socket {" in tried.stdout and not output.exists(), tried
     written = world.run(*words, "--once")

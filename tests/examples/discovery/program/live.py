@@ -151,7 +151,7 @@ def tour(world, cluster):
     check_questions(world)
 
     pid_file, reloads = world.directory / "haproxy.pid", world.directory / "reloads"
-    world.start_verb("render", "render", "--template", "haproxy", "--output", str(world.directory / "haproxy.cfg"), "--interval", "0.5",
+    world.start_verb("render", "render", "--template", "haproxy", "--tag", "*", "--output", str(world.directory / "haproxy.cfg"), "--interval", "0.5",
                      "--set", f"bind=127.0.0.1:{world.proxy_port}", "--check", 'haproxy -c -f "$FILE"',
                      "--reload", f'date +%s.%N >>"{reloads}"; haproxy -D -f "$FILE" -p "{pid_file}" -sf $(cat "{pid_file}" 2>/dev/null)')
     wait_for("HAProxy listens", pid_file.exists)

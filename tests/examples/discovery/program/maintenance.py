@@ -82,7 +82,7 @@ class MachinesTest(TestCase):
         world = self.world
         output, pid_file = world.directory / "haproxy.cfg", world.directory / "haproxy.pid"
         self.await_states("web", a="up", b="up")
-        world.start_verb("render", "render", "--template", "haproxy", "--output", output, "--interval", "0", "--set", f"bind=127.0.0.1:{world.proxy_port}",
+        world.start_verb("render", "render", "--template", "haproxy", "--tag", "*", "--output", output, "--interval", "0", "--set", f"bind=127.0.0.1:{world.proxy_port}",
                          "--reload", f'haproxy -D -f "$FILE" -p "{pid_file}" -sf $(cat "{pid_file}" 2>/dev/null)')
         world["render"].await_output(": written")
         callers = Callers(world.proxy_port)

@@ -157,7 +157,7 @@ class ProxyingTest(TestCase):
             if template == "nginx":
                 self.assertEqual(self.request("web", body=b"x" * 2000), 413)
             self.world.kill(template)
-        self.assertIn("is not true", self.world.run("render", "--template", "nginx", "--set", "behind_proxy=false").stderr)
+        self.assertIn("is not true", self.world.run("render", "--template", "nginx", "--tag", "public", "--set", "behind_proxy=false").stderr)
 
     def test_nginx_soon_gives_up_on_a_dead_machine(self):
         # A listener whose backlog is full drops connection requests, as a dead machine does.
@@ -168,11 +168,11 @@ class ProxyingTest(TestCase):
             self.assertIsInstance(self.request("shop"), dict)  # within 30 s, half of nginx's default
 
     def test_tags(self):
-        warnings = self.render("haproxy")
-        self.assertIn("publishes every service", warnings)
-        self.assertIn("pass --set behind_proxy=true", warnings)
-        self.assertIn("backend admin", self.output.read_text())
+        refused = self.world.run("render", "--once", "--template", "haproxy", "--output", self.output)
+        self.assertIn("would publish every service", refused.stderr)
+        self.assertFalse(self.output.exists())
         self.assertNotIn("warning", self.render("haproxy", "--tag", "*"))
+        self.assertIn("backend admin", self.output.read_text())
         self.assertIn("no instance has the tag pubilc", self.render("haproxy", "--tag", "pubilc"))
         self.register("web", "canary", "b")
         self.register("down", "Public", state="unhealthy")

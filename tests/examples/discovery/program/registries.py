@@ -181,7 +181,7 @@ class RegistriesTest(TestCase):
     def render(self, template, output, settings):
         """Returns the warnings."""
         command = [self.cluster.program("conclave-discovery"), "--endpoints", self.cluster.endpoints(), "--timeout", "60s", "render", "--once",
-                   "--strict", "--template", template, "--output", output, *(f"--set={name}={value}" for name, value in settings.items())]
+                   "--strict", "--template", template, "--tag", "*", "--output", output, *(f"--set={name}={value}" for name, value in settings.items())]
         done = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False, env=os.environ | NO_NAME_SERVERS)
         self.assertEqual(done.returncode, 0, done.stderr)
         return done.stderr

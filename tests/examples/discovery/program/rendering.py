@@ -72,7 +72,7 @@ class RenderingTest(TestCase):
             self.cluster.ctl("user", "add", user, "--password-file", password)
         self.cluster.ctl("user", "grant", "root", "root")
         self.cluster.ctl("auth", "enable")
-        refused = self.world.run("--user", "guest", "--password-file", password, "render", "--template", "nginx", "--output", self.output)
+        refused = self.world.run("--user", "guest", "--password-file", password, "render", "--template", "nginx", "--tag", "*", "--output", self.output)
         self.assertEqual((refused.returncode, self.output.exists()), (1, False))
         self.assertIn("cannot read the services or keys", refused.stderr)
 
@@ -93,7 +93,7 @@ class RenderingTest(TestCase):
         require(template)
         serve(self, "127.0.0.1", self.world.web_port)
         self.cluster.ctl("put", "/conclave/service/web//a", json.dumps({"address": address, "port": self.world.web_port}))
-        words = ["--set", f"{setting}=127.0.0.1:{self.world.proxy_port}"]
+        words = ["--tag", "*", "--set", f"{setting}=127.0.0.1:{self.world.proxy_port}"]
         self.assertEqual(self.world.run("--timeout", "30s", "render", "--template", template, "--output", self.output, "--once", *words).returncode, 0)
         first = self.output.stat().st_ino, self.output.read_text()
         balancer = self.world.spawn("balancer", command)

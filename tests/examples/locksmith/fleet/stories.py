@@ -66,7 +66,7 @@ class Stories(FleetTest):
         self.others.spawn("scheduler", [self.cluster.program("conclave-scheduler"), "--endpoints", self.endpoints, "scheduler"])
         self.addCleanup(self.stop_balancer)
         reload = f'cd "{self.folder}" && haproxy -D -f "$FILE" -p haproxy.pid -sf $(cat haproxy.pid 2>/dev/null)'
-        self.others.spawn("render", [self.cluster.program("conclave-discovery"), "--endpoints", self.endpoints, "render", "--template", "haproxy",
+        self.others.spawn("render", [self.cluster.program("conclave-discovery"), "--endpoints", self.endpoints, "render", "--template", "haproxy", "--tag", "*",
                                      "--tag", "public", "--set", f"bind=127.0.0.1:{self.proxy_port}", "--interval", "0.1",
                                      "--output", self.folder / "haproxy.cfg", "--reload", reload])
         self.await_all_serve()

@@ -6,6 +6,7 @@
 
 #include "command_line.hpp"
 #include "conclave/command_line/output.hpp"
+#include "conclave/command_line/parse.hpp"
 #include "conclave/discovery_core/coalescer.hpp"
 #include "conclave/posix/queued_output.hpp"
 #include "conclave/recipes/cached_view.hpp"
@@ -255,12 +256,9 @@ int run_render(const GlobalFlags& global, const RenderFlags& flags) {
   if (const auto valid = check_domain(flags, *settings); !valid) return report(valid.error());
   if (const auto valid = check_behind_proxy(flags, *settings); !valid) return report(valid.error());
   if (std::ranges::find(flags.tags, "") != flags.tags.end()) return report({Errc::invalid_argument, "--tag: must not be empty"});
-  if (is_ready_balancer(flags) && flags.tags.empty()) {
-    log_line("warning: the balancer publishes every service, also internal ones; choose with --tag TAG, or confirm with --tag '*'");
-    if (!settings->contains("behind_proxy"))
-      log_line(
-          "warning: the balancer replaces X-Forwarded-Proto and X-Real-IP; behind another proxy, pass --set behind_proxy=true");
-  }
+  if (is_ready_balancer(flags) && flags.tags.empty())
+    return report({Errc::invalid_argument,
+                   "the balancer would publish every service, also internal ones; choose with --tag TAG, or pass --tag '*'"});
   templates::Renderer renderer({.source = flags.source,
                                 .file = flags.file,
                                 .settings = *settings,
@@ -330,7 +328,10 @@ void add_render(CLI::App& app, Verb& verb) {
       ->required();
   command->add_option("-o,--output", flags->file.path, "File to write (default: print the result once and exit)")
       ->type_name("FILE");
-  command->add_option("--tag", flags->tags, "Publish only the instances that have one of these tags; repeatable (default: all)")
+  command_line::refuse_empty(*command, {"--output"});
+  command
+      ->add_option("--tag", flags->tags,
+                   "Publish only the instances that have one of these tags; repeatable, '*' for all; haproxy and nginx need it")
       ->type_name("TAG")
       ->allow_extra_args(false);
   command->add_option("--keys", flags->keys, "Make the keys under this prefix available to the template")->type_name("PREFIX");
