@@ -35,6 +35,10 @@ Index known_commit_in(const OwnView& own, const Sightings& seen) {
 }
 
 bool is_quorum_behind(const OwnView& own, std::span<const PeerAnswer> answers, Index known_commit) {
+  // A member that rejoins may be replaying the time in which its former directory was the only voter.
+  const auto record = std::ranges::find(own.membership.members, own.self.id(), &raft::Member::id);
+  if (record != own.membership.members.end() && !record->incarnation.is_zero() && record->incarnation != own.self.incarnation)
+    return false;
   const OwnDirectory directory = directory_in(own);
   std::vector<StateCopy> copies = copies_in(answers);
   copies.push_back(directory.copy);

@@ -306,6 +306,13 @@ TEST_CASE("a running peer shows how far its timeline was committed, unless an ea
   CHECK(known_commit_in(own, {answers}).is_zero());
 }
 
+TEST_CASE("a member that replays the time of its former directory as the only voter is no quorum that is behind") {
+  OwnView own = leaderless(member_among(founded_copy(1), "1"));
+  CHECK(is_quorum_behind(own, {}, Index(10)));
+  own.self.incarnation = Incarnation(7);
+  CHECK_FALSE(is_quorum_behind(own, {}, Index(10)));
+}
+
 TEST_CASE("a quorum waits if the backup is ahead of all its logs") {
   const OwnView own = leaderless(member_among(founded_copy(1), "123"));
   std::vector answers{answer_to(own, leaderless(member_among(founded_copy(1), "213")))};
