@@ -1,6 +1,7 @@
 #pragma once
 
 #include <chrono>
+#include <set>
 #include <string>
 
 #include "conclave/client.hpp"
@@ -9,9 +10,12 @@
 /// notice, so the server pauses its group until an operator has looked.
 namespace conclave::locksmith::fleetlock {
 
-/// Pauses the group if its last slot was granted in another cluster and nobody has resumed it since. `has_seen_replacement`: this
-/// process saw the cluster being replaced, which is all that shows a rollback. Blocks.
-[[nodiscard]] Result<void> pause_if_slots_may_be_lost(Client& client, const std::string& group, bool has_seen_replacement,
-                                                      std::chrono::milliseconds timeout);
+/// Pauses the group if its last request went to another cluster, and nobody has resumed it since. Blocks.
+[[nodiscard]] Result<void> pause_if_restored(Client& client, const std::string& group, std::chrono::milliseconds timeout);
+
+/// For a process that has seen its cluster being replaced, which is all that shows a rollback. It covers the groups in the store
+/// that use FleetLock, and `asked`, which the store may have forgotten. `former` is zero if no request had shown that id. Blocks.
+[[nodiscard]] Result<void> pause_after_replacement(Client& client, ClusterId former, const std::set<std::string>& asked,
+                                                   std::chrono::milliseconds timeout);
 
 }  // namespace conclave::locksmith::fleetlock

@@ -89,6 +89,7 @@ std::optional<http::Refusal> Service::identify(Call& call, std::string_view body
 void Service::look(const CallPtr& call, void (Service::*then)(const CallPtr&, const GroupView&)) {
   auto seen = here<Result<GroupView>>([call, then](Service& self, Result<GroupView> view) {
     if (!view) return self.refuse(call, view.error());
+    self.cluster_ = view->cluster;
     const SlotView* const slot = slot_of(*view, call->params.id);
     if (slot != nullptr && !may_touch(call->taker, slot->claim.by)) {
       return self.refuse(call,
@@ -116,23 +117,25 @@ void Service::take(const CallPtr& call, const GroupView& view) {
     if (!done) return self.refuse(call, done.error());
     self.check(call, std::nullopt, &Service::lock);
   });
-  asio::post(workers_, [this, checked, name = call->params.group] {
-    checked(pause_if_slots_may_be_lost(client_, name, false, options_.store_timeout));
-  });
+  if (groups_asked_.size() < groups_shown_max) groups_asked_.insert(call->params.group);
+  asio::post(workers_, [this, checked, name = call->params.group] { checked(pause_if_restored(client_, name, options_.store_timeout)); });
 }
 
 void Service::on_cluster_replaced() {
-  for (const std::string& name : groups_seen_) pause_after_replacement(*groups_to_pause_.insert(name));
+  ++replacements_to_check_;
+  pause_groups(std::exchange(cluster_, {}));
 }
 
-void Service::pause_after_replacement(const std::string& name) {
-  auto tried = here<Result<void>>([name](Service& self, const Result<void>& done) {
-    if (done) return static_cast<void>(self.groups_to_pause_.extract(name));
-    self.log_.warning("cannot pause the group yet", {{"group", name}, {"why", done.error().message()}});
+void Service::pause_groups(ClusterId former) {
+  auto tried = here<Result<void>>([former](Service& self, const Result<void>& done) {
+    if (done) return static_cast<void>(--self.replacements_to_check_);
+    self.log_.warning("cannot pause the groups yet", {{"why", done.error().message()}});
     const auto timer = std::make_shared<asio::steady_timer>(self.io_, self.options_.store_timeout);
-    timer->async_wait([timer, service = self.shared_from_this(), name](std::error_code) { service->pause_after_replacement(name); });
+    timer->async_wait([timer, service = self.shared_from_this(), former](std::error_code) { service->pause_groups(former); });
   });
-  asio::post(workers_, [this, tried, name] { tried(pause_if_slots_may_be_lost(client_, name, true, options_.store_timeout)); });
+  asio::post(workers_, [this, tried, former, asked = groups_asked_] {
+    tried(pause_after_replacement(client_, former, asked, options_.store_timeout));
+  });
 }
 
 void Service::check(const CallPtr& call, std::optional<SlotView> slot, void (Service::*then)(const CallPtr&)) {
@@ -160,7 +163,7 @@ void Service::confirm(const CallPtr& call, const SlotView& slot) {
 }
 
 void Service::lock(const CallPtr& call) {
-  if (groups_to_pause_.contains(call->params.group)) return refuse(call, Error{Errc::wrong_cluster, "the cluster has just been replaced"});
+  if (replacements_to_check_ != 0) return refuse(call, Error{Errc::wrong_cluster, "the cluster has just been replaced"});
   Claim claim;
   claim.machine = call->params.id;
   claim.reason = "FleetLock from " + call->exchange->request().remote.address;

@@ -39,7 +39,7 @@ class Service : public std::enable_shared_from_this<Service> {
   void add_routes(http::Router& router);
   /// For another port than the callers', because the metrics name the machines.
   void add_metrics_route(http::Router& router);
-  /// Pauses the groups that it has served. It grants no slot until that is done.
+  /// Pauses the groups that use FleetLock. It grants no slot until that is done.
   void on_cluster_replaced();
   /// Whose counters are on /metrics; may be set once the server is there.
   void show_server(const http::Server& server) { server_ = &server; }
@@ -63,7 +63,7 @@ class Service : public std::enable_shared_from_this<Service> {
   void take(const CallPtr& call, const GroupView& view);
   /// Goes on with `then` if the machine may go down, or may wait for that in the queue.
   void check(const CallPtr& call, std::optional<SlotView> slot, void (Service::*then)(const CallPtr&));
-  void pause_after_replacement(const std::string& name);
+  void pause_groups(ClusterId former);
   void confirm(const CallPtr& call, const SlotView& slot);
   void lock(const CallPtr& call);
   void unlock(const CallPtr& call, Revision token);
@@ -97,8 +97,10 @@ class Service : public std::enable_shared_from_this<Service> {
   LogSink& log_;
   const http::Server* server_ = nullptr;
   std::set<std::string> groups_seen_;  ///< configured or requested, for the metrics
-  std::multiset<std::string> groups_to_pause_;
   std::vector<std::string> groups_listed_;  ///< in the store at the last scrape that could list them
+  std::set<std::string> groups_asked_;  ///< for a slot
+  ClusterId cluster_;                   ///< that has answered last
+  int replacements_to_check_ = 0;
   std::map<std::pair<std::string, std::string>, std::uint64_t> outcomes_;
   std::map<std::string, http::LatencyHistogram> latencies_;
 };
