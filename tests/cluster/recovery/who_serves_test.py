@@ -112,6 +112,9 @@ class Listed(Site):
 
     def test_a_rolled_back_quorum_elects_the_running_follower_that_has_the_writes(self):
         self.start(self.members)
+        self.group.kill(self.n3)
+        self.n3.flags += ["--election-timeout", "8s"]  # or it may win the election by being first
+        self.group.start(self.n3)
         self.put("early", self.n1)
         self.await_healthy("early")
         self.group.kill(self.n1, self.n2)
